@@ -16,7 +16,7 @@
 //! |---|---|---|
 //! | `thread`, `thread_end` | `name` | a thread takes its first step; it has returned |
 //! | `timer` | `waited_us`, `place` | a thread of a node goes on because its time was up |
-//! | `lock_wait` | `place`, `holder`, `holder_node` | a thread begins to wait for a lock |
+//! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us`, if it was woken | a thread begins to wait for a lock |
 //! | `preempt` | `place` | a thread lost the processor where it could have gone on |
 //! | `write` | `file`, `before`, `after` | a file was written, lengths in bytes |
 //! | `sync` | `version`, `files` | the written files are durable; see [`disk::version_of`](crate::disk::version_of) |
@@ -24,7 +24,13 @@
 //! | `cut`, `heal` | `from`, `to` | a link was cut or healed, and not changed otherwise |
 //! | `link` | `from`, `to`, and all of [`Link`](crate::links::Link); delays in `_us`, as `[from, to]` | any other change |
 //! | `note` | `topic`, `text` | see [`note!`](crate::note!) |
-//! | `fail` | `failure`, `message` | the run has failed |
+//! | `fail` | `failure`, `message`, `place`, `node_name`; `threads`; `cycle` | the run has failed |
+//!
+//! **Locks and threads.** A lock has one number throughout a run. `threads` lists the thread that fails, those that hold
+//! a lock, and those that wait without a time-out, 100 at most. Each has `name`, `node`, `at_us`, and `holds`: a `lock` and
+//! a `place` for each lock, in the order of taking. A thread that waits does so since `at_us`, at `place`; its `waits_for`
+//! is `lock` (with the field `lock`), `condvar`, `receive`, `send`, `thread` or `time`. The list is missing if a thread had
+//! to be stopped from outside. `cycle` lists, in the same way, threads that took locks in orders that can deadlock.
 //!
 //! `thread`, `thread_end`, `lock_wait` and `preempt` have a cause, but are never one.
 //!

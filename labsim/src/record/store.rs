@@ -136,5 +136,9 @@ impl Recorder {
 }
 
 pub(crate) fn fields_of(failure: &Failure) -> Vec<Field> {
-    vec![("failure", format!("{:?}", failure.kind).into()), ("message", failure.message.clone().into())]
+    vec![
+        ("failure", format!("{:?}", failure.kind).into()),
+        ("message", failure.message.clone().into()),
+        ("node_name", failure.node.clone().into()),
+    ]
 }

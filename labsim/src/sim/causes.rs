@@ -11,8 +11,7 @@ use super::core::{CallSite, Core, Why};
 use super::table::Schedule;
 use super::waiters::Waiter;
 use crate::context::Life;
-use crate::outcome::Failure;
-use crate::record::{Class, Event, Field, ThreadName, Value, fields_of};
+use crate::record::{Class, Event, Field, ThreadName, Value};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {
@@ -88,24 +87,33 @@ impl Core {
         }
     }
 
-    fn recorded_place(&self, place: CallSite) -> Value {
+    pub(super) fn recorded_place(&self, place: CallSite) -> Value {
         self.world.record.lock().place(place)
     }
 
+    /// Returns the number of the event; 0 if this wait has none.
     #[inline]
-    pub(super) fn record_wait(&self, why: Why, place: CallSite) {
+    pub(super) fn record_wait(&self, why: Why, place: CallSite) -> u64 {
         if self.config.record
             && let Why::Lock(serial) | Why::BehindWriter(serial) = why
             && !self.is_quiet()
         {
-            let mut fields = vec![("place", self.recorded_place(place))];
-            if let Some((holder, _)) = self.holder(serial) {
+            let mut fields = vec![("place", self.recorded_place(place)), ("lock", serial.into())];
+            if let Some((holder, taken)) = self.holder(serial) {
                 let (name, life) = self.name_and_life(holder);
                 fields.push(("holder", name.into()));
                 fields.push(("holder_node", life.map(|life| life.node).into()));
+                fields.push(("holder_place", self.recorded_place(taken)));
             }
-            self.emit(Class::Detail, "lock_wait", Causes::Aside, fields);
+            return self.emit(Class::Detail, "lock_wait", Causes::Aside, fields);
         }
+        0
+    }
+
+    /// The wait that began with this event is over.
+    #[cold]
+    pub(super) fn record_wait_end(&self, event: u64) {
+        self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now.get() as f64 / 1000.0))]);
     }
 
     /// The running thread goes on because its wait has timed out.
@@ -121,12 +129,6 @@ impl Core {
     #[cold]
     pub(super) fn record_preemption(&self, place: CallSite) {
         self.emit(Class::Detail, "preempt", Causes::Aside, vec![("place", self.recorded_place(place))]);
-    }
-
-    pub(super) fn record_failure(&self, failure: &Failure) {
-        if self.config.record && !self.world.has_failed() {
-            self.emit(Class::Milestone, "fail", Causes::Last, fields_of(failure));
-        }
     }
 
     fn is_quiet(&self) -> bool {

@@ -22,6 +22,7 @@ use crate::clock::nanos;
 use crate::context::Life;
 use crate::outcome::{Config, Failure, FailureKind, Preemption, RawStack, Trace};
 use crate::rand::Stream;
+use crate::record::Field;
 use crate::record::Recorder;
 use crate::world::World;
 
@@ -362,7 +363,12 @@ impl Core {
     }
 
     pub(crate) fn fail_with(&self, failure: Failure) {
-        self.record_failure(&failure);
+        self.fail_with_fields(failure, Vec::new);
+    }
+
+    /// In a recorded run, the `fail` event gets `further` fields.
+    pub(super) fn fail_with_fields(&self, failure: Failure, further: impl FnOnce() -> Vec<Field>) {
+        self.record_failure(&failure, further);
         self.world.fail(failure);
         self.stopping.set(true);
     }

@@ -23,6 +23,7 @@ use crate::outcome::{Config, Failure, FailureKind, Outcome, Preemption};
 use crate::panics;
 use crate::thread;
 
+mod at_failure;
 mod busy;
 mod causes;
 mod core;
@@ -176,5 +177,11 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>, is_nested: bool) -> Outco
         outcome.result = outcome.result.and(Err(stuck));
     }
     outcome.result = outcome.result.map_err(|failure| failure.resolved(is_nested));
+    // Only now is a place known that had to be read off a stack.
+    if let Err(failure) = &outcome.result
+        && let Some(event) = outcome.record.events.iter_mut().rfind(|event| event.kind == "fail")
+    {
+        event.fields.push(("place", failure.place.clone().into()));
+    }
     outcome
 }

@@ -25,7 +25,8 @@ use std::fmt::Write;
 
 use super::core::{CallSite, Core, Held};
 use crate::context::Life;
-use crate::outcome::FailureKind;
+use crate::outcome::{Failure, FailureKind};
+use crate::record::Value;
 use crate::time::Instant;
 
 /// How many acquisitions of one pair are remembered. A thread that repeats an acquisition counts
@@ -199,7 +200,10 @@ impl Core {
             let (first, second) = (acquisition.held.place, acquisition.taken.place);
             let _ = write!(text, "\n  {name} took {held} at {first} and then {taken} at {second}, at {at}");
         }
-        self.fail(FailureKind::Deadlock, text, Some(place));
+        let failure = Failure { place: Some(place.to_string()), ..Failure::here(FailureKind::Deadlock, text) };
+        let thread =
+            |one: &Acquisition| self.recorded_thread(&one.name, one.life, one.nanos, &[one.held, one.taken]).into();
+        self.fail_with_fields(failure, || vec![("cycle", Value::List(cycle.iter().map(thread).collect()))]);
         self.stop_here(place);
     }
 }

@@ -53,7 +53,7 @@ impl Core {
         if self.kills_pending.get() {
             self.suspend(); // Perhaps this very thread was killed.
         }
-        self.record_wait(why, place);
+        let event = self.record_wait(why, place);
         let current = self.current.get();
         {
             let mut schedule = self.schedule.borrow_mut();
@@ -72,6 +72,9 @@ impl Core {
             }
         }
         self.suspend();
+        if event != 0 {
+            self.record_wait_end(event);
+        }
         let timed_out = self.schedule.borrow().slots[current as usize].timed_out;
         if timed_out && self.config.record {
             self.record_timer(why, since, place);

@@ -146,6 +146,28 @@ fn a_wait_for_a_lock_names_the_holder() {
     assert_eq!((wait.text_of("holder"), wait.field("holder_node")), (Some("main"), Some(&Value::Nothing)));
     assert!(wait.text_of("place").unwrap().starts_with("labsim/tests/record/kinds.rs:"));
     assert_eq!(wait.node, Some(NodeId(0)));
+    assert!(wait.number_of("lock").is_some() && wait.text_of("holder_place") != wait.text_of("place"));
+    let Some(Value::Fraction(until_us)) = wait.field("until_us") else { panic!("it has no end: {wait:?}") };
+    assert!(*until_us > wait.at.as_secs_f64() * 1e6);
+}
+
+#[test]
+fn a_failure_has_the_threads_and_their_locks() {
+    let outcome = simulate(Config::seed(1).record(true), || {
+        let lock = Arc::new(Mutex::new(0));
+        let theirs = Arc::clone(&lock);
+        let _held = lock.lock();
+        Node::new("S").spawn("waiter", move || *theirs.lock() += 1);
+        (0..20).for_each(|_| thread::yield_now());
+        panic!("on purpose");
+    });
+    let wait = only(&outcome.record, "lock_wait");
+    assert_eq!(wait.field("until_us"), None);
+    let threads = serde_json::to_value(only(&outcome.record, "fail").field("threads")).unwrap();
+    let (failing, waiter) = (&threads[0], &threads[1]);
+    assert_eq!([&failing["name"], &waiter["name"], &waiter["waits_for"]], ["main", "waiter", "lock"]);
+    assert_eq!([&failing["holds"][0]["lock"], &waiter["lock"]], [wait.number_of("lock").unwrap(); 2]);
+    assert_eq!(failing["holds"][0]["place"].as_str(), wait.text_of("holder_place"));
 }
 
 /// At every step, and then never.

@@ -49,6 +49,11 @@ impl Life {
         (index, self.entries.last().map_or(self.base.1, |(term, _)| *term))
     }
 
+    /// The term and digest of the entry at an index. None if the log is shorter, or the snapshot covers it.
+    pub fn entry(&self, index: u64) -> Option<(u64, u64)> {
+        self.entries.get(self.slot(index)).copied().filter(|_| index > self.base.0)
+    }
+
     /// A whole state, from a `boot` or `state` event.
     fn whole(event: &Event) -> Self {
         let number = |name| event.number_of(name).unwrap_or_default();
@@ -137,6 +142,19 @@ impl Fold {
     pub fn joined_to(&self, server: u64) -> Vec<u64> {
         let is_joined = |peer: &u64| !self.cut.contains(&(server, *peer)) && !self.cut.contains(&(*peer, server));
         (0..self.servers.len() as u64).filter(|peer| *peer != server && is_joined(peer)).collect()
+    }
+
+    /// The servers in groups. Each is in the first group in which it reaches all others.
+    pub fn groups(&self) -> Vec<Vec<u64>> {
+        let mut groups: Vec<Vec<u64>> = Vec::new();
+        for server in 0..self.servers.len() as u64 {
+            let joined = self.joined_to(server);
+            match groups.iter_mut().find(|group| group.iter().all(|peer| joined.contains(peer))) {
+                Some(group) => group.push(server),
+                None => groups.push(vec![server]),
+            }
+        }
+        groups
     }
 
     /// Takes the next event.

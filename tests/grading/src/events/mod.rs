@@ -8,6 +8,7 @@
 //! | file | is |
 //! |---|---|
 //! | `recorder.rs` | views and messages into events |
+//! | `complete.rs` | fields that are known only when the run is over |
 //! | `fold.rs` | events into states |
 //! | `words.rs` | an event as a line to read |
 //! | `why.rs` | each change of one thing, and its cause |
@@ -35,10 +36,19 @@
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
-//! | `violation` | `rule`, `kind`, `message`, `moments_us` | a promise is broken: the run ends |
+//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission` | a promise is broken: the run ends |
+//!
+//! [`complete()`] adds these fields:
+//!
+//! | to | field | says |
+//! |---|---|---|
+//! | the last `cut`, `heal` or `link` of a moment | `groups` | which servers reach each other, if that has changed |
+//! | `timer` | `led_to` | the number of the first message or change of state that it caused, or null |
+//! | `result` | `answered_by`, `entry` | the server that answered, and the entry that it appended for the request, or null |
 //!
 //! Boundary: reads and writes events. Judges nothing.
 
+pub(crate) mod complete;
 mod fold;
 mod logs;
 mod ndjson;
@@ -49,6 +59,7 @@ pub(crate) mod testing;
 pub(crate) mod why;
 pub(crate) mod words;
 
+pub use self::complete::complete;
 pub use self::fold::{Fold, Life, node_of};
 pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_ndjson};

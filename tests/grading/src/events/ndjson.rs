@@ -18,8 +18,11 @@ use crate::check::Broken;
 ///
 /// | version | has |
 /// |---|---|
-/// | 1 | all that follows, but for |
+/// | 1 | all fields that the next row does not name |
 /// | 2 | `story` in the header; `term` and `vote` of a `saved` event; the same in `state`; `digest` of a command in `call` and `apply` |
+///
+/// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, the last three fields of a
+/// `violation`, and what [`complete`](super::complete()) adds.
 pub const VERSION: u32 = 2;
 
 /// The header of a recorded run.

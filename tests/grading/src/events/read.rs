@@ -13,7 +13,8 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::VERSION;
+use super::words::{from_micros, is, time_of};
+use super::{VERSION, complete};
 use crate::check::{Broken, Kind, PROMISES, RULES};
 
 /// A recorded run from a file.
@@ -72,7 +73,7 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
     }
     let mut ends_at = None;
     for (line, number) in lines.zip(2..) {
-        let last = record.events.last().map_or(0, |event| event.number);
+        let last = record.events.last().map_or((0, Duration::ZERO), |event| (event.number, event.at));
         let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last));
         match event {
             Ok(event) => record.events.push(event),
@@ -82,6 +83,7 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
             }
         }
     }
+    complete(&mut record, servers as usize);
     Ok(Recorded { header, record, ends_at })
 }
 
@@ -91,7 +93,7 @@ fn thread(thread: &Json) -> ThreadName {
     ThreadName { name: name.into(), node: node.map(NodeId) }
 }
 
-fn event(line: &str, last: u64) -> Result<Event, String> {
+fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> {
     let Line { number, at_us, node, thread, kind, causes, fields } =
         serde_json::from_str(line).map_err(|error| format!("this is no event: {error}"))?;
     if number <= last {
@@ -100,11 +102,13 @@ fn event(line: &str, last: u64) -> Result<Event, String> {
     if let Some(cause) = causes.iter().find(|cause| **cause >= number) {
         return Err(format!("event {number} names event {cause} as a cause"));
     }
-    let at = Duration::try_from_secs_f64(at_us / 1e6).map_err(|error| format!("at_us is {at_us}: {error}"))?;
+    let at = from_micros(at_us).ok_or_else(|| format!("at_us is {at_us}, which is no moment of a run"))?;
+    if at < last_at {
+        return Err(format!("event {number} has an earlier time than event {last}"));
+    }
     Ok(Event {
         number,
-        // Written in microseconds, and exact to the nanosecond.
-        at: Duration::from_nanos((at.as_secs_f64() * 1e9).round() as u64),
+        at,
         node: node.map(NodeId),
         thread,
         kind: kept(kind),
@@ -154,13 +158,18 @@ impl Recorded {
         usize::try_from(servers).unwrap_or_default()
     }
 
-    /// The promise that was broken, as far as the header says it.
+    /// The promise that was broken, as far as the file says it.
     pub fn broken(&self) -> Option<Broken> {
         let text = |name: &str| self.header.get(name).and_then(Json::as_str);
         let kind = Kind::ALL.into_iter().find(|kind| Some(kind.name()) == text("kind"))?;
         let evidence: Vec<u64> =
             self.header.get("evidence").and_then(|numbers| Vec::deserialize(numbers).ok()).unwrap_or_default();
+        let violation = self.record.events.iter().rfind(|event| event.kind == "violation");
+        let since = |name| time_of(violation?.field(name)?);
         Some(Broken {
+            waited_since: since("waited_since_us"),
+            sent_since: since("sent_since_us"),
+            is_omission: violation.is_some_and(|event| is(event, "is_omission")),
             rule: text("rule").and_then(|rule| RULES.into_iter().chain(PROMISES).find(|known| *known == rule)),
             moments: evidence.iter().filter_map(|number| Some(self.record.event(*number)?.at)).collect(),
             ..Broken::unnamed(kind, text("message").unwrap_or_default())

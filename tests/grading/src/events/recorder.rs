@@ -330,6 +330,9 @@ pub fn violation(broken: &Broken) {
             ("kind", broken.kind.name().into()),
             ("message", broken.message.clone().into()),
             ("moments_us", broken.moments.iter().copied().map(micros).collect::<Vec<Value>>().into()),
+            ("waited_since_us", broken.waited_since.map(micros).into()),
+            ("sent_since_us", broken.sent_since.map(micros).into()),
+            ("is_omission", broken.is_omission.into()),
         ]
     });
 }

@@ -122,12 +122,24 @@ pub(crate) fn is(event: &Event, name: &str) -> bool {
     event.field(name) == Some(&Value::Flag(true))
 }
 
-/// A moment, in whole microseconds.
+/// The moment in the field `name`; zero if it has none.
 pub(crate) fn moment(event: &Event, name: &str) -> Duration {
-    match event.field(name) {
-        Some(Value::Fraction(micros)) => Duration::from_micros(*micros as u64),
-        _ => Duration::ZERO,
+    event.field(name).and_then(time_of).unwrap_or_default()
+}
+
+/// The moment that a value has in microseconds.
+pub(crate) fn time_of(value: &Value) -> Option<Duration> {
+    match value {
+        Value::Fraction(micros) => from_micros(*micros),
+        Value::Number(micros) => from_micros(*micros as f64),
+        _ => None,
     }
+}
+
+/// Moments are written in microseconds, and are exact to the nanosecond.
+pub(crate) fn from_micros(micros: f64) -> Option<Duration> {
+    let nanos = (micros * 1000.0).round();
+    (0.0..u64::MAX as f64).contains(&nanos).then(|| Duration::from_nanos(nanos as u64))
 }
 
 fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {

@@ -10,12 +10,11 @@ use std::time::Duration;
 use labsim::record::{Event, Record};
 
 use crate::events::Fold;
+use crate::events::complete::TOGETHER;
 use crate::events::words::{names, seconds, words};
 
 /// How many faults are reported.
 const FAULTS_SHOWN: usize = 4;
-/// Links that change within this time count as one change.
-const TOGETHER: Duration = Duration::from_micros(200);
 
 /// The last faults, one per line.
 pub(super) fn last_faults(record: &Record, events: &[Event], servers: usize) -> Vec<String> {
@@ -50,15 +49,7 @@ pub(super) fn last_faults(record: &Record, events: &[Event], servers: usize) -> 
 /// Which servers reach each other: as `S1 S3 S4 | S0 | S2`.
 fn groups(fold: &Fold) -> String {
     let servers = fold.servers.len() as u64;
-    let mut groups: Vec<Vec<u64>> = Vec::new();
-    for server in 0..servers {
-        // Each server goes into the first group in which it reaches all others.
-        let joined = fold.joined_to(server);
-        match groups.iter_mut().find(|group| group.iter().all(|peer| joined.contains(peer))) {
-            Some(group) => group.push(server),
-            None => groups.push(vec![server]),
-        }
-    }
+    let groups = fold.groups();
     if let [_] = groups[..] {
         return "all servers reach each other".to_owned();
     }

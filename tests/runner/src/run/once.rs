@@ -213,8 +213,9 @@ pub(super) fn run_traced(test: &'static LabTest, seed: u64) -> (RunResult, Trace
 /// story.
 pub fn run_recorded(test: &'static LabTest, seed: u64) -> (RunResult, Record) {
     let way = Way { record: true, watching: Watching::Promises, ..Way::default() };
-    let (mut result, _, record) = attempt(test, seed, way);
+    let (mut result, _, mut record) = attempt(test, seed, way);
     let servers = test.setup.under(seed).servers;
+    grading::events::complete(&mut record, servers);
     result.story = result.broken.as_ref().map(|broken| Story::of(&record, servers, Some(broken)));
     (result, record)
 }

@@ -1,0 +1,68 @@
+//! The `fail` event of a recorded run: which threads hold which locks at that moment, and what they wait for.
+//!
+//! Boundary: reads the table of threads and writes fields. The same in words is in `threads.rs`.
+
+use super::causes::Causes;
+use super::core::{Core, Held, Why};
+use super::table::{Slot, Status};
+use crate::context::Life;
+use crate::outcome::Failure;
+use crate::record::{Class, Field, Value, fields_of};
+
+/// The most threads that the event lists.
+const THREADS_MAX: usize = 100;
+
+impl Core {
+    /// Adds the event, with `further` fields, unless the run has failed before.
+    pub(super) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
+        if self.config.record && !self.world.has_failed() {
+            let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], further()].concat();
+            self.emit(Class::Milestone, "fail", Causes::Last, fields);
+        }
+    }
+
+    /// A thread, with the locks that it held at a moment.
+    pub(super) fn recorded_thread(&self, name: &str, life: Option<Life>, nanos: u64, held: &[Held]) -> Vec<Field> {
+        let lock = |held: &Held| vec![("lock", held.serial.into()), ("place", self.recorded_place(held.place))].into();
+        vec![
+            ("name", name.to_owned().into()),
+            ("node", life.map(|life| life.node).into()),
+            ("at_us", Value::Fraction(nanos as f64 / 1000.0)),
+            ("holds", Value::List(held.iter().map(lock).collect())),
+        ]
+    }
+
+    /// The thread that fails, then those that hold a lock, then those that wait without a time-out, the longest first.
+    fn recorded_threads(&self) -> Value {
+        // A panic may come while the table is in use.
+        let Ok(schedule) = self.schedule.try_borrow() else { return Value::List(Vec::new()) };
+        let current = self.current.get();
+        let matters = |(slot, thread): &(u32, &Slot)| {
+            let is_blocked = thread.status == Status::Waiting && thread.waits_for_ever;
+            thread.status != Status::Free && (*slot == current || is_blocked || !thread.held.is_empty())
+        };
+        let mut threads: Vec<_> = (0..).zip(&schedule.slots).filter(matters).collect();
+        threads.sort_by_key(|(slot, thread)| (*slot != current, thread.held.is_empty(), thread.since));
+        Value::List(threads.iter().take(THREADS_MAX).map(|(_, thread)| self.recorded_slot(thread).into()).collect())
+    }
+
+    fn recorded_slot(&self, thread: &Slot) -> Vec<Field> {
+        if thread.status != Status::Waiting {
+            return self.recorded_thread(&thread.name, thread.life, self.now.get(), &thread.held);
+        }
+        let mut fields = self.recorded_thread(&thread.name, thread.life, thread.since, &thread.held);
+        let waits_for = match thread.why {
+            Why::Lock(serial) | Why::BehindWriter(serial) => {
+                fields.push(("lock", serial.into()));
+                "lock"
+            }
+            Why::Condvar | Why::Condition => "condvar",
+            Why::Receive | Why::Select => "receive",
+            Why::Send | Why::HandOver => "send",
+            Why::Once(_) | Why::Barrier | Why::Park | Why::Join(_) => "thread",
+            Why::Sleep | Why::World | Why::Ready | Why::Failed => "time",
+        };
+        fields.extend([("waits_for", waits_for.into()), ("place", self.recorded_place(thread.place))]);
+        fields
+    }
+}
