@@ -47,4 +47,4 @@ check: check-starter
 .PHONY: check-starter
 check-starter:
 	cargo fmt --manifest-path tests/starter/Cargo.toml --check
-	CARGO_TARGET_DIR=target/raftlab cargo clippy --release --locked --manifest-path tests/starter/Cargo.toml -- -D warnings
+	CARGO_TARGET_DIR=target/raftlab cargo clippy --locked --manifest-path tests/starter/Cargo.toml -- -D warnings
