@@ -35,6 +35,7 @@
 //! | `installed` | `index` | its service has installed a snapshot |
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
+//! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
 //! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission` | a promise is broken: the run ends |
 //!
@@ -65,7 +66,8 @@ pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_ndjson};
 pub use self::read::{Recorded, read_ndjson};
 pub use self::recorder::{
-    Recorder, amend, applies, calls, checks, explains, installs, invokes, results, returns, short_digest, violation,
+    Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,
+    violation,
 };
 pub use self::why::{chain, why};
 pub use self::words::words;

@@ -317,6 +317,11 @@ pub fn explains(order: &[usize]) {
     });
 }
 
+/// The test is over, and calls `Raft::kill` on a server.
+pub fn kills(server: usize) {
+    record::emit("kill", || vec![("server", server.into())]);
+}
+
 /// The test has made a check, and found nothing wrong.
 pub fn checks(what: impl FnOnce() -> String) {
     record::emit("check", || vec![("what", what().into())]);

@@ -64,6 +64,7 @@ pub fn words(record: &Record, event: &Event) -> String {
         },
         "cut" | "heal" => format!("link from {} to {}: {}", node("from"), node("to"), event.kind),
         "link" => format!("link from {} to {} changes", node("from"), node("to")),
+        "kill" => "the test calls `kill`".to_owned(),
         "crash" => "crashes".to_owned(),
         "deadline" if event.field("due_us") == Some(&Value::Nothing) => "its election timer is off".to_owned(),
         "deadline" => format!("its election timer will ring at {}", exactly(moment(event, "due_us"))),
@@ -142,7 +143,7 @@ pub(crate) fn from_micros(micros: f64) -> Option<Duration> {
     (0.0..u64::MAX as f64).contains(&nanos).then(|| Duration::from_nanos(nanos as u64))
 }
 
-fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
+pub(crate) fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
     let Some(Value::List(all)) = event.field(name) else { return Vec::new() };
     let text = |value: &'a Value| match value {
         Value::Text(text) => Some(&**text),

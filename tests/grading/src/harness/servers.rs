@@ -70,7 +70,10 @@ impl Lab {
         self.note_fault(format!("{:.3}s all servers are killed, and their threads should end", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
         *self.shared.trail.killed.lock() = Some(begun);
-        (0..self.count()).for_each(|server| _ = self.ask(server, |raft| raft.kill()));
+        for server in 0..self.count() {
+            crate::events::kills(server);
+            self.ask(server, |raft| raft.kill());
+        }
         self.run_for(LAST_CALL);
         for server in (0..self.count()).filter(|server| self.is_up(*server)) {
             if let Some(thread) = threads::waiting(server_id(server)).first() {

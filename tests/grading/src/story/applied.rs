@@ -4,8 +4,10 @@
 
 use labsim::record::Event;
 
-use super::causes::{self, sentence};
-use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, headline, step};
+use super::causes::contradiction;
+use super::failed::fact;
+use super::sentences::{self, sentence};
+use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, headline, named, step};
 use crate::events::node_of;
 
 /// The last things that the service received, or the two commands at one index. None if the record has none of them.
@@ -38,12 +40,40 @@ pub(super) fn received(failed: &Failed<'_>) -> Option<Story> {
         let text = format!("S{server} executes {}", event.text_of("command")?);
         Some(Fact { event: event.number, server, field: Field::Entry, index, text })
     };
-    let facts = other.and_then(|(one, another)| Some(vec![fact(one)?, fact(another)?])).unwrap_or_default();
+    let facts = other
+        .and_then(|(one, another)| Some(vec![fact(one)?, fact(another)?]))
+        .unwrap_or_else(|| contradiction(failed));
     Some(Story { facts, steps, ..Story::default() })
 }
 
+/// The entry, the commit index, the last applied index, and what the service has received: one of them does not fit.
+pub(super) fn not_as_committed(failed: &Failed<'_>) -> Option<Story> {
+    let first_of_line = |line: &str| named(line, "").filter(|_| line.contains(" its service "));
+    let server = failed.broken.message.lines().find_map(first_of_line).or(failed.server())?;
+    let life = failed.now(server)?;
+    let [commit, applied, received] = ["commit", "applied", "apply"].map(|kind| {
+        failed.last(server, |event| event.kind == kind || event.kind == "boot").filter(|event| event.kind == kind)
+    });
+    let given = received.and_then(|event| event.number_of("index"));
+    let other = match given {
+        _ if life.applied > life.commit => Some(format!("its commit index is {}", life.commit)),
+        Some(given) if given < life.applied && failed.broken.is_omission => {
+            Some(format!("its service has entries up to {given}"))
+        }
+        _ => None,
+    };
+    let own = format!("S{server}'s last applied index is {}", life.applied);
+    let both = |(event, other)| vec![fact(event, Field::Message, own), fact(event, Field::Message, other)];
+    let index = given.filter(|_| failed.just(server, &["apply"]).is_some()).unwrap_or(life.applied);
+    let steps = [commit, applied, received].map(|event| received_by(event?));
+    Some(failed.story(
+        steps.into_iter().chain([failed.stored(server, index, failed.end)]),
+        applied.zip(other).map_or_else(|| contradiction(failed), both),
+    ))
+}
+
 fn received_by(event: &Event) -> Option<Step> {
-    Some(step(event, sentence(event).or_else(|| causes::fact(event))?))
+    Some(step(event, sentence(event).or_else(|| sentences::evidence(event))?))
 }
 
 #[cfg(test)]

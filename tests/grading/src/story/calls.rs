@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use labsim::record::{Event, Record};
 use raft::EntryId;
 
+use super::failed::fact;
 use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::node_of;
 use crate::events::why::origin;
@@ -76,9 +77,15 @@ pub(super) fn calls(failed: &Failed<'_>) -> Option<Story> {
         before.iter().filter(is_meant).take(CALLS_SHOWN).map(|invoke| Served::find(record, before, invoke)).collect();
     // The last call is the one with the wrong answer.
     let reader = calls.last()?.answered().map(|(one, ..)| one.server);
-    let verdict = calls.iter().filter_map(|call| call.verdict(reader)).min();
+    // A call may be in the log twice. Only a client's answer shows that it was executed twice.
+    let is_shown = |verdict: &Verdict| {
+        broken.rule == Some("ExactlyOnce") || !matches!(verdict, Verdict::Twice | Verdict::TwiceBesideSnapshot)
+    };
+    let verdict = calls.iter().filter_map(|call| call.verdict(reader)).filter(is_shown).min();
+    let wrong = calls.iter().find(|call| call.verdict(reader) == verdict);
     let mut story = Story {
         steps: calls.iter().flat_map(|call| call.describe(record, reader, verdict)).collect(),
+        facts: wrong.and_then(|call| call.facts(verdict?)).unwrap_or_default(),
         mistake: verdict.map(|verdict| format!("{verdict:?}")),
         ..Story::default()
     };
@@ -138,11 +145,9 @@ fn old_answer(story: &mut Story, (write, read): (&Served<'_>, &Served<'_>), read
         Some(Verdict::NotInLog) => format!("{needs}; or it takes the read through the log"),
         _ => needs.to_owned(),
     });
-    let fact =
-        |event: &Event, server, text| Fact { event: event.number, server, field: Field::Message, index: None, text };
     story.facts = vec![
-        fact(wrote, writer.server, format!("S{} has applied up to {has}", writer.server)),
-        fact(reply, *server, format!("S{server} answers later, and has applied up to {applied}")),
+        fact(wrote, Field::Message, format!("S{} has applied up to {has}", writer.server)),
+        fact(reply, Field::Message, format!("S{server} answers later, and has applied up to {applied}")),
     ];
 }
 
@@ -213,6 +218,26 @@ impl<'a> Served<'a> {
             _ if self.parted(reader).is_some() => Some(Verdict::TwiceBesideSnapshot),
             _ => Some(Verdict::Twice),
         }
+    }
+
+    /// What the client knows of its call, and what became of it in the log.
+    fn facts(&self, verdict: Verdict) -> Option<Vec<Fact>> {
+        let (answered, reply, _) = self.answered()?;
+        let mut kept = self.tries.iter().filter(|one| one.replaced.is_none()).filter_map(|one| one.entry);
+        let both = match verdict {
+            Verdict::Replaced => [
+                (answered.replaced?.0, format!("the call's entry {} is replaced", answered.entry?.1.index)),
+                (reply, "the client gets an answer that it accepts".to_owned()),
+            ],
+            Verdict::Twice | Verdict::TwiceBesideSnapshot => {
+                let ((_, first), (again, second)) = (kept.next()?, kept.next()?);
+                let twice =
+                    format!("it is appended as entries {} and {}, and takes effect again", first.index, second.index);
+                [(self.invoke, "the client makes the call once".to_owned()), (again, twice)]
+            }
+            Verdict::NotInLog => return None,
+        };
+        Some(both.map(|(event, text)| fact(event, Field::Message, text)).into())
     }
 
     /// The event that carried the answer; the last one if there is none.
@@ -323,7 +348,10 @@ fn entries(event: &Event) -> Vec<EntryId> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
+    use crate::check::{Broken, Kind};
     use crate::events::testing::Written;
 
     /// A client on node 2 makes a call, and sends requests for it to servers.
@@ -440,6 +468,20 @@ mod tests {
                 "11 S0 has not answered",
             ]
         );
+    }
+
+    #[test]
+    fn a_call_is_said_to_be_executed_twice_only_if_a_client_saw_that_3a() {
+        for (rule, is_said) in [("ExactlyOnce", true), ("Linearizable", false)] {
+            let mut call = Call::new();
+            let arrivals = [1, 2].map(|number| call.asks(0, number));
+            (1..).zip(arrivals).for_each(|(index, arrival)| _ = call.written.appends(0, arrival, index, &[1]));
+            call.answers(0, 2, arrivals[1]);
+            call.written.add(2, "violation", 0, &[]);
+            let broken = Broken::new(Kind::NotLinearizable, rule, "").since([Duration::from_millis(call.invoke)]);
+            let story = Story::of(&call.written.record(), 2, Some(&broken));
+            assert_eq!((story.headline.contains("twice"), story.facts.len() == 2), (is_said, is_said), "{story:?}");
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What there is to see in a run that passed: leaders, split votes, repaired logs, and crashes.
+//! What there is to see in a run that passed: leaders, split votes, repaired logs, crashes, and partitions.
 //!
 //! Boundary: as `mod.rs`.
 
@@ -10,7 +10,7 @@ use super::{Step, step};
 use crate::events::words::names;
 use crate::events::{Fold, node_of};
 
-/// The most chapters. Of more, those of leaders remain.
+/// The most chapters. Of more, partitions are left out first, and then all but leaders.
 const CHAPTERS_MAX: usize = 40;
 
 pub(super) fn chapters(record: &Record, servers: usize) -> Vec<Step> {
@@ -20,6 +20,9 @@ pub(super) fn chapters(record: &Record, servers: usize) -> Vec<Step> {
     let mut candidates: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
     let mut chapter = |event: &Event| {
         fold.step(event);
+        if event.field("groups").is_some() {
+            return Some(step(event, partition(&fold)));
+        }
         let server = node_of(event)?;
         let text = match event.kind {
             "role" if is_won(&event) => format!("S{server} leads term {}", event.number_of("term")?),
@@ -45,10 +48,18 @@ pub(super) fn chapters(record: &Record, servers: usize) -> Vec<Step> {
     };
     let mut all: Vec<Step> = record.events.iter().filter_map(&mut chapter).collect();
     if all.len() > CHAPTERS_MAX {
+        all.retain(|step| record.event(step.event).is_some_and(|event| event.field("groups").is_none()));
+    }
+    if all.len() > CHAPTERS_MAX {
         all.retain(|step| step.text.contains(" leads "));
     }
     all.truncate(CHAPTERS_MAX);
     all
+}
+
+fn partition(fold: &Fold) -> String {
+    let groups: Vec<String> = fold.groups().iter().map(|group| names(group, " ")).collect();
+    if groups.len() == 1 { "All links are up".to_owned() } else { format!("A partition: {}", groups.join(" | ")) }
 }
 
 /// True if a server could be elected: with itself, it reaches more than half of all.

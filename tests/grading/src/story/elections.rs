@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use labsim::record::Event;
 
 use super::contacts::Election;
+use super::sentences::listed;
 use super::{Fact, Failed, Field, Relation, Story, step};
+use crate::events::complete::TOGETHER;
 use crate::events::node_of;
-use crate::events::words::names;
 
 /// Two intervals count as equal if they differ by less.
 const ALIKE_US: u128 = 3_000;
@@ -34,8 +35,13 @@ pub(super) fn without_leader(failed: &Failed<'_>) -> Option<Story> {
         }
     }
     let fault = failed.before.iter().rev().find(|event| event.at <= since && matches!(event.kind, "cut" | "crash"));
+    // A fault that was repaired before the wait began explains nothing.
+    let is_over = |fault: &Event| {
+        let repairs = if fault.kind == "cut" { "heal" } else { "restart" };
+        failed.before.iter().any(|event| event.kind == repairs && event.at > fault.at + TOGETHER && event.at <= since)
+    };
     let mut steps = Vec::new();
-    steps.extend(fault.and_then(|fault| match fault.kind {
+    steps.extend(fault.filter(|fault| !is_over(fault)).and_then(|fault| match fault.kind {
         "crash" => Some(step(fault, format!("S{} crashes", node_of(fault)?))),
         _ => Some(step(fault, cut_off(failed, fault)?)),
     }));
@@ -73,7 +79,7 @@ fn round(failed: &Failed<'_>, term: u64, votes: &[&Event]) -> String {
             format!("S{candidate} becomes a candidate in term {term}, and asks no server for its vote")
         }
         ([candidate], _) => format!("S{candidate} becomes a candidate in term {term}"),
-        _ => format!("{} become candidates in term {term}; each votes for itself", names(&candidates, " and ")),
+        _ => format!("{} become candidates in term {term}; each votes for itself", listed(&candidates)),
     }
 }
 
@@ -86,7 +92,7 @@ fn cut_off(failed: &Failed<'_>, fault: &Event) -> Option<String> {
         [] => None,
         [one] => Some(format!("S{one} is cut off from the others")),
         all if all.len() == failed.servers => Some("No majority of servers is connected".to_owned()),
-        all => Some(format!("{} are cut off from a majority", names(all, " and "))),
+        all => Some(format!("{} are cut off from a majority", listed(all))),
     }
 }
 

@@ -6,7 +6,8 @@
 use labsim::record::{Event, Record};
 
 use super::causes::contradiction;
-use super::{Failed, STEPS_MAX, Step, Story, headline, named, step};
+use super::failed::fact;
+use super::{Failed, Field, STEPS_MAX, Step, Story, headline, named, step};
 use crate::check::Kind;
 use crate::events::why::origin;
 use crate::events::words::{numbers, seconds};
@@ -39,6 +40,36 @@ pub(super) fn index_went_wrong(failed: &Failed<'_>) -> Option<Story> {
     steps.drain(..steps.len().saturating_sub(STEPS_MAX - 1));
     steps.push(failed.last_step(headline(failed.broken)));
     Some(Story { beside, steps, facts: contradiction(failed), ..Story::default() })
+}
+
+/// A term or an index of a server is lower than it was.
+pub(super) fn gone_back(failed: &Failed<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let (then, now) =
+        (failed.life(server, failed.before.iter().rfind(|event| event.at < failed.end.at)?)?, failed.now(server)?);
+    let values = [
+        ("term", "term", then.term, now.term),
+        ("commit", "commit index", then.commit, now.commit),
+        ("applied", "last applied index", then.applied, now.applied),
+        ("snapshot", "snapshot's last index", then.base.0, now.base.0),
+    ];
+    let (kind, name, was, is) = values.into_iter().find(|(.., was, is)| is < was)?;
+    let fall = failed.just(server, &[kind])?;
+    let rise =
+        failed.last(server, |event| (event.kind == kind || event.kind == "boot") && event.number < fall.number)?;
+    let before = format!("S{server}'s {name} is {was}");
+    let mut occasion = failed.occasion(fall);
+    let offered = origin(failed.record, fall).and_then(|cause| match kind {
+        "term" => cause.number_of("term").filter(|_| cause.field("prev").is_some()),
+        "commit" => cause.number_of("leader_commit"),
+        _ => None,
+    });
+    if let Some((step, offered)) = occasion.as_mut().zip(offered) {
+        step.text += &format!(", with {name} {offered}");
+    }
+    let facts =
+        vec![fact(rise, Field::Message, before.clone()), fact(fall, Field::Message, format!("later it is {is}"))];
+    Some(failed.story([Some(step(rise, before)), occasion], facts))
 }
 
 /// The oddities in a server's state, and the changes that led to them.
@@ -128,10 +159,16 @@ fn index_of(event: &Event, peer: u64, field: &str) -> Option<u64> {
 /// The answer that caused an event, and its request.
 fn answer(record: &Record, events: &[Event], event: &Event) -> Option<String> {
     let answer = origin(record, event).filter(|cause| cause.text_of("leg") == Some("reply"))?;
-    let success = answer.field("success")?;
     let is_request = |event: &&Event| event.kind == "send" && event.number_of("call") == answer.number_of("call");
     let request = events.iter().find(is_request)?;
     let (sent, prev) = (seconds(request.at), request.number_of("prev").unwrap_or_default());
+    let Some(success) = answer.field("success") else {
+        return Some(format!(
+            ", by its answer to the {} of term {}, sent at {sent}",
+            request.text_of("method")?,
+            request.number_of("term")?
+        ));
+    };
     Some(if *success == true.into() {
         let last = prev + numbers(request, "terms").len() as u64;
         format!(", by its yes to the request sent at {sent}, which went up to entry {last}")

@@ -3,7 +3,14 @@
 //!
 //! | file | has |
 //! |---|---|
+//! | `rules.rs` | for each rule, the functions that find its steps |
+//! | `failed.rs`, `sentences.rs` | what those have in common: questions to the record, and events in words |
 //! | `entries.rs` | the steps to an entry that is committed without the right to |
+//! | `logs.rs` | a log that changes wrongly, or differs from another one |
+//! | `roles.rs` | a wrong change of role, and a request that does not fit its sender |
+//! | `disks.rs` | a promise that is not on disk, or is forgotten |
+//! | `threads.rs` | locks, and threads that wait in vain or never |
+//! | `progress.rs` | an entry that does not get to a follower |
 //! | `answers.rs` | those to an answer that comes too late |
 //! | `votes.rs` | a second vote, a leader with too few votes, two leaders of one term |
 //! | `requests.rs` | a request that was answered wrongly |
@@ -29,16 +36,24 @@ mod calls;
 mod causes;
 mod chapters;
 mod contacts;
+mod disks;
 mod elections;
 mod entries;
+mod failed;
 mod faults;
 mod indexes;
+mod logs;
+mod progress;
 mod requests;
+mod roles;
+mod rules;
+mod sentences;
 mod snapshots;
 mod table;
 mod terms;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod timers;
 mod traffic;
 mod votes;
@@ -48,15 +63,16 @@ use std::time::Duration;
 use labsim::record::{Event, Record};
 use serde::{Deserialize, Serialize};
 
-use self::contacts::Contacts;
+use self::failed::Failed;
 use self::stepped as step;
 use crate::check::{Broken, Kind, often, says};
-use crate::events::{Fold, Life, node_of};
 
 /// The most steps to a failure.
 const STEPS_MAX: usize = 5;
 /// The longest headline that is taken from a message.
-const HEADLINE_CHARS_MAX: usize = 110;
+const HEADLINE_CHARS_MAX: usize = 130;
+/// A longer headline loses its explanation, if it has one.
+const CLAUSE_CHARS_MAX: usize = 110;
 
 /// What happened, in short.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -83,6 +99,27 @@ pub struct Story {
     pub faults: Vec<String>,
     /// The mistake of a service, if it is visible: the same bug gives the same text.
     pub mistake: Option<String>,
+    /// The threads of a deadlock; a page draws them in place of the facts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lock_orders: Vec<LockOrder>,
+}
+
+/// The order in which a thread takes two locks.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct LockOrder {
+    /// The name of the thread.
+    pub thread: String,
+    /// The lock that it holds, and the one that it takes then.
+    pub locks: [NamedLock; 2],
+}
+
+/// A lock in a story.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct NamedLock {
+    /// `lock A`, `lock B`, and so on.
+    pub name: String,
+    /// The source line that takes it.
+    pub place: String,
 }
 
 /// How two facts contradict each other.
@@ -140,109 +177,12 @@ pub struct Step {
 
 /// A step at an event.
 pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
-    // The column is of no use.
-    let line = |place: &str| place.rsplit_once(':').map_or(place, |(line, _)| line).to_owned();
     Step { event: event.number, at: event.at, text: text.into(), place: event.text_of("place").map(line) }
 }
 
-/// A failed run.
-struct Failed<'a> {
-    record: &'a Record,
-    servers: usize,
-    broken: &'a Broken,
-    /// The events before the failure.
-    before: &'a [Event],
-    /// The failure.
-    end: &'a Event,
-    /// The servers at the failure, and their messages.
-    fold: Fold,
-    contacts: Contacts,
-    /// The state of each server when it last crashed.
-    crashed: Vec<Option<Life>>,
-}
-
-impl<'a> Failed<'a> {
-    /// None if nothing was recorded.
-    fn new(record: &'a Record, servers: usize, broken: &'a Broken) -> Option<Self> {
-        let is_end = |event: &Event| event.kind == "violation" || event.kind == "fail";
-        let at = record.events.iter().rposition(is_end).or(record.events.len().checked_sub(1))?;
-        let (before, end) = (&record.events[..at], &record.events[at]);
-        let (mut fold, mut contacts) = (Fold::new(servers), Contacts::new(servers));
-        let mut crashed = vec![None; servers];
-        for event in before {
-            contacts.step(record, &fold, event);
-            if let Some(server) = fold.server_of(event).filter(|_| event.kind == "crash") {
-                crashed[server] = fold.servers[server].clone();
-            }
-            fold.step(event);
-        }
-        Some(Self { record, servers, broken, before, end, fold, contacts, crashed })
-    }
-
-    /// The servers right after an event.
-    fn fold_after(&self, event: &Event) -> Fold {
-        let mut fold = Fold::new(self.servers);
-        let events = self.record.events.iter().take_while(|other| other.number <= event.number);
-        events.for_each(|event| fold.step(event));
-        fold
-    }
-
-    /// The state of a server right after an event.
-    fn life(&self, server: u64, after: &Event) -> Option<Life> {
-        self.fold_after(after).servers.get_mut(usize::try_from(server).ok()?)?.take()
-    }
-
-    /// The server that caused the failure. Any thread may notice that something was not done: then the message begins
-    /// with the server.
-    fn server(&self) -> Option<u64> {
-        let node = self.end.node.map(|node| node.0.into());
-        let is_server = |server: &u64| (*server as usize) < self.servers;
-        node.filter(is_server)
-            .filter(|_| !self.broken.is_omission)
-            .or_else(|| named(&self.broken.message, "").filter(is_server))
-    }
-
-    /// The last event of a server before the failure for which `is_it` holds.
-    fn last(&self, server: u64, is_it: impl Fn(&Event) -> bool) -> Option<&'a Event> {
-        self.before.iter().rev().find(|event| node_of(event) == Some(server) && is_it(event))
-    }
-
-    /// When the leader of a term lost its office: it crashed or gave up.
-    fn end_of_office(&self, server: u64, since: &Event) -> Option<&'a Event> {
-        self.before.iter().find(|event| {
-            let is_end = event.kind == "crash" || event.kind == "role" && event.text_of("role") != Some("leader");
-            event.number > since.number && node_of(event) == Some(server) && is_end
-        })
-    }
-
-    /// The step that breaks the rule.
-    fn last_step(&self, text: String) -> Step {
-        Step { place: None, ..step(self.end, text) }
-    }
-
-    /// The headline, facts and steps.
-    fn outline(&self) -> Story {
-        let special = match self.broken.rule {
-            Some("Leaders.4") => entries::committed_too_early(self),
-            Some("StaleReply") => answers::stale(self).or_else(|| votes::miscounted(self)),
-            Some("OneVotePerTerm") => votes::second_vote(self),
-            Some("Candidates.2") => votes::miscounted(self),
-            Some("Figure3.ElectionSafety") => votes::two_leaders(self),
-            Some("Leaders.1") => traffic::silent(self),
-            Some("Followers.2" | "Candidates.4") => timers::set(self),
-            Some("AllServers.2" | "Candidates.3") => terms::ignored(self),
-            Some("ApplyOrder" | "Figure3.StateMachineSafety") => applied::received(self),
-            Some("SnapshotMatches") => snapshots::wrong_snapshot(self),
-            _ => None,
-        };
-        special
-            .or_else(|| indexes::index_went_wrong(self))
-            .or_else(|| requests::answered_wrongly(self))
-            .or_else(|| calls::calls(self))
-            .or_else(|| elections::without_leader(self))
-            .or_else(|| traffic::too_much(self))
-            .unwrap_or_else(|| causes::along_causes(self))
-    }
+/// A place in a source without its column, which is of no use. One that was read off a stack has none.
+fn line(place: &str) -> String {
+    place.rsplit_once(':').map(|(line, _)| line).filter(|line| line.contains(':')).unwrap_or(place).to_owned()
 }
 
 impl Story {
@@ -264,17 +204,13 @@ impl Story {
         let Some(failed) = Failed::new(record, servers, broken) else {
             return Self { headline: headline(broken), ..Self::default() };
         };
-        let mut story = failed.outline();
+        let mut story = rules::outline(&failed);
         if story.headline.is_empty() {
-            story.headline = match (broken.rule, failed.server()) {
-                (Some("PersistedBeforePromised"), Some(server)) => {
-                    format!("S{server} promises what its disk does not have")
-                }
-                _ => headline(broken),
-            };
+            story.headline = headline(broken);
         }
         story.rule = broken.rule.map(says).filter(|sentence| !sentence.is_empty()).map(str::to_owned);
         story.hint = story.hint.or_else(|| often(broken.rule?));
+        story.since_us = story.since_us.or_else(|| u64::try_from(broken.waited_since?.as_micros()).ok());
         let is_late = broken.waited_since.is_some() || matches!(broken.kind, Kind::Liveness | Kind::Stuck);
         story.servers = table::table(&failed, is_late);
         if is_late {
@@ -290,7 +226,12 @@ impl Story {
 
 /// The server that a message names right after these words.
 fn named(message: &str, words: &str) -> Option<u64> {
-    let (_, rest) = message.split_once(&format!("{words}S"))?;
+    number_after(message, &format!("{words}S"))
+}
+
+/// The number right after these words.
+fn number_after(message: &str, words: &str) -> Option<u64> {
+    let (_, rest) = message.split_once(words)?;
     rest.split(|other: char| !other.is_ascii_digit()).next()?.parse().ok()
 }
 
@@ -299,11 +240,12 @@ fn headline(broken: &Broken) -> String {
     let line = broken.message.lines().next().unwrap_or_default();
     let is_name = |word: &str| word.eq_ignore_ascii_case(broken.kind.name());
     let line = line.split_once(": ").filter(|(first, _)| is_name(first)).map_or(line, |(_, rest)| rest);
-    let clause = line.split("; ").next().unwrap_or(line);
+    let clause = line.split("; ").next().and_then(|clause| clause.split(", taken at ").next()).unwrap_or(line);
     let whole = without_times(clause);
-    // What follows a colon explains it.
-    let is_long = whole.chars().count() > HEADLINE_CHARS_MAX;
-    let text = whole.split_once(": ").filter(|_| is_long).map_or(&*whole, |(text, _)| text);
+    // What follows a colon explains it, and a step has the place in the source.
+    let is_long = whole.chars().count() > CLAUSE_CHARS_MAX;
+    let text =
+        whole.split_once(": ").or(whole.split_once(", at ")).filter(|_| is_long).map_or(&*whole, |(text, _)| text);
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
     shortened(&(first + chars.as_str()), HEADLINE_CHARS_MAX)
@@ -337,7 +279,8 @@ fn shortened(text: &str, chars_max: usize) -> String {
 
 /// Of more steps than there may be, the first two and the last ones.
 fn at_most(mut steps: Vec<Step>) -> Vec<Step> {
-    steps.sort_by_key(|step| step.event);
+    steps.sort_by_key(|step| (step.event, step.at));
+    steps.dedup();
     if steps.len() > STEPS_MAX {
         steps.drain(2..steps.len() + 2 - STEPS_MAX);
     }

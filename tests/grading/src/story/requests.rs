@@ -4,14 +4,13 @@
 
 use labsim::record::Event;
 
-use super::{Fact, Failed, Field, Step, Story, headline, step};
+use super::failed::fact;
+use super::sentences::{entry, log, said};
+use super::{Fact, Failed, Field, Story};
 use crate::events::Life;
 use crate::events::node_of;
 use crate::events::why::origin;
 use crate::events::words::numbers;
-
-/// The rules for those who receive a request.
-const RULES: [&str; 3] = ["AppendEntries.", "RequestVote.", "InstallSnapshot."];
 
 /// What a request says, and what its receiver has instead.
 struct Conflict {
@@ -21,79 +20,64 @@ struct Conflict {
     index: Option<u64>,
 }
 
-/// From the receiver's own state to its wrong answer. None if no request led to it, or if the two do not differ.
+/// From the receiver's own state to its wrong answer. None if no request led to it.
 pub(super) fn answered_wrongly(failed: &Failed<'_>) -> Option<Story> {
-    let rule = failed.broken.rule.filter(|rule| RULES.iter().any(|prefix| rule.starts_with(prefix)))?;
     let server = failed.server()?;
     let is_request = |event: &&Event| event.kind == "deliver" && event.text_of("leg") == Some("request");
-    let arrival =
-        origin(failed.record, failed.end).filter(is_request).filter(|event| node_of(event) == Some(server))?;
+    // A handler has one request. Another thread that answers was woken by one.
+    let own = failed.before.iter().filter(is_request).rfind(|event| event.thread == failed.end.thread);
+    let arrival = own
+        .or_else(|| origin(failed.record, failed.end).filter(is_request))
+        .filter(|event| node_of(event) == Some(server))?;
     let (from, term) = (arrival.number_of("from")?, arrival.number_of("term")?);
     let own = failed.life(server, arrival)?;
-    let conflict = match rule {
-        "AppendEntries.5" => committed(failed, arrival)?,
-        _ => conflict(arrival, &own, server).or_else(|| removed(failed, arrival))?,
+    let answer = failed.just(server, &["send"]);
+    let conflict = match failed.broken.rule {
+        Some("AppendEntries.5") => committed(failed, arrival),
+        _ if answer.is_some_and(is_refusal) => agreement(arrival, &own, server),
+        Some("AppendEntries.3") => removed(failed, arrival).or_else(|| conflict(arrival, &own, server)),
+        _ => conflict(arrival, &own, server),
     };
 
-    let mut steps = Vec::new();
     // How the receiver came to what it has.
-    let had = match conflict.index {
-        Some(index) => stored(failed, server, index, arrival),
-        None if own.term > term => {
-            let is_term = |event: &&Event| event.kind == "term" && event.number < arrival.number;
-            let reached = failed.before.iter().rev().filter(is_term).find(|event| node_of(event) == Some(server));
-            reached.map(|event| step(event, format!("S{server} is in term {} now", own.term)))
-        }
-        None => None,
+    let had = match conflict.as_ref().and_then(|conflict| conflict.index) {
+        _ if own.term > term => failed.role(server, arrival),
+        Some(index) if index > own.base.0 => failed.stored(server, index, arrival),
+        _ => None,
     };
-    steps.extend(had);
-    let is_role =
-        |event: &&Event| event.kind == "role" && event.number_of("term") == Some(term) && event.number < arrival.number;
-    let role = failed.before.iter().rev().filter(is_role).find(|event| node_of(event) == Some(from));
-    steps.extend(role.and_then(|role| {
-        let what = match role.text_of("role")? {
-            "leader" => "becomes the leader of",
-            "candidate" => "becomes a candidate in",
-            _ => return None,
-        };
-        Some(step(role, format!("S{from} {what} term {term}")))
-    }));
-    steps.push(step(arrival, asked(arrival)?));
-    steps.push(failed.last_step(headline(failed.broken)));
-    steps.sort_by_key(|step| step.event);
-
-    let fact = |text, index| Fact { event: arrival.number, server, field: Field::Entry, index, text };
-    let facts = vec![fact(conflict.asked, None), fact(conflict.own, conflict.index)];
-    Some(Story { facts, steps, ..Story::default() })
+    let has_snapshot = arrival.number_of("prev").is_some_and(|prev| prev <= own.base.0);
+    let snapshot =
+        failed.last(server, |event| has_snapshot && event.kind == "snapshot" && event.number < arrival.number);
+    let is_role = |event: &Event| {
+        let is_senders = event.kind == "role" && event.text_of("role") != Some("follower");
+        is_senders && event.number_of("term") == Some(term) && event.number < arrival.number
+    };
+    let events = [snapshot, failed.last(from, is_role), Some(arrival)];
+    let facts = conflict.map_or_else(Vec::new, |Conflict { asked, own, index }| {
+        vec![fact(arrival, Field::Message, asked), Fact { index, ..fact(arrival, Field::Entry, own) }]
+    });
+    Some(failed.story(events.map(|event| said(failed.record, event?)).into_iter().chain([had]), facts))
 }
 
-/// The request, as its receiver sees it.
-fn asked(arrival: &Event) -> Option<String> {
-    let number = |name| arrival.number_of(name);
-    let (from, to, term) = (number("from")?, number("to")?, number("term")?);
-    let count = numbers(arrival, "terms").len() as u64;
-    Some(match arrival.text_of("method")? {
-        "RequestVote" => {
-            let last = entry(number("last")?, number("last_term")?);
-            format!("S{from} asks S{to} for its vote in term {term}, and has {last} as its last entry")
-        }
-        "AppendEntries" => {
-            let (prev, prev_term) = (number("prev")?, number("prev_term")?);
-            let what = match count {
-                0 => "a heartbeat".to_owned(),
-                1 => format!("entry {}", prev + 1),
-                _ => format!("entries {} to {}", prev + 1, prev + count),
-            };
-            let after = if prev == 0 { String::new() } else { format!(", after {}", entry(prev, prev_term)) };
-            format!("S{from} sends S{to} {what}{after}")
-        }
-        "InstallSnapshot" => format!("S{from} sends S{to} a snapshot up to entry {}", number("last")?),
-        _ => return None,
+/// True if an answer says no.
+pub(super) fn is_refusal(answer: &Event) -> bool {
+    answer.field("success").or(answer.field("granted")) == Some(&false.into())
+}
+
+/// The receiver refuses a request although its log gives no reason to.
+fn agreement(arrival: &Event, own: &Life, server: u64) -> Option<Conflict> {
+    let id = |index, term| arrival.number_of(index).zip(arrival.number_of(term));
+    if let Some((index, term)) = id("prev", "prev_term") {
+        let has = own.base == (index, term) || own.entry(index).is_some_and(|(own, _)| own == term);
+        let asked = format!("S{server} refuses a request that comes after {}", entry(index, term));
+        return has.then(|| Conflict { asked, own: format!("S{server} has that entry"), index: Some(index) });
+    }
+    let ((index, term), (own_index, own_term)) = (id("last", "last_term")?, own.last());
+    ((term, index) >= (own_term, own_index)).then(|| Conflict {
+        asked: format!("no vote for {}", log((index, term))),
+        own: format!("S{server} has {}, which is no more up to date", log(own.last())),
+        index: Some(own_index),
     })
-}
-
-fn entry(index: u64, term: u64) -> String {
-    if index == 0 { "nothing".to_owned() } else { format!("entry {index} of term {term}") }
 }
 
 /// In what a request and its receiver differ.
@@ -104,10 +88,7 @@ fn conflict(arrival: &Event, own: &Life, server: u64) -> Option<Conflict> {
         let asked = format!("the request is of term {term}");
         return Some(Conflict { asked, own: format!("S{server} is in term {}", own.term), index: None });
     }
-    let has = |index: u64| {
-        let slot = usize::try_from(index.checked_sub(own.base.0 + 1)?).ok()?;
-        own.entries.get(slot).map(|(term, _)| *term)
-    };
+    let has = |index| own.entry(index).map(|(term, _)| term);
     match arrival.text_of("method")? {
         "RequestVote" => {
             let theirs = (number("last_term"), number("last"));
@@ -164,23 +145,10 @@ fn committed(failed: &Failed<'_>, arrival: &Event) -> Option<Conflict> {
 /// The first entry that the receiver has removed, although the request has no other in its place.
 fn removed(failed: &Failed<'_>, arrival: &Event) -> Option<Conflict> {
     let server = failed.server()?;
-    let removal = failed.last(server, |event| event.kind == "truncate" && event.number > arrival.number)?;
+    let removal = failed.just(server, &["truncate"]).filter(|event| event.number > arrival.number)?;
     let index = removal.number_of("from")?;
     let asked = format!("the request has no other entry {index}");
     Some(Conflict { asked, own: format!("S{server} removes entry {index}"), index: Some(index) })
-}
-
-/// When a server stored the entry that it had at this index before an event.
-fn stored(failed: &Failed<'_>, server: u64, index: u64, before: &Event) -> Option<Step> {
-    let covers = |event: &&Event| {
-        let first = event.number_of("from").unwrap_or_default();
-        let count = numbers(event, "terms").len() as u64;
-        event.kind == "append" && event.number < before.number && (first..first + count).contains(&index)
-    };
-    let append = failed.before.iter().rev().filter(covers).find(|event| node_of(event) == Some(server))?;
-    let at = usize::try_from(index - append.number_of("from")?).ok()?;
-    let term = *numbers(append, "terms").get(at)?;
-    Some(step(append, format!("S{server} adds {} to its log", entry(index, term))))
 }
 
 #[cfg(test)]
@@ -245,7 +213,7 @@ mod tests {
                 vec![
                     "S1 adds entry 3 of term 1 to its log",
                     "S0 becomes a candidate in term 2",
-                    "S0 asks S1 for its vote in term 2, and has entry 2 of term 1 as its last entry",
+                    "S0 asks S1 for its vote in term 2, and has a log that ends with entry 2 of term 1",
                     "S1 accepts it",
                 ],
                 vec!["the candidate's last entry: entry 2 of term 1", "S1's last entry: entry 3 of term 1"]

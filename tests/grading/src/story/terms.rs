@@ -4,7 +4,7 @@
 
 use labsim::record::Event;
 
-use super::causes::heard;
+use super::sentences::heard;
 use super::{Fact, Failed, Field, Story, headline, step};
 use crate::events::node_of;
 

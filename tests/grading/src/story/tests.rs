@@ -2,6 +2,9 @@
 //!
 //! Boundary: which events are chosen, and what is said of them.
 
+mod of_servers;
+mod of_threads;
+
 use labsim::record::Value;
 
 use super::*;
@@ -248,7 +251,7 @@ fn an_unsaved_promise_is_reported_with_its_causes_2c() {
     let broken = Broken::new(Kind::PromisedBeforePersisted, "PersistedBeforePromised", "S0 promises");
     assert_eq!(
         texts(&end(written, 0, sent, &broken.since([Duration::from_millis(sent)]))),
-        ["S1 asks S0 for its vote in term 4", "S0 votes for S1 in term 4", "S0 promises"]
+        ["S1 asks S0 for its vote in term 4", "S0 votes for S1 in term 4, in memory only", "S0 promises"]
     );
 }
 
@@ -315,7 +318,7 @@ fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
             "S0 becomes the leader of term 2",
             "S0 sends S2 its last message",
             "S0 calls S1, and has no answer yet",
-            "S0 has sent S2 nothing more",
+            "S0 has sent S2 nothing for 3 ms",
         ]
     );
 }
@@ -329,21 +332,6 @@ fn other_failures_have_their_causes_and_the_halves_of_their_message() {
     let story = end(written, 1, 0, &broken.since([Duration::from_millis(vote)]));
     assert_eq!(texts(&story), ["S1 crashes", "S1 votes for S0 in term 3", "S1's term was 3, and is 2"]);
     assert_eq!(facts(&story), ["S1's term was 3", "is 2"]);
-}
-
-#[test]
-fn two_orders_of_two_locks_stand_beside_each_other() {
-    let message = "deadlock: `elections` of S0 and `RequestVote` of S0 take two locks in opposite orders\n  \
-                   `elections` of S0 took the first one at raft/src/election.rs:61:32 and then the second one at \
-                   raft/src/election.rs:62:28, at 0.810s\n  `RequestVote` of S0 took the second one at \
-                   raft/src/election.rs:87:14 and then the first one at raft/src/election.rs:88:37, at 0.305s";
-    assert_eq!(
-        facts(&end(begun(), 0, 0, &Broken::new(Kind::Deadlock, "Deadlock", message))),
-        [
-            "`elections` of S0 takes the first at election.rs:61, then the second at election.rs:62",
-            "`RequestVote` of S0 takes the second at election.rs:87, then the first at election.rs:88",
-        ]
-    );
 }
 
 #[test]

@@ -9,11 +9,14 @@ use std::time::Duration;
 
 use labsim::record::{Event, Record};
 
-use super::{Failed, STEPS_MAX, Step, Story, named, step};
+use super::causes::contradiction;
+use super::failed::fact;
+use super::sentences::said;
+use super::{Failed, Field, STEPS_MAX, Step, Story, named, step};
 use crate::check::{Broken, Kind};
 use crate::events::node_of;
 use crate::events::why::origin;
-use crate::events::words::{machine, message, node, words};
+use crate::events::words::{machine, message};
 
 /// When a run uses too much of something, it does so suddenly: within this time.
 const WINDOW: Duration = Duration::from_millis(100);
@@ -36,7 +39,7 @@ pub(super) fn too_much(failed: &Failed<'_>) -> Option<Story> {
     } else {
         traffic(record, before, storm(before)?)
     };
-    (!steps.is_empty()).then(|| Story { steps, ..Story::default() })
+    (!steps.is_empty()).then(|| Story { steps, facts: contradiction(failed), ..Story::default() })
 }
 
 /// A leader that sends nothing to one of its peers: the last message to that peer, and a call that it may wait for.
@@ -58,10 +61,23 @@ pub(super) fn silent(failed: &Failed<'_>) -> Option<Story> {
     let open = requests().filter(|sent| sent.number >= since && !is_answered(sent)).last();
     steps.extend(open.and_then(|sent| {
         let to = sent.number_of("to")?;
-        Some(step(sent, format!("S{leader} calls S{to}, and has no answer yet")))
+        let what = if sent.text_of("method")? == "InstallSnapshot" { " with a snapshot" } else { "" };
+        Some(step(sent, format!("S{leader} calls S{to}{what}, and has no answer yet")))
     }));
-    steps.push(failed.last_step(format!("S{leader} has sent S{peer} nothing more")));
-    Some(Story { headline: format!("S{leader} leads, and S{peer} does not hear from it"), steps, ..Story::default() })
+    let since = last.unwrap_or(role).at;
+    let silence =
+        format!("S{leader} has sent S{peer} nothing for {} ms", failed.end.at.saturating_sub(since).as_millis());
+    steps.push(failed.last_step(silence.clone()));
+    Some(Story {
+        headline: format!("S{leader} leads, and S{peer} does not hear from it"),
+        facts: vec![
+            fact(role, Field::Role, format!("S{leader} leads term {term}")),
+            fact(failed.end, Field::Message, silence),
+        ],
+        steps,
+        since_us: u64::try_from(since.as_micros()).ok(),
+        ..Story::default()
+    })
 }
 
 /// The time in which most requests were sent, if those were very many.
@@ -99,11 +115,10 @@ fn exchange(record: &Record, events: &[Event], broken: &Broken) -> Option<Vec<St
     let mut chosen = all[all.len().saturating_sub(EXCHANGE_SHOWN)..].to_vec();
     chosen.push(taken);
     chosen.sort_by_key(|event| event.number);
-    let says = |event: &Event| step(event, format!("{}: {}", node(record, event), words(record, event)));
     let nothing = events
         .last()
         .map(|last| Step { place: None, ..step(last, format!("S{leader} has sent S{peer} nothing since")) });
-    Some(chosen.into_iter().map(says).chain(nothing).collect())
+    Some(chosen.into_iter().filter_map(|event| said(record, event)).chain(nothing).collect())
 }
 
 /// The messages that were sent within a time, for the requests that made up most of it: how many, how many of them

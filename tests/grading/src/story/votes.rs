@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use labsim::record::Event;
 
+use super::failed::fact;
 use super::{Fact, Failed, Field, Relation, Story, at_most, step};
 use crate::events::node_of;
 use crate::events::words::is;
@@ -49,6 +50,28 @@ pub(super) fn second_vote(failed: &Failed<'_>) -> Option<Story> {
     })
 }
 
+/// A server takes its vote back within a term, or takes it along into the next one.
+pub(super) fn vote_changed(failed: &Failed<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let change = failed.last(server, |event| event.kind == "vote")?;
+    let first = failed.last(server, |event| event.kind == "vote" && event.number < change.number)?;
+    let (candidate, then, now) = (first.number_of("candidate")?, first.number_of("term")?, change.number_of("term")?);
+    let does = match change.number_of("candidate") {
+        None if then == now => format!("withdraws its vote of term {now}"),
+        Some(same) if same == candidate && then < now => format!("has that vote in term {now} too"),
+        _ => return None,
+    };
+    let votes = format!("S{server} votes for S{candidate} in term {then}");
+    let steps =
+        [Some(step(first, votes.clone())), failed.occasion(change), Some(step(change, format!("S{server} {does}")))];
+    Some(Story {
+        facts: vec![fact(first, Field::Vote, votes), fact(change, Field::Vote, format!("it {does}"))],
+        relation: if then == now { Relation::Differs } else { Relation::Same },
+        steps: at_most(steps.into_iter().flatten().collect()),
+        ..Story::default()
+    })
+}
+
 /// A server leads without the votes of a majority, or does not lead although it has them.
 pub(super) fn miscounted(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
@@ -80,7 +103,11 @@ pub(super) fn miscounted(failed: &Failed<'_>) -> Option<Story> {
     Some(Story {
         facts: vec![
             fact(format!("S{server} has {given} of {all} votes")),
-            fact(format!("a majority is {}", all / 2 + 1)),
+            fact(format!(
+                "{}a majority is {}",
+                if leads.is_some() { "" } else { "it does not lead, though " },
+                all / 2 + 1
+            )),
         ],
         steps: at_most(steps),
         ..Story::default()

@@ -58,7 +58,7 @@ impl Watcher for Monotone {
         let Some(own) = own else { return Ok(()) };
         let (now, EntryId { term, index }) = (at(moment), id);
         let message = format!(
-            "{server}'s service receives, at {now}, the command at index {index} as one of term {term}; in its log it is of \
+            "{server}'s service receives at {now} the command at index {index} as one of term {term}; in its log it is of \
              term {own}"
         );
         Err(Broken::new(Kind::Safety, "AllServers.1", message).since([moment]))
