@@ -454,6 +454,15 @@ fn a_mistake_that_many_tests_find_is_told_once() {
     assert!(each.iter().all(|test| report_of(&printed, test).iter().all(|line| !line.contains("the same"))));
 }
 
+/// Its thread cannot be ended, but its process lives on.
+#[test]
+fn a_run_that_leaves_the_simulation_has_steps_and_a_record() {
+    let printed = text(&run(&["spawn_outside", "--seeds", "1"]).stdout);
+    assert!(printed.contains("how that came") && printed.contains("see it: "), "{printed}");
+    let replayed = hostile(&["replay", "spawn_outside", "--seed", "0", "--log", "short"]).output().expect("it starts");
+    assert!(text(&replayed.stdout).contains("begins `starts`") && !replayed.status.success(), "{replayed:?}");
+}
+
 /// A record goes with the process that makes it, and the report does not.
 #[test]
 fn a_run_that_takes_its_record_along_is_reported_all_the_same() {

@@ -6,6 +6,7 @@ const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const path = require("node:path");
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
+const { drawn, uses } = require("./uses.js");
 
 const folder = path.resolve(process.argv[2]);
 
@@ -36,14 +37,25 @@ const differences = (expected) => {
   return found;
 };
 
-const check = async (browser, file) => {
+// Opens a page and uses it. It may neither write to the console nor ask for anything.
+const visit = async (page, file, use) => {
   const complaints = [];
-  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  page.removeAllListeners();
   page.on("console", (message) => complaints.push(message.text()));
   page.on("pageerror", (error) => complaints.push(error.stack));
   page.on("request", (request) => request.url().startsWith("file:") || complaints.push(`asks for ${request.url()}`));
+  await page.goto("about:blank");
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await page.emulateMedia({ colorScheme: "light", media: "screen" });
   const address = `file://${path.join(folder, file)}`;
   await page.goto(address);
+  assert.deepEqual(complaints, [], file);
+  await use(page, file, address);
+  assert.deepEqual(complaints, [], file);
+};
+
+// What holds for the page of every run.
+const check = async (page, file, address) => {
   const expected = JSON.parse(fs.readFileSync(path.join(folder, file.replace(".html", ".json"))));
   assert.deepEqual(await page.evaluate(differences, expected), [], file);
 
@@ -82,10 +94,8 @@ const check = async (browser, file) => {
   await page.locator("#scroll").evaluate((scroll) => scroll.scrollTo(0, scroll.scrollHeight));
   await page.emulateMedia({ colorScheme: "dark" });
   await page.setViewportSize({ width: 1024, height: 700 });
-  await page.waitForTimeout(50);
+  await drawn(page);
   assert.ok(await page.locator("#picture path").count() > 0, `${file}: nothing is drawn`);
-  assert.deepEqual(complaints, [], file);
-  await page.close();
 };
 
 (async () => {
@@ -95,7 +105,9 @@ const check = async (browser, file) => {
   const runs = fs.readdirSync(generated);
   const browser = await chromium.launch({ executablePath: process.env.BROWSER, args: ["--no-sandbox"] });
   try {
-    for (const file of pages) await check(browser, file);
+    const tab = await browser.newPage();
+    for (const file of pages) await visit(tab, file, check);
+    for (const [file, use] of uses) await visit(tab, file, use);
     // A page loads no other file: this is the test's own doing.
     const page = await browser.newPage({ bypassCSP: true });
     await page.goto(`file://${path.join(folder, pages[0])}`);
@@ -108,5 +120,5 @@ const check = async (browser, file) => {
   } finally {
     await browser.close();
   }
-  console.log(`${pages.length} pages show what they must, and the states of ${runs.length} more runs are right`);
+  console.log(`${pages.length} pages show what they must, ${uses.length} uses work, and the states of ${runs.length} more runs are right`);
 })();

@@ -8,8 +8,10 @@
 //! | `scripts/data.js` | the same events, unpacked |
 //! | `scripts/fold.js` | the state of every server after any event |
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | what is drawn, how far down, and its SVG |
-//! | `scripts/states.js`, `story.js`, `overview.js`, `events.js` | the parts around the picture |
-//! | `scripts/main.js` | joins them: keys, clicks, the address |
+//! | `scripts/about.js` | what is said of a message or a mark |
+//! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | the parts around the picture |
+//! | `scripts/address.js` | the view in the address |
+//! | `scripts/main.js` | joins them: keys and clicks |
 //!
 //! Boundary: shows a record and its story. Whether a run is right is decided before.
 
@@ -25,16 +27,19 @@ use self::pack::pack;
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 /// In this order: a script uses those before it.
-const SCRIPTS: [&str; 10] = [
+const SCRIPTS: [&str; 13] = [
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
     include_str!("scripts/axis.js"),
+    include_str!("scripts/about.js"),
     include_str!("scripts/draw.js"),
+    include_str!("scripts/locks.js"),
     include_str!("scripts/states.js"),
     include_str!("scripts/story.js"),
     include_str!("scripts/overview.js"),
     include_str!("scripts/events.js"),
+    include_str!("scripts/address.js"),
     include_str!("scripts/main.js"),
 ];
 

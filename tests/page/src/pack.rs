@@ -56,7 +56,7 @@ const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 11] =
     ["boot", "crash", "cut", "heal", "link", "pause", "restart", "resume", "role", "term", "vote"];
 /// Fields that the page does not show.
-const LEFT_OUT: [&str; 2] = ["place", "delivery"];
+const LEFT_OUT: [&str; 4] = ["place", "delivery", "threads", "cycle"];
 
 /// A run as the page contains it.
 #[derive(Serialize)]
@@ -119,10 +119,11 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     let mut strings = Strings::default();
     let mut columns = Columns::default();
     let (mut number, mut at) = (0, 0);
-    let mut shown: Vec<&Event> = record.events.iter().filter(|event| SHOWN.contains(&event.kind)).collect();
+    let of_story = ["steps", "facts"].into_iter().filter_map(|name| header["story"][name].as_array()).flatten();
+    let named: Vec<u64> = of_story.filter_map(|step| step["event"].as_u64()).collect();
+    let is_shown = |event: &&Event| SHOWN.contains(&event.kind) || named.contains(&event.number);
+    let mut shown: Vec<&Event> = record.events.iter().filter(is_shown).collect();
     if let Some(first) = first_whole(&shown, EVENTS_MAX) {
-        let steps = header["story"]["steps"].as_array().into_iter().flatten();
-        let named: Vec<u64> = steps.filter_map(|step| step["event"].as_u64()).collect();
         header["whole_from_us"] = (first.at.as_micros() as u64).into();
         // The states of all servers come one after the other.
         let states = shown.iter().skip_while(|event| event.number < first.number);
@@ -161,12 +162,13 @@ fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> 
     Some(shown[first])
 }
 
-/// The causes of an event. In place of one that is not shown stands the last one before it that is.
+/// The causes of an event. In place of one that is not shown stands the last one before it that is. A timer ends the
+/// search: what its thread did before it slept has not caused the event.
 fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
     let shown = |cause: &u64| {
         let mut cause = record.event(*cause)?;
         while !SHOWN.contains(&cause.kind) {
-            cause = record.event(*cause.causes.last()?)?;
+            cause = record.event(*cause.causes.last().filter(|_| cause.kind != "timer")?)?;
         }
         Some(cause)
     };

@@ -3,11 +3,18 @@
 //! Boundary: writes files to `target/pages`, and looks at what can be seen without a browser.
 
 use std::fs;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
 
 use labsim::record::{Event, Record};
+use labsim::sync::Mutex;
+use labsim::thread;
 use serde_json::{Value, json};
 use tests::events::{Fold, Life};
+use tests::harness::Lab;
 use tests::run::run_recorded;
+use tests::suites::{LabTest, PART_2A, Setup};
 use tests::{report, suites};
 
 use super::command::lab;
@@ -66,13 +73,74 @@ fn generated_runs_are_written_for_the_browser() {
     }
 }
 
+/// A new file among the pages of failures.
+fn red(name: &str) -> PathBuf {
+    let folder = root().join("target/pages/red");
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    let _ = fs::remove_file(folder.join(name));
+    folder.join(name)
+}
+
+#[test]
+fn a_file_that_cannot_be_read_is_named_on_its_page_and_nothing_is_lost() {
+    let whole = fs::read_to_string(root().join("tests/course/tests/records/2.ndjson")).expect("it is there");
+    let first_lines: String = whole.split_inclusive('\n').take(30).collect();
+    let files = [
+        ("newer", whole.replacen("\"version\":2", "\"version\":9", 1), "version 9 of the format"),
+        (
+            "damaged",
+            first_lines + r#"{"number":999,"at_us":0,"node":0,"kind":"crash"}"#,
+            "line 31: event 999 has an earlier time",
+        ),
+    ];
+    for (name, text, cause) in files {
+        let [file, page] = ["ndjson", "html"].map(|ending| red(&format!("{name}.{ending}")));
+        fs::write(&file, &text).expect("the folder takes files");
+        let replay = |html: &PathBuf| lab(&["replay", &file.to_string_lossy(), "--html", &html.to_string_lossy()]);
+        let output = replay(&page);
+        assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains(cause), "{output:?}");
+        assert!(fs::read_to_string(&page).expect("it was written").contains(cause), "{name}");
+        assert!(String::from_utf8_lossy(&replay(&file).stderr).contains("would replace the record"), "{name}");
+        assert!(fs::read_to_string(&file).is_ok_and(|now| now == text), "{name}");
+    }
+}
+
+#[test]
+fn the_page_of_a_deadlock_has_both_orders() {
+    fn body(lab: &Lab) {
+        lab.check_one_leader();
+        let locks = Arc::new([Mutex::new(()), Mutex::new(())]);
+        for (first, name) in ["ticker", MARKUP].into_iter().enumerate() {
+            let locks = Arc::clone(&locks);
+            thread::spawn(name, move || {
+                thread::sleep(Duration::from_millis(10 + 10 * first as u64));
+                let _both = (locks[first].lock(), locks[1 - first].lock());
+            });
+        }
+        lab.run_for(Duration::from_secs(1));
+    }
+    const TEST: &LabTest = &LabTest {
+        name: "deadlock",
+        part: PART_2A,
+        title: "",
+        points: 0,
+        setup: Setup::reliable(3),
+        must_see: &[],
+        body,
+    };
+    let (result, record) = run_recorded(TEST, 0);
+    let orders = &result.story.as_ref().expect("it has failed").lock_orders;
+    assert_eq!(orders.iter().map(|order| &*order.thread).collect::<Vec<_>>(), ["ticker", MARKUP]);
+    let mut page = fs::File::create(red("deadlock.html")).expect("the folder takes files");
+    report::write_page(&result, &record, &mut page).expect("the file takes it");
+}
+
 /// Records of both versions, of a run in which S0 takes its vote back.
 #[test]
 fn a_file_is_shown_whichever_release_has_written_it() {
-    fs::create_dir_all(root().join("target/pages")).expect("the folder can be made");
     for version in [1, 2] {
         let file = root().join(format!("tests/course/tests/records/{version}.ndjson"));
-        let page = root().join(format!("target/pages/of-version-{version}.page"));
+        let page = red(&format!("version-{version}.html"));
         let log = lab(&["replay", &file.to_string_lossy(), "--log", "short", "--html", &page.to_string_lossy()]);
         assert_eq!(log.status.code(), Some(10), "as the run itself: {log:?}");
         let log = String::from_utf8_lossy(&log.stdout);

@@ -9,7 +9,7 @@ const squeezed = (gap) => (gap < 3 ? 1 : gap > 30000 ? 34 : Math.min(22, 1 + 3 *
 // `room`: a short run is stretched to this height.
 const STRETCH_MAX = 3.2;
 
-const axisOf = (run, drawn, room) => {
+const axisOf = (run, drawn, room, zoom = 1) => {
   const rows = [];
   const row = (event, limits = {}) => rows.push({ event, ...limits });
   drawn.marks.forEach((mark) => row(mark.event, { column: mark.column }));
@@ -20,6 +20,7 @@ const axisOf = (run, drawn, room) => {
     row(sent);
     arrived.forEach((event) => row(event, { after: sent.number }));
   });
+  run.header.story.steps.forEach(({ event }) => run.eventOf(event) && row(run.eventOf(event)));
   if (run.events.length > 0) row(run.events.at(-1));
   rows.sort((a, b) => a.event.number - b.event.number);
 
@@ -42,7 +43,7 @@ const axisOf = (run, drawn, room) => {
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });
     [at, number] = [event.at, event.number];
   }
-  const stretch = Math.min(STRETCH_MAX, Math.max(1, (room - 80) / y));
+  const stretch = zoom * Math.min(STRETCH_MAX, Math.max(1, (room - 80) / y));
   heights.forEach((height, event) => heights.set(event, height * stretch));
   ticks.forEach((tick) => {
     tick.y *= stretch;
@@ -59,11 +60,17 @@ const axisOf = (run, drawn, room) => {
     }
     return Math.max(0, low - 1);
   };
+  // An event without a row of its own is beside the row before or after it, whichever is nearer in time.
+  const nearest = (event) => {
+    const at = upTo(event.number);
+    const [before, after] = [run.eventOf(numbers[at]), run.eventOf(numbers[at + 1])];
+    return (after && after.at - event.at < event.at - before.at ? after : before)?.number;
+  };
   return {
     stretch,
     height: y + 60,
     end: y + 16,
-    heightOf: (event) => heights.get(event.number) ?? heights.get(numbers[upTo(event.number)]) ?? 0,
+    heightOf: (event) => heights.get(event.number) ?? heights.get(nearest(event)) ?? 0,
     // The last event that stands at this height or above.
     eventAt: (wanted) => {
       let [low, high] = [0, numbers.length];

@@ -35,5 +35,6 @@ const readRun = (packed) => {
     places.set(number, events.length);
     events.push(event);
   }
-  return { header: packed.header, events, eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
+  const commands = new Map(events.filter((event) => event.digest !== undefined).map(({ digest, command }) => [digest, command]));
+  return { header: packed.header, events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
 };

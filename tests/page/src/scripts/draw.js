@@ -27,13 +27,6 @@ const coloursOf = (drawn) => {
   return (term) => (place.has(term) ? `var(--t${place.get(term) % 6})` : "var(--t-)");
 };
 
-// What a message says, where there is room for it.
-const sayingOf = ({ method, leg, granted, terms, success }) => {
-  if (method === "RequestVote") return leg === "request" ? "asks for a vote" : granted ? "a vote" : "no vote";
-  if (method === "AppendEntries" && leg === "request") return (terms ?? []).length > 0 ? "entries" : "heartbeat";
-  return method === "AppendEntries" ? (success ? "yes" : "no") : leg === "request" ? method : "an answer";
-};
-
 // The longest form that has room. A number stays, and that something was lost. Of a client's text, both ends are shown.
 const fitting = (words, room) => {
   const brief = words.replace(/ (for|in) term \d+/, "");
@@ -46,8 +39,6 @@ const fitting = (words, room) => {
   const end = Math.floor(room / 2);
   return forms.find((form) => form.length <= room) ?? `${words.slice(0, Math.max(1, room - end - 1))}\u2026${end > 0 ? words.slice(-end) : ""}`;
 };
-
-const whyLost = { cut: "the link is cut", crashed: "a server has crashed", lost: "the network is unreliable" };
 
 // Things by how far down they are, so that each frame looks only at those in view. `placeOf` says from where to where.
 const BAND = 400;
@@ -70,6 +61,9 @@ const bandsOf = (things, placeOf) => {
   };
 };
 
+// Of the notes that would cover each other, the last one.
+const notesOf = (drawn, axis) => new Map(drawn.notes.map((note) => [`${note.column} ${Math.floor(axis.heightOf(note.event) / 6)}`, note])).values();
+
 const pictureOf = (run, drawn, axis, colour) => {
   const target = document.getElementById("picture");
   const servers = run.header.servers;
@@ -85,12 +79,8 @@ const pictureOf = (run, drawn, axis, colour) => {
     messages: bandsOf(drawn.messages, ({ sent, arrived }) => [axis.heightOf(sent), axis.heightOf(arrived.at(-1) ?? sent) + 10]),
     beats: bandsOf(drawn.beats, (beat) => point(beat.event)),
     marks: bandsOf(drawn.marks, (mark) => point(mark.event)),
+    notes: bandsOf(notesOf(drawn, axis), (note) => point(note.event)),
   };
-
-  // What is said of a thing when the pointer is on it.
-  target.addEventListener("pointerover", ({ target: thing }) => {
-    if (thing.dataset.about && !thing.querySelector("title")) thing.append(svg("title", {}, thing.dataset.about));
-  });
 
   // One pattern for each colour.
   const defs = svg("defs", {});
@@ -123,39 +113,42 @@ const pictureOf = (run, drawn, axis, colour) => {
     const style = `--c:${colour(term)}`;
     const isStep = [sent, ...arrived].some((event) => stepOf.has(event.number));
     const names = `message${isStep ? " step" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
-    const name = (node) => (node < servers ? `S${node}` : run.header.nodes[node]);
-    const about = `${name(sent.from)} to ${name(sent.to)}: ${sent.method} ${sent.leg}${sent.term === undefined ? "" : `, term ${sent.term}`}`;
     for (const event of arrived) {
       const [endX, endY] = [columnX(drawn.columnOf(sent.to)) - 10 * towards, axis.heightOf(event)];
-      const took = `${about}, ${((event.at - sent.at) / 1000).toFixed(1)} ms on its way`;
-      add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}`, "data-about": took });
+      add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}` });
+      add("path", { class: "reach", d: `M${x} ${y}L${endX} ${endY}` });
       const slope = Math.atan2(endY - y, endX - x);
       const corner = (turn) => `${endX - 8 * Math.cos(slope + turn)} ${endY - 8 * Math.sin(slope + turn)}`;
       add("path", { class: "arrow", style, d: `M${endX} ${endY}L${corner(0.42)}L${corner(-0.42)}Z` });
-      if (axis.stretch > 1.5) add("text", { class: "saying", x: (x + endX) / 2, y: (y + endY) / 2 - 5 }, sayingOf(event));
+      // In a storm these words would hide the lines: the first zoom shows all of them.
+      const fate = axis.stretch > 1.5 || isStep || event !== arrived[0] || event.at - sent.at >= SLOW ? fateOf(message, event) : "";
+      const words = [axis.stretch > 1.5 && sayingOf(event), fate].filter(Boolean).join(", ");
+      const share = Math.min(0.5, 60 / (endY - y)); // Of a long line, near its end.
+      if (words) add("text", { class: "saying", x: endX + (x - endX) * share, y: endY + (y - endY) * share - 5 }, words);
     }
     if (arrived.length > 0) return;
     const [endX, endY] = [x + 28 * towards, y + 9];
-    const why = lost ? `lost: ${whyLost[lost.why] ?? lost.why}` : "still on its way when the run ended";
-    add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}`, "data-about": `${about}, ${why}` });
+    add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
+    add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
+    if (lost && axis.stretch > 1.5) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, lost.why);
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
     add("path", { class: "message lost", "stroke-dasharray": "none", d: lost ? cross : tip });
   };
+
+  const diamond = (x, y) => svg("path", { class: "note", d: `M${x} ${y - 4}l4 4l-4 4l-4 -4Z` });
 
   const drawMark = (add, x, width, mark, chosen) => {
     const y = axis.heightOf(mark.event);
     const at = mark.changes.map((event) => stepOf.get(event.number)).find((step) => step !== undefined);
     const isWrong = run.header.verdict === "fail" && at === steps.length - 1;
     const names = at === undefined ? "" : `${at === chosen.step ? " now" : ""}${isWrong ? " wrong" : ""}`;
-    const shape = mark.term === null
+    const shape = mark.event.kind === "note" ? diamond(x - 14, y) : mark.term === null
       ? svg("circle", { class: "mark", cx: x, cy: y, r: 4.5 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
-    shape.dataset.about = `${momentOf(run, mark.event.at, 6)}, thread ${mark.event.thread}`;
-    shape.dataset.event = mark.event.number;
     if (at === undefined) add(shape);
     const words = fitting(mark.words, Math.floor((width - 34) / (names ? 8 : 7.3)));
-    add("text", { x: x + 20, y: y + 4, class: names, "data-about": mark.words }, words);
+    add("text", { x: x + 20, y: y + 4, class: names }, words);
   };
 
   // A failure that lasts has a red line from its begin.
@@ -201,13 +194,21 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   // A layer for each sort of thing: what comes into view is added, and what has left it is removed.
-  const layers = new Map(["cuts", "ticks", "bars", "messages", "beats", "marks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
+  const layers = new Map(["cuts", "ticks", "bars", "messages", "beats", "notes", "marks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
   const pins = svg("g", {});
   target.replaceChildren(defs, ...[...layers.values()].map((layer) => layer.group), pins);
   target.setAttribute("height", axis.height);
   let last = "";
 
-  return (top, width, height, chosen) => {
+  // These messages stand out, and the others fade.
+  let traced = new Set();
+  const trace = (numbers) => {
+    traced = numbers;
+    target.classList.toggle("tracing", traced.size > 0);
+    for (const [{ sent }, element] of layers.get("messages").shown) element.classList.toggle("cause", traced.has(sent.number));
+  };
+
+  const draw = (top, width, height, chosen) => {
     const column = (width - GUTTER) / Math.max(1, servers + drawn.clients.length);
     const columnX = (at) => GUTTER + at * column + 18;
     const drawOne = {
@@ -219,6 +220,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       bars: (add, bar) => drawBar(add, columnX(bar.column), bar),
       messages: (add, message) => drawMessage(add, columnX, message),
       beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting(beat.words, Math.floor((column - 20) / 6.6))),
+      notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), column, mark, chosen),
     };
     const now = `${width} ${chosen.event} ${chosen.step}`;
@@ -236,6 +238,9 @@ const pictureOf = (run, drawn, axis, colour) => {
       }
       for (const thing of seen) if (!shown.has(thing)) {
         const element = svg("g", {});
+        const event = thing.sent ?? (thing.changes && thing.event);
+        if (event) element.dataset.event = event.number;
+        if (traced.has(event?.number)) element.classList.add("cause");
         drawOne[name](adderTo(element), thing);
         shown.set(thing, element);
         group.append(element);
@@ -250,4 +255,5 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (sinceEvent) add("path", { class: "lasts", d: `M${GUTTER - 6} ${axis.heightOf(sinceEvent)}V${axis.end}` });
     if (run.header.verdict === "fail" && run.events.length > 0) add("path", { class: "end", d: `M0 ${axis.end}H${width}` });
   };
+  return { draw, trace };
 };

@@ -3,18 +3,22 @@
 const ROW = 20;
 const HIDDEN = new Set(["number", "at", "node", "thread", "kind", "causes", "place", "digests"]);
 
+const nodeOf = (run, event) => {
+  const node = event.target ?? event.server ?? event.node;
+  return node === null ? "-" : nameOf(run, node);
+};
+
 const lineOf = (run, event) => {
   const value = (it) => (Array.isArray(it) ? `[${it.join(" ")}]` : `${it}`);
   const fields = Object.entries(event).filter(([name]) => !HIDDEN.has(name));
-  const node = event.target ?? event.server ?? event.node;
-  const who = node === null || node === undefined ? "-" : `S${node}`;
-  return `${momentOf(run, event.at, 6).padStart(11)} ${who.padEnd(4)} ${event.kind.padEnd(9)} ${fields.map(([name, it]) => `${name} ${value(it)}`).join(", ")}`;
+  return `${momentOf(run, event.at, 6).padStart(11)} ${nodeOf(run, event).padEnd(4)} ${event.kind.padEnd(9)} ${fields.map(([name, it]) => `${name} ${value(it)}`).join(", ")}`;
 };
 
 const eventsOf = (run, choose) => {
   const dialog = document.getElementById("events");
   const rows = document.getElementById("rows");
   const filter = document.getElementById("filter");
+  const [kind, node] = ["kind", "node"].map((id) => document.getElementById(id));
   let found = [];
   let chosen = null;
 
@@ -34,7 +38,8 @@ const eventsOf = (run, choose) => {
   };
   const search = () => {
     const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
-    found = words.length === 0 ? run.events : run.events.filter((event) => {
+    const some = run.events.filter((event) => (!kind.value || event.kind === kind.value) && (!node.value || nodeOf(run, event) === node.value));
+    found = words.length === 0 ? some : some.filter((event) => {
       const line = lineOf(run, event).toLowerCase();
       return words.every((word) => line.includes(word));
     });
@@ -42,9 +47,14 @@ const eventsOf = (run, choose) => {
     rows.scrollTop = 0;
     show();
   };
-  filter.addEventListener("input", search);
+  const offer = (select, valueOf) => select.append(...[...new Set(run.events.map(valueOf))].sort().map((value) => new Option(value)));
+  dialog.addEventListener("input", search);
   rows.addEventListener("scroll", show);
   return (event) => {
+    if (kind.length === 1) {
+      offer(kind, (one) => one.kind);
+      offer(node, (one) => nodeOf(run, one));
+    }
     dialog.showModal();
     search();
     chosen = event;

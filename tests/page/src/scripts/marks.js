@@ -26,7 +26,7 @@ const wordsOf = (changes, life) => {
 };
 
 // The deliveries that changed a state or ended a call: from each change back along its causes, within the thread.
-const LED_TO = new Set([...CHANGES, "progress", "note", "result"]);
+const LED_TO = new Set([...CHANGES, "progress", "result"]);
 
 const effective = (run) => {
   const led = new Set();
@@ -55,13 +55,21 @@ const messagesOf = (run, clients = new Map()) => {
     }
     return undefined;
   };
+  // For each link, the number of the last message sent of those that have arrived.
+  const newest = new Map();
+  const arrives = ({ sent, arrived }, event) => {
+    const link = `${sent.from} ${sent.to}`;
+    if (newest.get(link) > sent.number) event.overtaken = true;
+    else newest.set(link, sent.number);
+    arrived.push(event);
+  };
   const isDrawn = (node) => node < run.header.servers || clients.has(node);
   for (const event of run.events) {
     if (event.kind === "send" && isDrawn(event.from) && isDrawn(event.to)) {
       messages.set(event.number, { sent: event, arrived: [], losses: [] });
     } else if (event.kind === "deliver" || event.kind === "loss") {
       const message = messages.get(sentBy(event)?.number);
-      if (message && event.kind === "deliver") message.arrived.push(event);
+      if (message && event.kind === "deliver") arrives(message, event);
       else if (message) message.losses.push(event);
     }
   }
@@ -134,11 +142,13 @@ const callsOf = (run, named) => {
   return { clients, nodes, bars, marks };
 };
 
-const drawnOf = (run) => {
+// `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
+const drawnOf = (run, view = {}) => {
   const servers = run.header.servers;
   const named = new Set(run.header.story.steps.map((step) => step.event));
   const calls = callsOf(run, named);
-  const { messages, heartbeats } = sorted(run, named, calls.nodes);
+  const { messages, heartbeats } = view.heartbeats ? { messages: messagesOf(run, calls.nodes), heartbeats: [] } : sorted(run, named, calls.nodes);
+  const notes = [];
   const marks = [];
   const bars = [];
   const cuts = [];
@@ -176,8 +186,8 @@ const drawnOf = (run) => {
     fold.step(event);
     if (continues) section.changes.push(event);
     else if (isChange) section = { server, changes: [event], isFirst: event.kind === "boot" && !wasBorn };
-    if (event.kind === "note" && event.text && server !== undefined && named.has(event.number)) {
-      marks.push({ column: server, event, changes: [event], words: event.text, term: null });
+    if (event.kind === "note" && event.text && server !== undefined) {
+      (view.notes || named.has(event.number) ? marks : notes).push({ column: server, event, changes: [event], words: event.text, term: null });
     }
     if (["cut", "heal", "link", "crash", "restart"].includes(event.kind)) {
       const now = new Set(fold.isolated());
@@ -196,6 +206,7 @@ const drawnOf = (run) => {
     bars: bars.concat(calls.bars),
     cuts: cuts.filter((cut) => cut.to?.at !== cut.from.at),
     messages,
+    notes,
     beats: counted(heartbeats, all, messages),
     clients: calls.clients,
     columnOf: (node) => calls.nodes.get(node) ?? node,
@@ -216,13 +227,13 @@ const counted = (heartbeats, marks, messages) => {
     return low;
   };
   const groups = new Map();
-  for (const { sent, arrived } of heartbeats) {
+  for (const { sent, arrived, losses } of heartbeats) {
     const key = `${sent.from} ${before(sent.number)}`;
     if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, what: "heartbeat" });
     const group = groups.get(key);
     group.count += 1;
     if ((sent.terms ?? []).length > 0) group.what = "message";
-    group.lost += arrived.length === 0 ? 1 : 0;
+    group.lost += arrived.length === 0 && losses.length > 0 ? 1 : 0;
   }
   return [...groups.values()].map((group) => {
     const lost = group.lost === 0 ? "" : group.lost < group.count ? `, ${group.lost} lost` : group.count === 1 ? ", lost" : ", all lost";

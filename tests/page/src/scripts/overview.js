@@ -1,4 +1,4 @@
-// The whole run in true time: its leaders, and a frame around what is in view.
+// The whole run in true time: its leaders, grey where a server is cut off, and a frame around what is in view.
 
 const overviewOf = (run, drawn, axis, colour, scroll) => {
   const nav = document.getElementById("overview");
@@ -9,13 +9,15 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
   const seek = (event) => {
     const at = ((event.clientY - nav.getBoundingClientRect().top) / nav.clientHeight) * end;
     const place = run.events.findIndex((other) => other.at >= at);
-    scroll(axis.heightOf(run.events.at(place)));
+    if (run.events.length > 0) scroll(axis.heightOf(run.events.at(place)));
   };
-  nav.addEventListener("pointerdown", (event) => {
+  nav.onpointerdown = (event) => {
     nav.setPointerCapture(event.pointerId);
     seek(event);
-  });
-  nav.addEventListener("pointermove", (event) => event.buttons > 0 && seek(event));
+  };
+  nav.onpointermove = (event) => {
+    if (event.buttons > 0) seek(event);
+  };
 
   const frame = svg("rect", { class: "frame", x: 1 });
   return (top, height, isResized) => {
@@ -28,8 +30,9 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
         const [from, to] = [y(bar.from.at), y(bar.to?.at ?? end)];
         return svg("rect", { x: x(bar.column) - 3.5, y: from, width: 7, height: Math.max(1.5, to - from), fill: colour(bar.term) });
       });
+      const cuts = svg("path", { class: "cut", d: drawn.cuts.map(({ column, from, to }) => `M${x(column)} ${y(from.at)}V${y(to?.at ?? end)}`).join("") });
       const wedge = svg("path", { d: `M0 ${tall - 12}L10 ${tall - 6}L0 ${tall}Z`, fill: "var(--red)" });
-      target.replaceChildren(...columns, ...leaders, frame, ...(run.header.verdict === "fail" ? [wedge] : []));
+      target.replaceChildren(...columns, cuts, ...leaders, frame, ...(run.header.verdict === "fail" ? [wedge] : []));
     }
     const [from, to] = [y(timeAt(top)), y(timeAt(top + height))];
     frame.setAttribute("y", from);

@@ -2,6 +2,8 @@
 
 const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
+  // Its height is fixed, so that the picture does not move under the pointer.
+  target.classList.toggle("logs", run.events.some((event) => event.kind === "append"));
   // What contradicts each other, and must be looked at.
   const facts = run.header.story.facts ?? [];
   const isWrong = (server, field, index) => facts.some((fact) => fact.server === server && fact.field === field && (index === undefined || fact.index === index));
@@ -15,6 +17,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
       if (entry) {
         const shown = html("i", `entry${index <= life.commit ? " committed" : ""}${entry[0] > 99 ? " long" : ""}${isWrong(server, "entry", index) ? " wrong" : ""}`, `${entry[0]}`);
         shown.style.setProperty("--c", colour(entry[0]));
+        shown.title = run.commandOf(entry[1]) ?? "";
         slot.append(shown);
       }
       if (matched === index && index > 0) {
@@ -22,18 +25,25 @@ const statesOf = (run, drawn, stateAt, colour) => {
         triangle.style.setProperty("--c", colour(leader.term));
         slot.append(triangle);
       }
+      slot.classList.toggle("meant", facts.some((fact) => fact.index === index));
       log.append(slot);
     }
     return log;
   };
 
   return (place, width) => {
-    const { lives, down } = stateAt(place);
     const event = run.events[place];
+    // A critical section changes several things at once.
+    const isSame = (other) => other?.at === event.at && other.thread === event.thread;
+    let [from, to] = [place, place];
+    while (isSame(run.events[from - 1])) from -= 1;
+    while (isSame(run.events[to + 1])) to += 1;
+    const { lives, down } = stateAt(to);
+    const before = from > 0 ? stateAt(from - 1).lives : [];
     const time = html("div", "time", "at");
     time.append(html("br"), html("b", "", momentOf(run, event?.at ?? 0)));
     const leaders = lives.filter((life) => life?.role === "leader").sort((a, b) => b.term - a.term);
-    const named = facts.filter((fact) => fact.field === "entry").map((fact) => fact.index);
+    const named = facts.filter((fact) => fact.field === "entry" && fact.index !== null).map((fact) => fact.index);
     const end = Math.max(0, ...lives.map((life) => (life ? lastIndex(life) : 0)));
     const room = (width - GUTTER) / (lives.length + drawn.clients.length);
     const count = Math.max(1, Math.floor((room - 12) / 23));
@@ -50,18 +60,24 @@ const statesOf = (run, drawn, stateAt, colour) => {
       const verb = { leader: "leads", candidate: "candidate", follower: "follows" }[life.role];
       const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < 110 ? `${life.term}` : room < 165 ? `${verb} ${life.term}` : `${verb} \u00b7 term ${life.term}`);
       pill.style.setProperty("--c", colour(life.term));
-      const vote = life.vote === null ? "none" : `S${life.vote}`;
       const values = html("div", "values");
-      const value = (field, text) => html("span", isWrong(server, field) ? "wrong" : "", text);
-      values.append(value("vote", `vote ${vote}`), " \u00b7 ", value("commit", `${room < 125 ? "c." : "commit"} ${life.commit}`));
+      // A value that has just changed has the old one before it.
+      const value = (field, name, words) => {
+        const shown = html("span", isWrong(server, field) ? "wrong" : "", `${name} `);
+        if (before[server] && before[server][field] !== life[field] && room >= 165) shown.append(html("s", "", words(before[server][field])), " ");
+        shown.append(words(life[field]));
+        return shown;
+      };
+      values.append(value("vote", "vote", (vote) => (vote === null ? "none" : `S${vote}`)), " \u00b7 ", value("commit", room < 135 ? "c." : "commit", String));
       // What it would not know after a crash.
       const [term, voted] = life.disk ?? [life.term, life.vote];
+      const unsaved = html("div", "unsaved");
       if (term !== life.term || voted !== life.vote) {
-        const known = `${room < 150 ? "disk" : "on its disk"}: term ${term}, ${voted === null ? "no vote" : `vote S${voted}`}`;
-        values.append(html("br"), html("span", "unsaved", known));
+        unsaved.textContent = `${room < 150 ? "disk" : "on its disk"}: term ${term}, ${voted === null ? "no vote" : `vote S${voted}`}`;
       }
       cell.append(pill, values);
       if (end > 0) cell.append(logOf(life, first, count, leaders[0], server));
+      cell.append(unsaved);
       return cell;
     });
     const clients = drawn.clients.map((client) => {

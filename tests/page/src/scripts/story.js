@@ -15,7 +15,7 @@ const storyOf = (run, choose) => {
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
   const calls = header.rpcs === undefined ? "" : `${header.rpcs} ${header.rpcs === 1 ? "call" : "calls"}, `;
   put("figures", `${calls}${header.events} events`);
-  const missing = [header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `before ${momentOf(run, header.whole_from_us, 1)} s only elections and faults have room here`, header.ends_at && `the file cannot be read from ${header.ends_at}`];
+  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `before ${momentOf(run, header.whole_from_us, 1)} s only elections and faults have room here`, header.ends_at && `the file cannot be read from ${header.ends_at}`];
   put("banner", missing.filter(Boolean).join("; "));
   // A line does not end within an option.
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/(?= --)/).map((part) => html("span", "", part)));
@@ -35,7 +35,7 @@ const storyOf = (run, choose) => {
     return button;
   });
   if (facts.length === 2) facts.splice(1, 0, html("b", "", story.relation === "same" ? "=" : "\u2260"));
-  document.getElementById("facts").replaceChildren(...facts);
+  document.getElementById("facts").replaceChildren(...(story.lock_orders?.length > 1 ? [locksOf(story.lock_orders)] : facts));
   const buttons = story.steps.map((step, at) => {
     const button = html("button");
     const words = html("span", "", step.text);
@@ -62,6 +62,8 @@ const storyOf = (run, choose) => {
   });
   return (chosen) => buttons.forEach((button, at) => {
     button.classList.toggle("now", at === chosen.step);
+    // A run that passed may have more chapters than there is room for.
+    if (at === chosen.step && header.verdict === "pass") button.scrollIntoView({ block: "nearest" });
     button.ariaCurrent = at === chosen.step ? "step" : null;
   });
 };

@@ -17,7 +17,7 @@ use super::select::{only, select};
 use super::{exit_code, record, workspace};
 use crate::report;
 use crate::run::sources::digest;
-use crate::run::{Job, Limits, RunResult, has_ended, parse_seed, run_alone, run_recorded};
+use crate::run::{Job, Limits, RunResult, parse_seed, run_alone, run_recorded};
 use grading::events::{LogFormat, read_ndjson, why, write_log};
 use grading::suites::{LabTest, Registry};
 
@@ -205,17 +205,30 @@ impl Replay {
         let path = Path::new(&self.what);
         let shown = path.display();
         let file = File::open(path).map_err(|error| format!("{shown} cannot be read: {error}"))?;
-        let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"))?;
-        if let Some(why) = &recorded.ends_at {
-            eprintln!("note: {shown} is shown up to {why}");
+        if self
+            .html
+            .as_ref()
+            .and_then(|html| html.canonicalize().ok())
+            .is_some_and(|html| path.canonicalize().is_ok_and(|own| own == html))
+        {
+            return Err(format!("the page would replace the record {shown}; give --html another name"));
         }
+        let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"));
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        if let Some(html) = page(self.html, self.open, &name)? {
+        // A page that only names an error replaces no file.
+        if let Some(html) = page(self.html, self.open, &name)?.filter(|html| recorded.is_ok() || html.is_new) {
             let page = html.path.clone();
-            html.write(|to| report::write_page_of(&recorded, to))?;
+            html.write(|to| match &recorded {
+                Ok(recorded) => report::write_page_of(recorded, to),
+                Err(error) => report::write_page_of_error(&name, error, to),
+            })?;
             if self.open {
                 show(&page);
             }
+        }
+        let recorded = recorded?;
+        if let Some(why) = &recorded.ends_at {
+            eprintln!("note: {shown} is shown up to {why}");
         }
         if let Some(log) = self.log {
             log.print(&recorded.record)?;
@@ -276,7 +289,7 @@ impl Why {
 /// The run, with its record; without one if it did not end by itself.
 fn recorded(test: &'static LabTest, seed: u64) -> (RunResult, Option<Record>) {
     match run_alone(Job { test, seed }, Limits::default(), None) {
-        Some(result) if !has_ended(&result) => (result, None),
+        Some(result) if !result.has_record() => (result, None),
         alone => {
             let (result, record) = run_recorded(test, seed);
             (RunResult { page: alone.and_then(|run| run.page), ..result }, Some(record))

@@ -14,6 +14,7 @@ pub use self::card::{Card, Tally};
 pub use self::history::write_history;
 pub use self::json::{run_line, summary_line, test_line};
 pub use self::line::{RunLine, Verdict, micros};
+pub(crate) use self::recorded::write_page_of_error;
 pub use self::recorded::{keep_page, page_of, write_page, write_page_of, write_record};
 pub use self::text::{announce, failure, to_stderr};
 pub use self::told::{Told, are_alike, notices};

@@ -64,13 +64,21 @@ pub fn keep_page(result: &RunResult, record: &Record) -> Option<String> {
 /// The errors of `to`.
 pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> {
     let mut header = recorded.header.clone();
-    // Version 1 has no story.
-    if !header.contains_key("story") {
+    // Version 1 has no story, and a damaged one is of no use.
+    if header.get("story").is_none_or(|story| serde_json::from_value::<Story>(story.clone()).is_err()) {
         let story = Story::of(&recorded.record, recorded.servers(), recorded.broken().as_ref());
         header.insert("story".to_owned(), serde_json::to_value(story)?);
     }
     header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));
     page::write(&header, &recorded.record, to)
+}
+
+/// Writes a page that says why a file cannot be shown.
+pub(crate) fn write_page_of_error(name: &str, error: &str, to: &mut dyn Write) -> io::Result<()> {
+    let story = Story { headline: "This file cannot be shown".to_owned(), ..Story::default() };
+    let header =
+        serde_json::json!({"test": name, "servers": 0, "events": 0, "end_us": 0, "error": error, "story": story});
+    page::write(&header, &Record::default(), to)
 }
 
 fn header(result: &RunResult, record: &Record) -> Header {

@@ -34,6 +34,14 @@ pub fn run_alone(job: Job, limits: Limits, program: Option<PathBuf>) -> Option<R
 /// The given simulated run, with its story, and with its result in a process of its own if that
 /// differs. Runs are made by `program`, if that is not this one.
 pub fn again_alone(result: RunResult, limits: Limits, program: Option<PathBuf>) -> RunResult {
+    // Its thread cannot be ended, which does no harm in a process of its own.
+    let is_outside = result.broken.as_ref().is_some_and(|broken| broken.rule == Some("OutsideWorld"));
+    if is_outside && result.abandoned && result.has_record() {
+        return match run_alone(result.job(), limits, program).filter(|again| again.broken == result.broken) {
+            Some(RunResult { story, page, .. }) => RunResult { story, page, ..result },
+            None => result,
+        };
+    }
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
     let setting = Setting { workers, mode: Mode::Simulated, limits, shows_output: false, program: program.clone() };
     // If no process can be started, there is no new result.

@@ -133,6 +133,11 @@ pub struct RunResult {
 }
 
 impl RunResult {
+    /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
+    pub(crate) fn has_record(&self) -> bool {
+        self.died.is_none() && !self.fatal && !self.by_machine
+    }
+
     /// The result of a run of which nothing is known yet.
     pub(super) fn empty(Job { test, seed }: Job, mode: Mode) -> Self {
         Self { test, seed, real: mode == Mode::Real, ..Self::default() }

@@ -1,0 +1,127 @@
+// What a reader does with a page, each with a run that has something to show for it.
+//
+// Boundary: keys, the pointer, and what is visible then.
+"use strict";
+const assert = require("node:assert/strict");
+
+const drawn = (page) => page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+const text = (page, selector) => page.locator(selector).textContent();
+const count = async (page, selector) => {
+  await drawn(page);
+  return page.locator(selector).count();
+};
+const press = async (page, key) => {
+  await page.keyboard.press(key);
+  await drawn(page);
+};
+
+const theBrokenRuleIsSelected = async (page) => {
+  assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|has no vote in that term/);
+  assert.equal(await count(page, "#facts button"), 2);
+  assert.equal(await count(page, "#picture .pin.now.wrong"), 1);
+  assert.equal(await text(page, "#states s"), "S2", "the vote that is gone");
+};
+
+const twoOrdersOfLocksAreDrawn = async (page) => {
+  assert.deepEqual(await page.locator("#locks .lock").allTextContents(), ["lock A", "lock B", "lock B", "lock A"]);
+  assert.deepEqual([await count(page, "#locks path"), await count(page, "#picture .pin"), await count(page, "#markup")], [2, 2, 0]);
+};
+
+const theBannerSays = (cause) => async (page) => {
+  assert.match(await text(page, "#banner"), cause);
+  for (const key of ["n", "+", "ArrowRight", "End", "/"]) await press(page, key);
+};
+
+const theAddressKeepsTheView = async (page) => {
+  const look = async () => ({
+    height: (await page.locator("#paper").boundingBox()).height,
+    story: await page.locator("#story").isVisible(),
+    note: (await text(page, "#picture")).includes("S2 leads term 1"),
+    folded: /\d+ heartbeats/.test(await text(page, "#picture")),
+  });
+  assert.ok(await count(page, "#picture .note") > 0, "notes are marks");
+  const { height, ...usual } = await look();
+  assert.deepEqual(usual, { story: true, note: false, folded: true });
+  await press(page, "+");
+  assert.ok((await look()).height > 1.8 * height);
+  await page.locator("#notes").click();
+  for (const key of ["h", "w"]) await press(page, key);
+  const changed = await look();
+  assert.deepEqual(changed, { height: changed.height, story: false, note: true, folded: false });
+  await page.reload();
+  await drawn(page);
+  assert.deepEqual(await look(), changed);
+};
+
+const thePointerPreviews = async (page) => {
+  await drawn(page);
+  const [states, address] = [await text(page, "#states"), page.url()];
+  await page.locator("#picture text", { hasText: "votes for" }).first().hover();
+  assert.notEqual(await text(page, "#states"), states);
+  assert.equal(await count(page, "#picture.tracing .cause"), 1, "the request for that vote");
+  await page.locator("#headline").hover();
+  assert.deepEqual([await text(page, "#states"), page.url(), await count(page, ".tracing")], [states, address, 0]);
+  for (const key of ["Home", "ArrowRight"]) await press(page, key);
+  assert.match(await text(page, "#about"), /^S2 to S\d: RequestVote request, term 1, .* arrives after/);
+};
+
+const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
+  const found = await page.evaluate(() => {
+    const run = readRun(JSON.parse(document.getElementById("run").textContent));
+    const { messages } = drawnOf(run);
+    const overtakes = (one, other) => ["from", "to"].every((end) => one.sent[end] === other.sent[end]) && one.sent.number > other.sent.number && one.arrived[0]?.number < other.arrived[0]?.number;
+    return {
+      "a copy": messages.find(({ arrived }) => arrived.length > 1).arrived[1].number,
+      waited: messages.find(({ sent, arrived }) => arrived[0]?.at > sent.at + 100000).arrived[0].number,
+      overtaken: messages.find((other) => messages.some((one) => overtakes(one, other))).arrived[0].number,
+      cut: messages.find(({ losses }) => losses[0]?.why === "cut").sent.number,
+    };
+  });
+  for (const [words, event] of Object.entries(found)) {
+    await page.goto(`${address}#event=${event}&zoom=2`);
+    await page.locator("#picture .cause .saying", { hasText: words }).first().waitFor();
+  }
+  assert.match(await text(page, "#about"), /lost: the link is cut .* partition: S\d.* \| S\d/);
+};
+
+const eventsAreFilteredAndEntriesNamed = async (page) => {
+  await press(page, "/");
+  await page.locator("#kind").selectOption("append");
+  await page.locator("#node").selectOption("S1");
+  const rows = await page.locator("#rows button").allTextContents();
+  assert.ok(rows.length > 1 && rows.every((row) => / S1 +append /.test(row)), rows.join("\n"));
+  await page.locator("#rows button").first().click();
+  assert.match(await page.locator("#states .entry").first().getAttribute("title"), /^\d+$/);
+};
+
+// The contrast of each colour of text on each ground, as WCAG 2 defines it.
+const bothThemesAreLegible = async (page) => {
+  const luminance = async (name) => {
+    const colour = await page.evaluate((it) => getComputedStyle(document.body).getPropertyValue(`--${it}`), name);
+    const [red, green, blue] = colour.match(/\w\w/g).map((hex) => parseInt(hex, 16) / 255).map((it) => (it <= 0.04045 ? it / 12.92 : ((it + 0.055) / 1.055) ** 2.4));
+    return 0.2126 * red + 0.7152 * green + 0.0722 * blue + 0.05;
+  };
+  for (const colorScheme of ["light", "dark"]) {
+    await page.emulateMedia({ colorScheme });
+    const grounds = await Promise.all(["ground", "card", "soft", "red-ground", "on"].map(luminance));
+    for (const name of ["ink", "muted", "red", "green", "t0", "t1", "t2", "t3", "t4", "t5"]) {
+      const own = await luminance(name);
+      assert.ok(grounds.every((ground) => (colorScheme === "light" ? ground / own : own / ground) >= 4.5), `${name}, ${colorScheme}`);
+    }
+  }
+};
+
+const uses = [
+  ["red/version-1.html", theBrokenRuleIsSelected],
+  ["red/version-2.html", theBrokenRuleIsSelected],
+  ["red/deadlock.html", twoOrdersOfLocksAreDrawn],
+  ["red/newer.html", theBannerSays(/version 9/)],
+  ["red/damaged.html", theBannerSays(/line 31/)],
+  ["initial_election_2a.html", theAddressKeepsTheView],
+  ["initial_election_2a.html", thePointerPreviews],
+  ["initial_election_2a.html", bothThemesAreLegible],
+  ["adversary_2c.html", aMessageSaysWhatTheNetworkDid],
+  ["backup_2b.html", eventsAreFilteredAndEntriesNamed],
+];
+
+module.exports = { drawn, uses };

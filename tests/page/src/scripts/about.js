@@ -1,0 +1,70 @@
+// What is said of a message or a mark: what the network did to it, and which messages led to it.
+
+const nameOf = ({ header }, node) => (node < header.servers ? `S${node}` : (header.nodes?.[node] ?? `node ${node}`));
+
+// What a message says, where there is room for it.
+const sayingOf = ({ method, leg, granted, terms, success }) => {
+  if (method === "RequestVote") return leg === "request" ? "asks for a vote" : granted ? "a vote" : "no vote";
+  if (method === "AppendEntries" && leg === "request") return (terms ?? []).length > 0 ? "entries" : "heartbeat";
+  return method === "AppendEntries" ? (success ? "yes" : "no") : leg === "request" ? method : "an answer";
+};
+
+const whyLost = {
+  cut: "the link is cut", crashed: "a server has crashed", lost: "the network is unreliable", late: "its caller waits no longer",
+};
+
+// A message that takes this many microseconds has waited: an unreliable network alone takes less.
+const SLOW = 50000;
+
+// What is unusual about one arrival of a message; empty if nothing is.
+const fateOf = ({ sent, arrived }, arrival) => {
+  const took = arrival.at - sent.at;
+  return [arrival !== arrived[0] && "a copy", took >= SLOW && `waited ${Math.round(took / 1000)} ms`, arrival.overtaken && "overtaken"].filter(Boolean).join(", ");
+};
+
+const aboutMessage = (run, message) => {
+  const { sent, arrived, losses } = message;
+  const contents = [
+    sent.term !== undefined && `term ${sent.term}`,
+    sent.terms?.length > 0 && `entries ${span(sent.prev + 1, sent.terms.length)}`,
+    sent.prev !== undefined && `prev ${sent.prev} of term ${sent.prev_term}, commit ${sent.leader_commit}`,
+    sent.last !== undefined && `last entry ${sent.last} of term ${sent.last_term}`,
+    (sent.success ?? sent.granted) !== undefined && sayingOf(sent),
+    sent.says,
+  ];
+  const arrives = (event, at) => `${at > 0 ? "a copy " : ""}arrives after ${((event.at - sent.at) / 1000).toFixed(1)} ms${event.overtaken ? ", overtaken by a later message" : ""}`;
+  const fates = [...arrived.map(arrives), ...losses.map(({ why }) => `lost: ${whyLost[why] ?? why}`)];
+  const what = [`${sent.method} ${sent.leg}`, ...contents.filter(Boolean)].join(", ");
+  return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fates.join("; ") || "still on its way when the run ended"}`;
+};
+
+const aboutMark = (run, { event, changes, words }) => {
+  const commands = (changes.find((change) => change.kind === "append")?.digests ?? []).slice(0, 3).map(run.commandOf).filter(Boolean);
+  return [
+    words,
+    commands.length > 0 && `commands: ${commands.join(", ")}`,
+    event.answered_by !== undefined && `answered by S${event.answered_by}${event.entry === undefined ? "" : `, as entry ${event.entry}`}`,
+    event.thread && `thread ${event.thread}`,
+  ].filter(Boolean).join("; ");
+};
+
+// One line about an event: its message or mark, and the partition at that time.
+const aboutEvent = (run, drawn, event) => {
+  const original = event.kind === "duplicate" ? run.eventOf(event.causes[0]) : event;
+  const message = drawn.messages.find(({ sent, arrived, losses }) => sent === original || arrived.includes(event) || losses.includes(event));
+  const mark = [...drawn.marks, ...drawn.notes].find(({ changes }) => changes.includes(event));
+  const { groups = [] } = run.events.findLast((other) => other.groups && other.number <= event.number) ?? {};
+  const parts = groups.length > 1 && `partition: ${groups.map((group) => group.map((server) => `S${server}`).join(" ")).join(" | ")}`;
+  return [message ? aboutMessage(run, message) : mark && aboutMark(run, mark), parts].filter(Boolean).join(" \u00b7 ");
+};
+
+const CHAIN_MAX = 6;
+
+// The numbers of the last messages that led to an event, its own included.
+const chainOf = (run, event) => {
+  const sent = new Set();
+  for (let from = event; from && sent.size < CHAIN_MAX; from = run.eventOf(from.causes.at(-1))) {
+    if (from.kind === "send") sent.add(from.number);
+  }
+  return sent;
+};
