@@ -75,7 +75,7 @@ impl StarterArguments {
         update.carry_out()?;
         print(&format!(
             "{shown} has the tests of version {version} now: {} files are new or replaced, {} removed, and yours are as \
-             they were. `git diff` shows all, and `git stash --include-untracked` undoes it\n",
+             they were. `git status` lists the changes, and your last commit has each file that was replaced\n",
             update.written.len(),
             update.removed.len()
         ))

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value, value};
+use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::course::Files;
 
@@ -82,7 +82,13 @@ pub(crate) fn merged(newer: &str, older: &str, has: &dyn Fn(&Path) -> bool) -> R
     {
         metadata.remove("raftlab");
     }
-    Ok(merged.to_string())
+    // The order of the lines in a table is no reason to replace a file.
+    let (merged, older) = (merged.to_string(), older.to_string());
+    Ok(if lines_by_table(&merged) == lines_by_table(&older) { older } else { merged })
+}
+
+fn lines_by_table(text: &str) -> Vec<BTreeSet<&str>> {
+    text.split("\n[").map(|table| table.lines().collect()).collect()
 }
 
 /// Adds to a table what only `other` has.
@@ -90,6 +96,7 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
     for (name, item) in other {
         let (key, _) = other.get_key_value(name).expect("it was listed just now");
         match (to.get_mut(name), item) {
+            (Some(to), _) if item.get("features").is_some_and(Item::is_array) => add_features(to, item),
             (None, _) => _ = to.insert_formatted(key, item.clone()),
             (Some(Item::Table(to)), Item::Table(other)) => add(to, other, has),
             (Some(Item::ArrayOfTables(to)), Item::ArrayOfTables(other)) => {
@@ -99,6 +106,20 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
             (Some(Item::Value(Value::Array(to))), Item::Value(Value::Array(other))) => add_members(to, other, has),
             // The newer value holds.
             (Some(_), _) => {}
+        }
+    }
+}
+
+/// A dependency keeps the features that it had.
+fn add_features(to: &mut Item, other: &Item) {
+    if let Some(version) = to.as_str() {
+        *to = value(InlineTable::from_iter([("version", version)]));
+    }
+    let features = to.as_table_like_mut().map(|to| to.entry("features").or_insert(value(Array::new())));
+    let Some(features) = features.and_then(Item::as_array_mut) else { return };
+    for feature in other["features"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        if features.iter().all(|known| known.as_str() != Some(feature)) {
+            features.push(feature);
         }
     }
 }
@@ -197,6 +218,20 @@ fn write(files: &mut Files, path: &Path, document: &DocumentMut) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn features_and_the_order_of_lines_stay() {
+        let newer = "[dependencies]\nrand = \"2\"\nserde = { version = \"1\", features = [\"derive\"] }\nbytes.workspace = true\n";
+        let own = newer.replace("\"derive\"", "\"derive\", \"rc\"").replace("rand", "log = \"1\"\nrand");
+        assert_eq!(merged(newer, &own, &|_| true), Ok(own));
+        let older = "[dependencies]\nrand = { version = \"1\", features = [\"a\"] }\nbytes = { workspace = true, features = [\"b\"] }";
+        let both = merged(newer, older, &|_| true).expect("both are TOML");
+        assert!(
+            both.contains(r#"rand = { version = "2", features = ["a"] }"#)
+                && both.contains(r#"bytes.features = ["b"]"#),
+            "{both}"
+        );
+    }
 
     #[test]
     fn an_error_names_its_file() {
