@@ -90,6 +90,11 @@ const check = async (page, file, address) => {
   await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
   const printed = await page.evaluate(() => [document.querySelectorAll("#picture .mark, #picture .pin").length, drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).marks.length]);
   assert.ok(printed[0] >= printed[1], `${file}: ${printed} marks are printed`);
+  const rightmost = await page.evaluate(() => Math.max(...[...document.querySelectorAll("#picture circle")].map((mark) => mark.cx.baseVal.value)));
+  await page.emulateMedia({ media: "print" });
+  const { width } = await page.locator("main").boundingBox();
+  assert.ok(rightmost < width && width <= 718, `${file}: a column is beside a sheet of A4`);
+  await page.emulateMedia({ media: "screen" });
   await page.evaluate(() => dispatchEvent(new Event("afterprint")));
   await page.locator("#scroll").evaluate((scroll) => scroll.scrollTo(0, scroll.scrollHeight));
   await page.emulateMedia({ colorScheme: "dark" });

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::words::{from_micros, is, time_of};
+use super::words::{from_micros, is, numbers, time_of};
 use super::{VERSION, complete};
 use crate::check::{Broken, Kind, PROMISES, RULES};
 
@@ -72,9 +72,9 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
         return Err(format!("line 1: it has {servers} servers, and {} nodes", record.nodes.len()));
     }
     let mut ends_at = None;
-    for (line, number) in lines.zip(2..) {
+    for (line, number) in lines.zip(2..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())) {
         let last = record.events.last().map_or((0, Duration::ZERO), |event| (event.number, event.at));
-        let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last));
+        let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last)).and_then(whole);
         match event {
             Ok(event) => record.events.push(event),
             Err(why) => {
@@ -82,6 +82,10 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
                 break;
             }
         }
+    }
+    let last = record.events.last().map_or(0, |event| event.number);
+    if let Some(all) = header.get("events").and_then(Json::as_u64).filter(|all| *all > last) {
+        ends_at.get_or_insert(format!("event {}: the file ends there, and the run had {all} events", last + 1));
     }
     complete(&mut record, servers as usize);
     Ok(Recorded { header, record, ends_at })
@@ -115,6 +119,20 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
         causes,
         fields: fields.into_iter().map(|(name, value)| (kept(name), valued(value))).collect(),
     })
+}
+
+/// The event, if it has the lists that a state is made of.
+fn whole(event: Event) -> Result<Event, String> {
+    let count = |name| numbers(&event, name).len();
+    let has_log = count("terms") == count("digests");
+    let has_peers = count("peers") == count("next") && count("peers") == count("matched");
+    let is_whole = match event.kind {
+        "append" => has_log && count("terms") > 0 && event.number_of("from").is_some(),
+        "boot" | "state" | "progress" => has_log && has_peers,
+        "order" => matches!(event.field("calls"), Some(Value::Numbers(_))),
+        _ => true,
+    };
+    if is_whole { Ok(event) } else { Err(format!("this `{}` event lacks a field", event.kind)) }
 }
 
 /// A count, a time or an index is lower: so sums of them have room, and a web page reads them exactly.
@@ -227,6 +245,16 @@ mod tests {
                 (Some("Leaders.4"), "it did", &[record.events[0].at][..])
             );
         }
+    }
+
+    #[test]
+    fn missing_lines_and_fields_are_named_and_blank_lines_are_no_damage() {
+        let text = String::from_utf8(written(2).1).expect("it is text");
+        let ends_at = |text: &str| read_ndjson(text.as_bytes()).expect("it has a header").ends_at.unwrap_or_default();
+        assert_eq!(ends_at(&text.replace('\n', "\r\n\r\n")), "");
+        let cut: String = text.split_inclusive('\n').take(2).collect();
+        assert_eq!(ends_at(&cut), "event 2: the file ends there, and the run had 2 events");
+        assert_eq!(ends_at(&text.replace("\"note\"", "\"append\"")), "line 3: this `append` event lacks a field");
     }
 
     #[test]

@@ -20,7 +20,8 @@ pub(super) fn stale(failed: &Failed<'_>) -> Option<Story> {
     if then >= now {
         return None;
     }
-    let mut steps = vec![step(asked, format!("S{server} asks S{peer} in term {then}"))];
+    let mut steps =
+        vec![step(asked, format!("S{server} calls {} on S{peer} in term {then}", asked.text_of("method")?))];
     steps.extend(failed.end_of_office(server, asked).map(|over| match over.kind {
         "crash" => step(over, format!("S{server} crashes")),
         _ => step(over, format!("S{server} gives up term {then}")),

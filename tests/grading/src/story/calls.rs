@@ -12,6 +12,7 @@ use labsim::record::{Event, Record};
 use raft::EntryId;
 
 use super::failed::fact;
+use super::sentences::said;
 use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::node_of;
 use crate::events::why::origin;
@@ -84,7 +85,7 @@ pub(super) fn calls(failed: &Failed<'_>) -> Option<Story> {
     let verdict = calls.iter().filter_map(|call| call.verdict(reader)).filter(is_shown).min();
     let wrong = calls.iter().find(|call| call.verdict(reader) == verdict);
     let mut story = Story {
-        steps: calls.iter().flat_map(|call| call.describe(record, reader, verdict)).collect(),
+        steps: merged(&calls, |call| call.describe(record, reader, verdict)),
         facts: wrong.and_then(|call| call.facts(verdict?)).unwrap_or_default(),
         mistake: verdict.map(|verdict| format!("{verdict:?}")),
         ..Story::default()
@@ -107,27 +108,53 @@ pub(super) fn calls(failed: &Failed<'_>) -> Option<Story> {
     story.hint = Some(hint.to_owned()).filter(|hint| !hint.is_empty());
     if let [write, read] = &calls[..] {
         old_answer(&mut story, (write, read), reader);
-        // What has changed in between?
-        let won = before.iter().rev().find(|event| {
-            let is_between = event.number > write.invoke.number && event.number < read.answered_by();
-            is_between && event.kind == "role" && event.text_of("role") == Some("leader")
-        });
-        if let Some((won, server)) =
-            won.and_then(|won| Some((won, node_of(won)?))).filter(|_| story.steps.len() < STEPS_MAX)
-        {
-            let term = won.number_of("term").unwrap_or_default();
-            story.steps.push(step(won, format!("S{server} becomes the leader of term {term}")));
+        // What has changed in between: the reader's state, or else the leader.
+        let between = write.invoke.number..read.answered_by();
+        let restored = write
+            .restored
+            .iter()
+            .rfind(|(event, server, _)| Some(*server) == reader && between.contains(&event.number));
+        let restored = restored.filter(|_| story.facts.is_empty()).map(|restored| takes_over(*restored));
+        let is_won = |event: &&Event| {
+            between.contains(&event.number) && event.kind == "role" && event.text_of("role") == Some("leader")
+        };
+        if story.steps.len() < STEPS_MAX {
+            story.steps.extend(restored.or_else(|| said(record, before.iter().rfind(is_won)?)));
         }
-    }
-    // That a try was answered matters least, but for the last answer.
-    let last = story.steps.iter().map(|step| step.event).max();
-    let is_answer =
-        |step: &Step| step.text.ends_with(")") && step.text.contains(", and answers ") && Some(step.event) != last;
-    while let Some(answer) = story.steps.iter().position(is_answer).filter(|_| story.steps.len() > STEPS_MAX) {
-        story.steps.remove(answer);
     }
     story.steps = at_most(story.steps);
     Some(story)
+}
+
+/// The steps of the calls in one list that is short enough. The first step of each call and the very last one stay.
+fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<Step>) -> Vec<Step> {
+    let of_call =
+        |(call, served)| describe(served).into_iter().enumerate().map(move |(nth, step)| (call, nth == 0, step));
+    let mut all: Vec<(usize, bool, Step)> = calls.iter().enumerate().flat_map(of_call).collect();
+    all.sort_by_key(|(.., step)| step.event);
+    while all.len() > STEPS_MAX {
+        // A plain answer matters least, and then what became of the later call.
+        let weight = |at: &usize| {
+            let (call, is_first, Step { text, .. }) = &all[*at];
+            let is_remarked = text.ends_with("was replaced") || text.ends_with("nothing for it");
+            (*is_first, is_remarked, !text.contains(", and answers "), std::cmp::Reverse(*call))
+        };
+        all.remove((0..all.len() - 1).min_by_key(weight).expect("there are many"));
+    }
+    // After a step of another call, "it" would mean that one.
+    let mut last = 0;
+    let named = |(call, is_first, mut step): (usize, bool, Step)| {
+        if std::mem::replace(&mut last, call) != call && !is_first {
+            let what = shortened(calls[call].invoke.text_of("what").unwrap_or_default(), CALL_CHARS_MAX);
+            step.text = format!("{what}: {}", step.text);
+        }
+        step
+    };
+    all.into_iter().map(named).collect()
+}
+
+fn takes_over((event, server, to): (&Event, u64, u64)) -> Step {
+    step(event, format!("S{server} takes over a snapshot that ends with entry {to}"))
 }
 
 /// A read that was answered by a server that lacks the missing write.
@@ -159,6 +186,9 @@ impl<'a> Served<'a> {
         let open = &later[..later.iter().position(is_result).unwrap_or(later.len())];
         let is = |event: &Event, kind, leg| event.kind == kind && event.text_of("leg") == Some(leg);
         let sent = open.iter().filter(|event| is(event, "send", "request") && event.node == invoke.node);
+        // A clerk may ask for something else first, such as a session. Its last request is the call itself.
+        let method = sent.clone().next_back().and_then(|last| last.text_of("method"));
+        let sent = sent.filter(|event| event.text_of("method") == method);
         let calls: BTreeSet<Option<u64>> = sent.map(|event| event.number_of("call")).collect();
         let arrives = |event: &&Event, leg| is(event, "deliver", leg) && calls.contains(&event.number_of("call"));
         let restored = |event: &'a Event| {
@@ -284,9 +314,7 @@ impl<'a> Served<'a> {
                 silent.push(Step { place: None, ..step(self.end, format!("{server} has not answered")) });
             }
         }
-        if let Some((event, server, to)) = self.parted(reader) {
-            steps.push(step(event, format!("S{server} takes over a snapshot that ends with entry {to}")));
-        }
+        steps.extend(self.parted(reader).map(takes_over));
         steps.sort_by_key(|step| step.event);
         let (call, client) = (self.invoke.text_of("what").unwrap_or_default(), self.invoke.number_of("client"));
         let more = if left_out == 0 { String::new() } else { format!(" (and {left_out} more tries)") };
@@ -467,6 +495,35 @@ mod tests {
                 "11 S1 crashes before it has answered",
                 "11 S0 has not answered",
             ]
+        );
+    }
+
+    #[test]
+    fn a_request_for_a_session_is_no_try_of_the_call_3a() {
+        let mut call = Call::new();
+        let [_, session] =
+            ["send", "deliver"].map(|kind| call.written.message(kind, (2, 0), ("Open", "request", 1), 0, &[]));
+        call.written.appends(0, session, 1, &[1]);
+        let arrival = call.asks(0, 2);
+        call.written.appends(0, arrival, 2, &[1]);
+        call.answers(0, 2, arrival);
+        let (verdict, lines) = call.described();
+        assert_eq!((verdict, &*lines[0]), (None, "9 client 7 calls Get; S0 appends it as entry 2 of term 1"));
+    }
+
+    #[test]
+    fn each_of_two_long_calls_keeps_its_name_3a() {
+        let mut written = Written::default();
+        (0..4).for_each(|_| _ = ["Put", "Get"].map(|what| written.add(2, "invoke", 0, &[("what", what.into())])));
+        let record = written.record();
+        let calls = [0, 1].map(|at| Served::find(&record, &record.events, &record.events[at]));
+        let own = |call: &Served<'_>| {
+            let events = record.events.iter().filter(|event| event.fields == call.invoke.fields);
+            events.map(|event| step(event, event.number.to_string())).collect()
+        };
+        assert_eq!(
+            merged(&calls, own).iter().map(|step| &*step.text).collect::<Vec<_>>(),
+            ["1", "2", "Put: 5", "7", "Get: 8"]
         );
     }
 

@@ -36,6 +36,9 @@ pub(super) fn unsaved(failed: &Failed<'_>) -> Option<Story> {
         Some(disk) if disk.number < change.number => made.text += &format!(", and {}", disk_words(disk)?),
         Some(_) => {}
     }
+    if disk.is_some_and(|disk| disk.kind == "write" && disk.number < change.number) {
+        made.text += "; no sync follows";
+    }
     let disk = disk.filter(|disk| disk.number > change.number);
     let commit = failed.just(server, &["commit"]);
     let facts = match commit.zip(failed.now(server).filter(|life| life.saved < life.commit)) {
@@ -84,7 +87,8 @@ pub(super) fn synced_wrongly(failed: &Failed<'_>) -> Option<Story> {
     let sync = failed.last(server, |event| event.kind == "sync")?;
     let earlier = failed.before.iter().rev().filter(|event| event.number < sync.number && event.node == sync.node);
     let writes = earlier.take_while(|event| event.kind != "sync").filter(|event| event.kind == "write").take(2);
-    Some(failed.story(writes.chain([sync]).map(on_disk).chain([failed.occasion(sync)]), Vec::new()))
+    let headline = format!("After a sync, S{server} could not restore its state from its disk");
+    Some(Story { headline, ..failed.story(writes.chain([sync]).map(on_disk), Vec::new()) })
 }
 
 fn changed(failed: &Failed<'_>, change: &Event) -> Option<Step> {
@@ -104,6 +108,6 @@ fn disk_words(event: &Event) -> Option<String> {
             format!("writes the file `{file}`: {} -> {} bytes", event.number_of("before")?, event.number_of("after")?)
         }
         (None, []) => "syncs its disk, and has written nothing".to_owned(),
-        (None, files) => format!("syncs only `{}`", files.join("`, `")),
+        (None, files) => format!("syncs `{}`", files.join("`, `")),
     })
 }

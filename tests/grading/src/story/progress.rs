@@ -15,7 +15,8 @@ const REFUSALS_MANY: usize = 5;
 
 /// A follower refuses one request after the other.
 pub(super) fn refusals(failed: &Failed<'_>) -> Option<Story> {
-    exchange(failed, REFUSALS_MANY)
+    let headline = "A follower refuses request after request, and does not catch up in time".to_owned();
+    Some(Story { headline, ..exchange(failed, REFUSALS_MANY)? })
 }
 
 /// A follower lacks entries or the commit index, or the leader itself does not commit.
@@ -56,7 +57,7 @@ fn exchange(failed: &Failed<'_>, refusals_min: usize) -> Option<Story> {
     let (requests, answers) = (messages("send", "request", leader, peer), messages("deliver", "reply", peer, leader));
     let refused = answers.iter().filter(|answer| answer.field("success").is_some() && !is(answer, "success")).count();
     let counted = format!(
-        "S{leader} has sent S{peer} {} requests; {} answers say yes, and {refused} say no",
+        "While the test waits, S{leader} sends {} requests to S{peer}; {} answers say yes, and {refused} say no",
         requests.len(),
         answers.len() - refused
     );

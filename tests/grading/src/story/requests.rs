@@ -213,7 +213,7 @@ mod tests {
                 vec![
                     "S1 adds entry 3 of term 1 to its log",
                     "S0 becomes a candidate in term 2",
-                    "S0 asks S1 for its vote in term 2, and has a log that ends with entry 2 of term 1",
+                    "S0 asks S1 for its vote in term 2, and says that it has a log that ends with entry 2 of term 1",
                     "S1 accepts it",
                 ],
                 vec!["the candidate's last entry: entry 2 of term 1", "S1's last entry: entry 3 of term 1"]

@@ -57,7 +57,7 @@ fn ways(rule: &str) -> &'static [Way] {
         "NoProgress" => {
             &[calls::calls, progress::refusals, elections::without_leader, progress::follower_behind, logs::offered]
         }
-        "Economy" => &[traffic::too_much, snapshots::wrong_snapshot, logs::offered],
+        "Economy" => &[traffic::not_retried, traffic::too_much, snapshots::wrong_snapshot, logs::offered],
         "Linearizable" | "ExactlyOnce" => &[calls::calls],
         _ => &[],
     }

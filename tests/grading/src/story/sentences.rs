@@ -112,7 +112,7 @@ fn asked(arrival: &Event) -> Option<String> {
     Some(match arrival.text_of("method")? {
         "RequestVote" => {
             let log = log((number("last")?, number("last_term")?));
-            format!("S{from} asks S{to} for its vote in term {term}, and has {log}")
+            format!("S{from} asks S{to} for its vote in term {term}, and says that it has {log}")
         }
         "AppendEntries" => {
             let (prev, prev_term) = (number("prev")?, number("prev_term")?);
@@ -131,7 +131,7 @@ fn asked(arrival: &Event) -> Option<String> {
 
 /// An entry by its index and term; index 0 is none.
 pub(super) fn entry(index: u64, term: u64) -> String {
-    if index == 0 { "nothing".to_owned() } else { format!("entry {index} of term {term}") }
+    if index == 0 { "no entry".to_owned() } else { format!("entry {index} of term {term}") }
 }
 
 /// A log by the index and term of its last entry.

@@ -112,7 +112,7 @@ fn an_answer_of_an_earlier_term_is_late() {
     assert_eq!(
         texts(&end(written, 0, 0, &broken("StaleReply"))),
         [
-            "S0 asks S1 in term 2",
+            "S0 calls Ask on S1 in term 2",
             "S0 gives up term 2",
             "S0 leads term 4",
             "S1's answer arrives",

@@ -92,6 +92,11 @@ pub(super) fn waiting(failed: &Failed<'_>) -> Option<Story> {
         // The other threads of a follower wait with good reason.
         if let Some(applier) = applied.map(|event| thread(failed.record, event)) {
             waiters = all.iter().filter(|thread| thread.node == Some(server) && thread.name == applier).collect();
+            let has_ended =
+                |event: &Event| event.kind == "thread_end" && Some(event.thread) == applied.map(|it| it.thread);
+            steps.push(
+                failed.last(server, has_ended).map(|end| step(end, format!("Thread `{applier}` of S{server} ends"))),
+            );
         }
         steps.extend([applied, commit].map(|event| said(failed.record, event?)));
         let texts = [
@@ -180,7 +185,10 @@ impl Thread {
     /// Taking a lock and beginning to wait are no events. So their step is at the last event of the node before it.
     fn step(&self, failed: &Failed<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || failed.before.iter().chain([failed.end]).rev().filter(|event| event.at <= self.at());
-        let event = until().find(|event| node_of(event) == self.node).or_else(|| until().next())?.number;
+        let event = until()
+            .find(|event| node_of(event) == self.node && event.kind != "note")
+            .or_else(|| until().next())?
+            .number;
         Some(Step { event, at: self.at(), text: format!("{} {does}", self.full_name(failed)), place: place.map(line) })
     }
 

@@ -64,7 +64,7 @@ fn is_refused(failed: &Failed<'_>, arrival: &Event) -> bool {
 fn setting(failed: &Failed<'_>, server: u64, event: &Event) -> String {
     let reason = origin(failed.record, event).and_then(|cause| match cause.kind {
         "deliver" => reason(failed, cause),
-        "timer" => Some(format!("S{server}'s time is over")),
+        "timer" => Some(format!("S{server} times out")),
         _ => None,
     });
     let timer = match event.field("due_us") {

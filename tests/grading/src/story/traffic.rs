@@ -11,6 +11,7 @@ use labsim::record::{Event, Record};
 
 use super::causes::contradiction;
 use super::failed::fact;
+use super::requests::is_refusal;
 use super::sentences::said;
 use super::{Failed, Field, STEPS_MAX, Step, Story, named, step};
 use crate::check::{Broken, Kind};
@@ -78,6 +79,21 @@ pub(super) fn silent(failed: &Failed<'_>) -> Option<Story> {
         since_us: u64::try_from(since.as_micros()).ok(),
         ..Story::default()
     })
+}
+
+/// A leader does not try an earlier entry after a refusal.
+pub(super) fn not_retried(failed: &Failed<'_>) -> Option<Story> {
+    let refusal = failed
+        .before
+        .iter()
+        .rfind(|event| event.kind == "deliver" && is_refusal(event) && failed.broken.moments.contains(&event.at))?;
+    let request = requests(failed.before).find(|sent| sent.number_of("call") == refusal.number_of("call"))?;
+    let (peer, waited) = (refusal.number_of("from")?, failed.end.at.saturating_sub(refusal.at).as_millis());
+    let facts = vec![
+        fact(refusal, Field::Message, format!("S{peer} needs an earlier entry")),
+        fact(failed.end, Field::Message, format!("it is sent nothing for {waited} ms")),
+    ];
+    Some(failed.story([request, refusal].map(|event| said(failed.record, event)), facts))
 }
 
 /// The time in which most requests were sent, if those were very many.

@@ -73,7 +73,7 @@ impl Applying {
         let (now, then, waiting) = (at(moment), at(since), threads::listed(me));
         let message = format!(
             "{me} has known since {then} that index {commit_index} is committed, and by {now} its service was given nothing \
-             after index {last_applied}: the thread that applies entries was not notified, or waits for another \
+             after index {last_applied}: the thread that applies entries has ended, was not notified, or waits for another \
              condition{waiting}"
         );
         Err(Broken::new(Kind::Stuck, "Stuck", message).since([since, moment]).by_omission())

@@ -20,7 +20,10 @@ const axisOf = (run, drawn, room, zoom = 1) => {
     row(sent);
     arrived.forEach((event) => row(event, { after: sent.number }));
   });
-  run.header.story.steps.forEach(({ event }) => run.eventOf(event) && row(run.eventOf(event)));
+  // The pin of a step needs as much room as a mark, unless it is on one.
+  for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
+    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: serverOf(event, run.header.servers) });
+  }
   if (run.events.length > 0) row(run.events.at(-1));
   rows.sort((a, b) => a.event.number - b.event.number);
 
@@ -32,7 +35,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   const ticks = [];
   for (const { event, column, after } of rows) {
     const gap = event.at - at;
-    if (event.number !== number) y += squeezed(gap);
+    if (event.number !== number) y += run.header.servers === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
     if (column !== undefined) {
       y = Math.max(y, (last.get(column) ?? -MARKS_APART) + MARKS_APART);
       last.set(column, y);

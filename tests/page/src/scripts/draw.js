@@ -33,6 +33,7 @@ const fitting = (words, room) => {
   const lost = words.match(/^(\d+) \w+, (all |\d+ |)lost$/);
   const fewer = lost
     ? [Number(lost[2]) ? `${lost[2]}of ${lost[1]} lost` : `${lost[1]} lost`]
+    : brief.startsWith("steps down, votes") ? [brief.slice("steps down, ".length)] // Its bar shows the rest.
     : brief.split(", ").map((_, at, parts) => parts.slice(0, parts.length - at).join(", "));
   const last = fewer.at(-1).replace("votes for", "for").replace("steps down", "ends").replace(/^(leads|sees) term/, "$1");
   const forms = [words, ...fewer, last, last.replace(/^(stores|receives) /, "").replace(/^commits /, "c. ")];
@@ -123,7 +124,8 @@ const pictureOf = (run, drawn, axis, colour) => {
       // In a storm these words would hide the lines: the first zoom shows all of them.
       const fate = axis.stretch > 1.5 || isStep || event !== arrived[0] || event.at - sent.at >= SLOW ? fateOf(message, event) : "";
       const words = [axis.stretch > 1.5 && sayingOf(event), fate].filter(Boolean).join(", ");
-      const share = Math.min(0.5, 60 / (endY - y)); // Of a long line, near its end.
+      // In the last gap between two columns, and near the end of a long line.
+      const share = Math.min(0.5 / Math.max(1, Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from))), 120 / (endY - y));
       if (words) add("text", { class: "saying", x: endX + (x - endX) * share, y: endY + (y - endY) * share - 5 }, words);
     }
     if (arrived.length > 0) return;
@@ -174,11 +176,11 @@ const pictureOf = (run, drawn, axis, colour) => {
 
   const drawPins = (add, columnX, chosen) => {
     const taken = [];
-    steps.forEach((step, at) => {
+    [...steps.entries()].reverse().forEach(([at, step]) => {
       const event = run.eventOf(step.event);
       if (!event) return;
       let [x, y] = placeOfPin(event, columnX);
-      // Steps at one place stand side by side.
+      // Steps at one place are side by side, the earlier one on the left.
       while (taken.some((other) => Math.hypot(other[0] - x, other[1] - y) < 20)) x -= 24;
       taken.push([x, y]);
       const names = `${at === chosen.step ? " now" : ""}${run.header.verdict === "fail" && at === steps.length - 1 ? " wrong" : ""}`;
@@ -249,11 +251,11 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (!isNew) return;
     pins.replaceChildren();
     const add = adderTo(pins);
-    drawPins(add, columnX, chosen);
     const cursor = run.eventOf(chosen.event);
     if (cursor) add("path", { class: "cursor", d: `M${GUTTER - 9} ${axis.heightOf(cursor) - 5}l7 5l-7 5Z` });
-    if (sinceEvent) add("path", { class: "lasts", d: `M${GUTTER - 6} ${axis.heightOf(sinceEvent)}V${axis.end}` });
+    if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });
     if (run.header.verdict === "fail" && run.events.length > 0) add("path", { class: "end", d: `M0 ${axis.end}H${width}` });
+    drawPins(add, columnX, chosen);
   };
   return { draw, trace };
 };

@@ -11,7 +11,7 @@ const nodeOf = (run, event) => {
 const lineOf = (run, event) => {
   const value = (it) => (Array.isArray(it) ? `[${it.join(" ")}]` : `${it}`);
   const fields = Object.entries(event).filter(([name]) => !HIDDEN.has(name));
-  return `${momentOf(run, event.at, 6).padStart(11)} ${nodeOf(run, event).padEnd(4)} ${event.kind.padEnd(9)} ${fields.map(([name, it]) => `${name} ${value(it)}`).join(", ")}`;
+  return `${momentOf(run, event.at, 6).padStart(11)} ${nodeOf(run, event).padEnd(4)} ${event.kind.padEnd(9)} ${fields.map(([name, it]) => `${name} ${value(it)}`).join(", ")}${event.thread ? ` (${event.thread})` : ""}`;
 };
 
 const eventsOf = (run, choose) => {
@@ -49,6 +49,11 @@ const eventsOf = (run, choose) => {
   };
   const offer = (select, valueOf) => select.append(...[...new Set(run.events.map(valueOf))].sort().map((value) => new Option(value)));
   dialog.addEventListener("input", search);
+  filter.addEventListener("keydown", (event) => {
+    if (event.key !== "Enter") return;
+    event.preventDefault();
+    rows.querySelector("button")?.click();
+  });
   rows.addEventListener("scroll", show);
   return (event) => {
     if (kind.length === 1) {

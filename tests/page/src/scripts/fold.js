@@ -95,7 +95,7 @@ const logAt = (run, server, place) => {
       log.splice(0, Math.max(0, event.index - base));
       base = event.index;
     } else if (isWhole(event) || event.kind === "append" || event.kind === "truncate") {
-      log.length = Math.min(log.length, Math.max(0, event.from - base - 1));
+      log.length = Math.min(log.length, Math.max(0, (event.from ?? 0) - base - 1));
       (event.terms ?? []).forEach((term, at) => log.push([term, event.digests[at]]));
     }
   }

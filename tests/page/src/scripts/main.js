@@ -61,7 +61,10 @@ const start = () => {
       draw();
     },
     step: (at) => steps[at] && choose.event(steps[at].event, at),
-    next: (by) => choose.step(chosen.step < 0 ? (by > 0 ? 0 : steps.length - 1) : Math.min(steps.length - 1, Math.max(0, chosen.step + by))),
+    next: (by) => {
+      const near = by > 0 ? steps.findIndex(({ event }) => event > chosen.event) : steps.findLastIndex(({ event }) => event < chosen.event);
+      choose.step(chosen.step < 0 ? near : chosen.step + by);
+    },
     // The next one of these events.
     among: (events, by) => choose.event((by > 0 ? events.find(({ number }) => number > chosen.event) : events.findLast(({ number }) => number < chosen.event))?.number),
   };
@@ -126,9 +129,13 @@ const start = () => {
     choose.event(chosen.event, chosen.step);
     draw(true);
   });
-  // On paper the whole run is in view.
-  addEventListener("beforeprint", () => picture.draw(0, scroll.clientWidth, axis.height, chosen));
-  addEventListener("afterprint", () => draw());
+  // On paper the whole run is in view, as wide as `main` is there.
+  const PRINTED = 700;
+  addEventListener("beforeprint", () => {
+    if (run.eventOf(chosen.event)) drawStates(run.placeOf(chosen.event), PRINTED);
+    picture.draw(0, PRINTED, axis.height, chosen);
+  });
+  addEventListener("afterprint", () => choose.event(chosen.event, chosen.step));
   addEventListener("hashchange", fromAddress);
   addEventListener("keydown", (event) => {
     if (!keys[event.key] || document.getElementById("events").open || event.ctrlKey || event.metaKey || event.altKey) return;

@@ -112,14 +112,14 @@ const merged = (marks) => {
   });
 };
 
-// The clients that the story names have columns of their own, with all their calls.
+// The clients that the story or the evidence names have columns of their own, with all their calls.
 const CLIENTS_MAX = 12;
 
 const callsOf = (run, named) => {
   const invokes = new Map(run.events.filter((event) => event.kind === "invoke").map((event) => [event.number, event]));
   const clientOf = (event) => (event?.kind === "result" ? invokes.get(event.invoke) : event)?.client;
   // A history alone has nothing else to show.
-  const about = run.header.servers > 0 ? [...named].map((number) => run.eventOf(number)) : run.events;
+  const about = run.header.servers > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
   const clients = [...new Set(about.map(clientOf).filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
   const [bars, marks] = [[], []];
   const open = new Map();
@@ -187,7 +187,7 @@ const drawnOf = (run, view = {}) => {
     if (continues) section.changes.push(event);
     else if (isChange) section = { server, changes: [event], isFirst: event.kind === "boot" && !wasBorn };
     if (event.kind === "note" && event.text && server !== undefined) {
-      (view.notes || named.has(event.number) ? marks : notes).push({ column: server, event, changes: [event], words: event.text, term: null });
+      (view.notes ? marks : notes).push({ column: server, event, changes: [event], words: event.text, term: null });
     }
     if (["cut", "heal", "link", "crash", "restart"].includes(event.kind)) {
       const now = new Set(fold.isolated());
@@ -207,15 +207,16 @@ const drawnOf = (run, view = {}) => {
     cuts: cuts.filter((cut) => cut.to?.at !== cut.from.at),
     messages,
     notes,
-    beats: counted(heartbeats, all, messages),
+    beats: counted(heartbeats, all, messages, cuts),
     clients: calls.clients,
     columnOf: (node) => calls.nodes.get(node) ?? node,
   };
 };
 
 // Heartbeats of one leader with nothing that is drawn in between, as one line of text.
-const counted = (heartbeats, marks, messages) => {
+const counted = (heartbeats, marks, messages, cuts) => {
   const drawn = [...marks.map((mark) => mark.event.number), ...messages.flatMap(({ sent, arrived }) => [sent.number, ...arrived.map((event) => event.number)])];
+  for (const { from, to } of cuts) drawn.push(from.number, (to ?? from).number);
   drawn.sort((a, b) => a - b);
   const before = (number) => {
     let [low, high] = [0, drawn.length];

@@ -58,7 +58,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
         return cell;
       }
       const verb = { leader: "leads", candidate: "candidate", follower: "follows" }[life.role];
-      const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < 110 ? `${life.term}` : room < 165 ? `${verb} ${life.term}` : `${verb} \u00b7 term ${life.term}`);
+      const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < 110 ? `${life.term}` : room < 165 ? `${verb} t${life.term}` : `${verb} \u00b7 term ${life.term}`);
       pill.style.setProperty("--c", colour(life.term));
       const values = html("div", "values");
       // A value that has just changed has the old one before it.
@@ -75,6 +75,8 @@ const statesOf = (run, drawn, stateAt, colour) => {
       if (term !== life.term || voted !== life.vote) {
         unsaved.textContent = `${room < 150 ? "disk" : "on its disk"}: term ${term}, ${voted === null ? "no vote" : `vote S${voted}`}`;
       }
+      // The entries that are shown may not be its last ones.
+      if (lastIndex(life) >= first + count || (lastIndex(life) < first && first > 1)) unsaved.append(html("span", "values", ` last entry ${lastIndex(life)}`));
       cell.append(pill, values);
       if (end > 0) cell.append(logOf(life, first, count, leaders[0], server));
       cell.append(unsaved);

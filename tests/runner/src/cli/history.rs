@@ -156,7 +156,7 @@ impl History {
             message: message.as_deref(),
         };
         let name = file.file_name().unwrap_or_default().to_string_lossy();
-        if let Some(html) = replay::page(self.html.clone(), self.open, &name)? {
+        if let Some(html) = replay::page(self.html.clone(), self.open, &name, &[file])? {
             let page = html.path.clone();
             html.write(|to| report::write_history(&name, &history, &judgement.verdict, to))?;
             if self.open {

@@ -75,8 +75,18 @@ fn print(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<()
     }
 }
 
-/// The file for a page, if one is asked for: the named one, or that of its test.
-pub(super) fn page(html: Option<PathBuf>, is_opened: bool, name: &str) -> Result<Option<Output>, String> {
+/// The file for a page, if one is asked for: the named one, or that of its test. It may be none of `kept`.
+pub(super) fn page(
+    html: Option<PathBuf>,
+    is_opened: bool,
+    name: &str,
+    kept: &[&Path],
+) -> Result<Option<Output>, String> {
+    if let Some(page) = html.as_ref().and_then(|html| html.canonicalize().ok())
+        && let Some(same) = kept.iter().find(|kept| kept.canonicalize().is_ok_and(|kept| kept == page))
+    {
+        return Err(format!("the page would replace {}; give --html another name", same.display()));
+    }
     if html.is_some() || !is_opened {
         return html.map(Output::open).transpose();
     }
@@ -171,7 +181,8 @@ impl Replay {
             return Err("--log and --ndjson - both print; name a file for one, as --ndjson FILE".to_owned());
         }
         let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(Output::open).transpose()?;
-        let html = page(self.html, self.open, test.name)?;
+        let kept: Vec<&Path> = ndjson.iter().map(|file| &*file.path).chain([Path::new(&self.what)]).collect();
+        let html = page(self.html, self.open, test.name, &kept)?;
         let shown = html.as_ref().filter(|_| self.open).map(|page| page.path.clone());
         let (result, record) = recorded(test, seed);
         let Some(record) = record else {
@@ -205,18 +216,10 @@ impl Replay {
         let path = Path::new(&self.what);
         let shown = path.display();
         let file = File::open(path).map_err(|error| format!("{shown} cannot be read: {error}"))?;
-        if self
-            .html
-            .as_ref()
-            .and_then(|html| html.canonicalize().ok())
-            .is_some_and(|html| path.canonicalize().is_ok_and(|own| own == html))
-        {
-            return Err(format!("the page would replace the record {shown}; give --html another name"));
-        }
         let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"));
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         // A page that only names an error replaces no file.
-        if let Some(html) = page(self.html, self.open, &name)?.filter(|html| recorded.is_ok() || html.is_new) {
+        if let Some(html) = page(self.html, self.open, &name, &[path])?.filter(|html| recorded.is_ok() || html.is_new) {
             let page = html.path.clone();
             html.write(|to| match &recorded {
                 Ok(recorded) => report::write_page_of(recorded, to),

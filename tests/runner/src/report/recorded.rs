@@ -66,7 +66,11 @@ pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> 
     let mut header = recorded.header.clone();
     // Version 1 has no story, and a damaged one is of no use.
     if header.get("story").is_none_or(|story| serde_json::from_value::<Story>(story.clone()).is_err()) {
-        let story = Story::of(&recorded.record, recorded.servers(), recorded.broken().as_ref());
+        let broken = recorded.broken();
+        let mut story = Story::of(&recorded.record, recorded.servers(), broken.as_ref());
+        if broken.is_none() && header.get("verdict").is_none_or(|verdict| verdict != "pass") {
+            story.headline = "The file does not say how the run ended".to_owned();
+        }
         header.insert("story".to_owned(), serde_json::to_value(story)?);
     }
     header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));

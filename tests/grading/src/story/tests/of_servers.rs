@@ -159,12 +159,7 @@ fn a_disk_that_does_not_fit_has_the_writes_of_its_last_sync() {
         written.add(0, "write", 0, &[("file", file.into()), ("before", Value::Number(0)), ("after", Value::Number(9))]);
         written.add(0, "sync", 0, &[("files", Value::List(vec![file.into()]))]);
     }
-    check(
-        written,
-        &broken("Persistent"),
-        &["S0 writes the file `snapshot`: 0 -> 9 bytes", "S0 syncs only `snapshot`"],
-        &[],
-    );
+    check(written, &broken("Persistent"), &["S0 writes the file `snapshot`: 0 -> 9 bytes", "S0 syncs `snapshot`"], &[]);
 }
 
 #[test]
@@ -178,7 +173,7 @@ fn a_follower_that_stays_behind_has_its_refusals() {
         WON,
         "S0 sends S1 a heartbeat, after entry 2 of term 2",
         "S0 sends S1 a heartbeat, after entry 1 of term 2",
-        "S0 has sent S1 3 requests; 0 answers say yes, and 3 say no",
+        "While the test waits, S0 sends 3 requests to S1; 0 answers say yes, and 3 say no",
     ];
     let broken = Broken { waited_since: Some(Duration::ZERO), ..broken("NoProgress") };
     check(written, &broken, &steps, &["S0 has a log that ends with entry 2 of term 2", "S1 has an empty log"]);
@@ -194,7 +189,7 @@ fn an_early_election_has_the_message_that_did_not_restart_the_timer() {
     let steps = [
         "S1: its election timer will ring at 0.012 s",
         "S1 hears from S0, the leader of term 2; its election timer stays as it is",
-        "S1's time is over; its election timer will ring at 0.300 s",
+        "S1 times out; its election timer will ring at 0.300 s",
     ];
     check(
         written,
@@ -202,4 +197,25 @@ fn an_early_election_has_the_message_that_did_not_restart_the_timer() {
         &steps,
         &["S1 hears from its leader", "its election timer is not restarted"],
     );
+}
+
+#[test]
+fn a_refusal_that_nothing_follows_has_its_request() {
+    let mut written = cluster();
+    heartbeat(&mut written, "send", (2, 2));
+    let broken = broken("Economy").since([Duration::from_millis(answer(&mut written, 2, false))]);
+    written.add(2, "timer", 0, &[]);
+    let steps = ["S0 sends S1 a heartbeat, after entry 2 of term 2", "S1 refuses a request of S0, in term 2"];
+    check(written, &broken, &steps, &["S1 needs an earlier entry", "it is sent nothing for 1 ms"]);
+}
+
+#[test]
+fn an_entry_that_is_not_applied_has_the_end_of_the_applier() {
+    let mut written = cluster();
+    written.add(0, "applied", 0, &numbers([("index", 1)]));
+    written.add(0, "thread_end", 0, &[]);
+    commits(&mut written, 0, 0, 1, 2);
+    let steps = ["S0 sets its last applied index to 1", "Thread `work` of S0 ends", "S0 commits up to entry 2"];
+    let broken = Broken::new(Kind::Stuck, "Stuck", "S0 gives its service nothing");
+    check(written, &broken, &steps, &["S0 has committed up to 2", "it has applied up to 1"]);
 }
