@@ -27,6 +27,12 @@ const coloursOf = (drawn) => {
   return (term) => (place.has(term) ? `var(--t${place.get(term) % 6})` : "var(--t-)");
 };
 
+// What is left of words in the narrowest columns.
+const SHORTEST = [
+  [/^(stores|receives) /, ""], [/^commits /, "c. "], [/^candidate$/, "cand."], [/^leads \d+$/, "leads"], [/^is up again$/, "is up"],
+  [/^(\d+) of (\d+) lost$/, "$1/$2 \u00d7"], [/^(\d+) heart/, "$1 "], [/^(\d+) message/, "$1 msg"], [/^snapshot up to \d+$/, "snap."],
+];
+
 // The longest form that has room. A number stays, and that something was lost. Of a client's text, both ends are shown.
 const fitting = (words, room) => {
   const brief = words.replace(/ (for|in) term \d+/, "");
@@ -36,7 +42,8 @@ const fitting = (words, room) => {
     : brief.startsWith("steps down, votes") ? [brief.slice("steps down, ".length)] // Its bar shows the rest.
     : brief.split(", ").map((_, at, parts) => parts.slice(0, parts.length - at).join(", "));
   const last = fewer.at(-1).replace("votes for", "for").replace("steps down", "ends").replace(/^(leads|sees) term/, "$1");
-  const forms = [words, ...fewer, last, last.replace(/^(stores|receives) /, "").replace(/^commits /, "c. ")];
+  const least = SHORTEST.reduce((form, [long, short]) => form.replace(long, short), last);
+  const forms = [words, ...fewer, last, least];
   const end = Math.floor(room / 2);
   return forms.find((form) => form.length <= room) ?? `${words.slice(0, Math.max(1, room - end - 1))}\u2026${end > 0 ? words.slice(-end) : ""}`;
 };
@@ -73,9 +80,11 @@ const pictureOf = (run, drawn, axis, colour) => {
   const endOf = (bar) => (bar.to ? axis.heightOf(bar.to) : axis.end - 16);
 
   const point = (event) => [axis.heightOf(event), axis.heightOf(event)];
+  // A step that is no server's has its pin among the times.
+  const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && serverOf(event, servers) === undefined).map(axis.heightOf);
   const inView = {
     cuts: bandsOf(drawn.cuts, (cut) => [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end]),
-    ticks: bandsOf(axis.ticks, (tick) => [tick.y, tick.y]),
+    ticks: bandsOf(axis.ticks.filter((tick) => !inGutter.some((y) => Math.abs(y - tick.y) < 17)), (tick) => [tick.y, tick.y]),
     bars: bandsOf(drawn.bars, (bar) => [axis.heightOf(bar.from), endOf(bar)]),
     messages: bandsOf(drawn.messages, ({ sent, arrived }) => [axis.heightOf(sent), axis.heightOf(arrived.at(-1) ?? sent) + 10]),
     beats: bandsOf(drawn.beats, (beat) => point(beat.event)),

@@ -58,7 +58,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
         return cell;
       }
       const verb = { leader: "leads", candidate: "candidate", follower: "follows" }[life.role];
-      const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < 110 ? `${life.term}` : room < 165 ? `${verb} t${life.term}` : `${verb} \u00b7 term ${life.term}`);
+      const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < (life.role === "candidate" ? 150 : 125) ? `t${life.term}` : room < 165 ? `${verb} t${life.term}` : `${verb} \u00b7 term ${life.term}`);
       pill.style.setProperty("--c", colour(life.term));
       const values = html("div", "values");
       // A value that has just changed has the old one before it.
@@ -68,7 +68,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
         shown.append(words(life[field]));
         return shown;
       };
-      values.append(value("vote", "vote", (vote) => (vote === null ? "none" : `S${vote}`)), " \u00b7 ", value("commit", room < 135 ? "c." : "commit", String));
+      values.append(value("vote", room < 135 ? "v." : "vote", (vote) => (vote === null ? (room < 165 ? "\u2013" : "none") : `S${vote}`)), room < 135 ? " " : " \u00b7 ", value("commit", room < 145 ? "c." : "commit", String));
       // What it would not know after a crash.
       const [term, voted] = life.disk ?? [life.term, life.vote];
       const unsaved = html("div", "unsaved");

@@ -18,7 +18,7 @@ const storyOf = (run, choose) => {
   const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `This run is too long for a page: before ${momentOf(run, header.whole_from_us, 1)} s, only elections and faults are shown`, header.ends_at && `the file cannot be read from ${header.ends_at}`];
   put("banner", missing.filter(Boolean).join("; "));
   // A line does not end within an option.
-  document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/(?= --)/).map((part) => html("span", "", part)));
+  document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
   // The states are on the right already, and two facts say what the first line does.
   const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || header.servers === 0 ? 1 : 0).filter((line) => !/^\s*S\d+: /.test(line));
   put("details", story.lock_orders ? "" : details.join("\n"));
