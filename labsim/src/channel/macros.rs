@@ -135,7 +135,7 @@ macro_rules! select {
         $default:tt
     ) => {{
         $(let $end: &$crate::channel::$type<_> = &$expr;)*
-        #[allow(unused_mut)]
+        #[allow(unused_mut)] // There may be no arm but `default`.
         let mut select = $crate::channel::Select::new();
         $(let $index = select.$kind($end);)*
         $crate::select!(@selected select

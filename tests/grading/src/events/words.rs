@@ -184,14 +184,18 @@ pub(crate) fn thread<'a>(record: &'a Record, event: &Event) -> &'a str {
 pub(crate) fn line(record: &Record, event: &Event) -> String {
     let mut what = words(record, event).replace('\n', " ");
     if let Some(place) = event.text_of("place") {
-        // The column of the source position is of no use.
-        let line = place.rsplit_once(':').map_or(place, |(line, _)| line);
+        let line = source_line(place);
         // The state that a server shows has changed somewhere in the critical section that is over now.
         let section = if event.number_of("server").is_some() { "section at " } else { "" };
         what += &format!(" ({section}{line})");
     }
     let (at, node, thread) = (exactly(event.at), node(record, event), short(thread(record, event), 18));
     format!("{at:>11} {node:<4} {thread:<18} {what}")
+}
+
+/// A place in a source without its column, which is of no use. One that was read off a stack has none.
+pub(crate) fn source_line(place: &str) -> String {
+    place.rsplit_once(':').map(|(line, _)| line).filter(|line| line.contains(':')).unwrap_or(place).to_owned()
 }
 
 /// The node of an event.

@@ -7,7 +7,7 @@ use labsim::record::Event;
 use super::causes::contradiction;
 use super::failed::fact;
 use super::sentences::{self, sentence};
-use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, headline, named, step};
+use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, headline, step};
 use crate::events::node_of;
 
 /// The last things that the service received, or the two commands at one index. None if the record has none of them.
@@ -48,8 +48,7 @@ pub(super) fn received(failed: &Failed<'_>) -> Option<Story> {
 
 /// The entry, the commit index, the last applied index, and what the service has received: one of them does not fit.
 pub(super) fn not_as_committed(failed: &Failed<'_>) -> Option<Story> {
-    let first_of_line = |line: &str| named(line, "").filter(|_| line.contains(" its service "));
-    let server = failed.broken.message.lines().find_map(first_of_line).or(failed.server())?;
+    let server = failed.server_of_service().or(failed.server())?;
     let life = failed.now(server)?;
     let [commit, applied, received] = ["commit", "applied", "apply"].map(|kind| {
         failed.last(server, |event| event.kind == kind || event.kind == "boot").filter(|event| event.kind == kind)

@@ -69,6 +69,11 @@ impl<'a> Failed<'a> {
             .or_else(|| named(&self.broken.message, "").filter(is_server))
     }
 
+    /// The server whose service the message speaks of.
+    pub(super) fn server_of_service(&self) -> Option<u64> {
+        self.broken.message.lines().filter(|line| line.contains(" its service ")).find_map(|line| named(line, ""))
+    }
+
     /// The last event of a server before the failure for which `is_it` holds.
     pub(super) fn last(&self, server: u64, is_it: impl Fn(&Event) -> bool) -> Option<&'a Event> {
         self.before.iter().rev().find(|event| node_of(event) == Some(server) && is_it(event))

@@ -66,6 +66,7 @@ use serde::{Deserialize, Serialize};
 use self::failed::Failed;
 use self::stepped as step;
 use crate::check::{Broken, Kind, often, says};
+use crate::events::words::source_line;
 
 /// The most steps to a failure.
 const STEPS_MAX: usize = 5;
@@ -177,12 +178,7 @@ pub struct Step {
 
 /// A step at an event.
 pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
-    Step { event: event.number, at: event.at, text: text.into(), place: event.text_of("place").map(line) }
-}
-
-/// A place in a source without its column, which is of no use. One that was read off a stack has none.
-fn line(place: &str) -> String {
-    place.rsplit_once(':').map(|(line, _)| line).filter(|line| line.contains(':')).unwrap_or(place).to_owned()
+    Step { event: event.number, at: event.at, text: text.into(), place: event.text_of("place").map(source_line) }
 }
 
 impl Story {

@@ -9,9 +9,9 @@ use serde::Deserialize;
 
 use super::failed::fact;
 use super::sentences::said;
-use super::{Failed, Field, LockOrder, NamedLock, Step, Story, at_most, line, named, step};
+use super::{Failed, Field, LockOrder, NamedLock, Step, Story, at_most, step};
 use crate::events::node_of;
-use crate::events::words::{from_micros, machine, thread};
+use crate::events::words::{from_micros, machine, source_line, thread};
 
 /// How many waiting threads have a step.
 const WAITING_SHOWN: usize = 3;
@@ -45,7 +45,7 @@ pub(super) fn lock_cycle(failed: &Failed<'_>) -> Option<Story> {
     let named = |held: &Held| {
         let holds_it = |thread: &Thread| thread.holds.first().is_some_and(|own| own.lock == held.lock);
         let letter = ('A'..='Z').nth(cycle.iter().position(holds_it)?)?;
-        Some(NamedLock { name: format!("lock {letter}"), place: line(&held.place) })
+        Some(NamedLock { name: format!("lock {letter}"), place: source_line(&held.place) })
     };
     let mut story = Story::default();
     for thread in &cycle {
@@ -83,7 +83,7 @@ pub(super) fn waiting(failed: &Failed<'_>) -> Option<Story> {
     let (all, message) = (listed(failed, "threads"), &failed.broken.message);
     let is_named = |thread: &&Thread| message.contains(&format!("{} waits at ", thread.full_name(failed)));
     let mut waiters: Vec<&Thread> = all.iter().filter(is_named).collect();
-    let server = message.lines().filter(|line| line.contains(" its service ")).find_map(|line| named(line, ""));
+    let server = failed.server_of_service();
     let behind =
         server.and_then(|server| Some((server, failed.now(server).filter(|life| life.applied < life.commit)?)));
     let (mut steps, mut facts) = (Vec::new(), Vec::new());
@@ -134,13 +134,13 @@ pub(super) fn running(failed: &Failed<'_>) -> Option<Story> {
             failed.last(server, |event| matches!(event.kind, "kill" | "commit" | "role" | "append" | "snapshot"));
         steps.push(change.and_then(|change| said(record, change)));
     }
-    let place = end.text_of("place").map(line);
+    let place = end.text_of("place").map(source_line);
     let mut facts = Vec::new();
     // A thread that checks its condition in vain holds the lock only for that.
     let holder = all.first().filter(|_| failed.broken.rule != Some("Stuck"));
     if let Some(held) = holder.and_then(|thread| thread.holds.last()) {
         let waiter = all.iter().find(|thread| thread.lock == Some(held.lock));
-        let holds = format!("{who} holds the lock that it took at {}", line(&held.place));
+        let holds = format!("{who} holds the lock that it took at {}", source_line(&held.place));
         steps.extend([waiter.and_then(|thread| thread.wait(failed, &all)), Some(failed.last_step(holds.clone()))]);
         let does = match failed.broken.rule {
             Some("LockHeld") => Some("it is about to wait"),
@@ -189,7 +189,12 @@ impl Thread {
             .find(|event| node_of(event) == self.node && event.kind != "note")
             .or_else(|| until().next())?
             .number;
-        Some(Step { event, at: self.at(), text: format!("{} {does}", self.full_name(failed)), place: place.map(line) })
+        Some(Step {
+            event,
+            at: self.at(),
+            text: format!("{} {does}", self.full_name(failed)),
+            place: place.map(source_line),
+        })
     }
 
     fn wait(&self, failed: &Failed<'_>, all: &[Self]) -> Option<Step> {
