@@ -66,7 +66,7 @@ use serde::{Deserialize, Serialize};
 use self::failed::Failed;
 use self::stepped as step;
 use crate::check::{Broken, Kind, often, says};
-use crate::events::words::source_line;
+use crate::events::words::{seconds, source_line};
 
 /// The most steps to a failure.
 const STEPS_MAX: usize = 5;
@@ -103,6 +103,18 @@ pub struct Story {
     /// The threads of a deadlock; a page draws them in place of the facts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_orders: Vec<LockOrder>,
+    /// The headline. Only `tell` fills this field and the next two.
+    #[deprecated(note = "use `headline`")]
+    #[serde(skip)]
+    pub heading: String,
+    /// The steps, one per line.
+    #[deprecated(note = "use `steps`")]
+    #[serde(skip)]
+    pub events: Vec<String>,
+    /// The number of events of the run.
+    #[deprecated(note = "use the record")]
+    #[serde(skip)]
+    pub count: u64,
 }
 
 /// The order in which a thread takes two locks.
@@ -184,8 +196,15 @@ pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
 impl Story {
     /// The story of a failed run.
     #[deprecated(note = "use `Story::of`")]
+    #[allow(deprecated, reason = "its callers read those fields")]
     pub fn tell(record: &Record, servers: usize, broken: &Broken) -> Self {
-        Self::of(record, servers, Some(broken))
+        let story = Self::of(record, servers, Some(broken));
+        Self {
+            heading: story.headline.clone(),
+            events: story.steps.iter().map(|step| format!("{} {}", seconds(step.at), step.text)).collect(),
+            count: record.events.last().map_or(0, |event| event.number),
+            ..story
+        }
     }
 
     /// The story of a recorded run with this number of servers.

@@ -390,3 +390,10 @@ fn a_run_that_passed_has_chapters() {
         ]
     );
 }
+
+#[test]
+#[allow(deprecated, reason = "programs use these names")]
+fn a_story_has_its_deprecated_fields() {
+    let story = crate::events::Story::tell(&begun().record(), 3, &broken("Figure4"));
+    assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
+}
