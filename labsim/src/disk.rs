@@ -5,25 +5,33 @@
 //! no lost syncs. Reads see the buffered state.
 //!
 //! A [`Disk`] is a node's disk as one life of it sees it. Once that life is over its writes are
-//! void. In a real world the files live in memory too.
+//! void. In a real world the files live in memory too. Outside of a world, [`Disk::open`] makes a disk
+//! of a folder, with the same promises.
 //!
 //! Boundary: bytes under names. Does not know what they mean.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::panic::Location;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::context::{self, Life, Mode};
 use crate::node::NodeId;
-use crate::rand::Stream;
-use crate::record::Value;
 use crate::watch::DiskObserver;
 use crate::{real, record, sim};
 
+mod blob;
+mod directory;
+mod entry;
+mod error;
 mod image;
+mod journal;
+mod writer;
 
+use self::directory::{Content, Directory};
+pub(crate) use self::entry::DiskEntry;
+pub use self::error::OpenError;
 pub use self::image::{Image, image_of, version_of};
 
 /// The names under which [`Disk::save`] keeps its two byte strings.
@@ -113,44 +121,101 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
 /// ```
 #[derive(Clone, Debug)]
 pub struct Disk {
-    life: Life,
+    backing: Backing,
+}
+
+#[derive(Clone, Debug)]
+enum Backing {
+    Node(Life),
+    Directory(Arc<Directory>),
+}
+
+/// The future contents of a file: see [`Disk::stage`].
+#[derive(Debug)]
+pub struct Staged(Content);
+
+/// What a disk in a folder [publishes](crate::watch::subscribe_outside).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Activity {
+    /// A sync has written something.
+    Synced {
+        /// How much.
+        bytes: usize,
+        /// How long that took.
+        took: Duration,
+    },
+    /// A write begins to wait for room.
+    Full,
+    /// A write that has waited for room is done.
+    HasRoom,
 }
 
 impl Disk {
     pub(crate) fn of(life: Life) -> Self {
-        Self { life }
+        Self { backing: Backing::Node(life) }
+    }
+
+    /// The disk in a folder of this machine, which is made if there is none. It is locked until the last clone is
+    /// dropped. What a crash has left of an unfinished sync is cut off.
+    ///
+    /// While the file system is full, [`sync`](Self::sync) and [`stage`](Self::stage) wait; on any other error they
+    /// panic. Images and delays are only for the disks of nodes.
+    ///
+    /// # Errors
+    ///
+    /// See [`OpenError`].
+    ///
+    /// # Panics
+    ///
+    /// In a simulation: its seed would not decide the run.
+    pub fn open(folder: impl AsRef<Path>) -> Result<Self, OpenError> {
+        assert!(!crate::is_simulated(), "a simulation cannot use real files; use `Node::disk`");
+        Ok(Self { backing: Backing::Directory(Arc::new(Directory::open(folder.as_ref())?)) })
     }
 
     /// The file's bytes, unsynced ones included; empty if there is none.
     #[track_caller]
     pub fn read(&self, file: &str) -> Vec<u8> {
-        self.with(|disk| disk.files.get(file).cloned()).flatten().unwrap_or_default()
+        match &self.backing {
+            Backing::Node(_) => self.with(|disk| disk.files.get(file).cloned()).flatten().unwrap_or_default(),
+            Backing::Directory(directory) => directory.read(file),
+        }
     }
 
     /// The file's length in bytes; 0 if there is none.
     #[track_caller]
     pub fn len(&self, file: &str) -> usize {
-        self.with(|disk| disk.files.get(file).map(Vec::len)).flatten().unwrap_or_default()
+        match &self.backing {
+            Backing::Node(_) => self.with(|disk| disk.files.get(file).map(Vec::len)).flatten().unwrap_or_default(),
+            Backing::Directory(_) => self.files().iter().find(|(name, _)| name == file).map_or(0, |(_, len)| *len),
+        }
     }
 
     /// True if the disk holds nothing, as on a new node.
     #[track_caller]
     pub fn is_empty(&self) -> bool {
-        self.with(|disk| disk.files.is_empty()).unwrap_or(true)
+        self.files().is_empty()
     }
 
     /// The names of its files and their lengths in bytes, unsynced writes included.
     #[track_caller]
     pub fn files(&self) -> Vec<(String, usize)> {
         let list = |disk: &mut DiskEntry| disk.files.iter().map(|(name, bytes)| (name.clone(), bytes.len())).collect();
-        self.with(list).unwrap_or_default()
+        match &self.backing {
+            Backing::Node(_) => self.with(list).unwrap_or_default(),
+            Backing::Directory(directory) => directory.lengths(),
+        }
     }
 
-    /// How many bytes were ever written to it: what was appended, and the whole of each file that was
-    /// replaced.
+    /// How many bytes were ever written to it, or to a folder since it was opened: what was appended, and the whole
+    /// of each file that was replaced.
     #[track_caller]
     pub fn written_bytes(&self) -> u64 {
-        self.with(|disk| disk.written).unwrap_or_default()
+        match &self.backing {
+            Backing::Node(_) => self.with(|disk| disk.written).unwrap_or_default(),
+            Backing::Directory(directory) => directory.written(),
+        }
     }
 
     /// Adds `bytes` at the end of a file, which is made if there is none.
@@ -171,13 +236,36 @@ impl Disk {
         self.write(file, 0, |content| *content = bytes);
     }
 
+    /// Writes the contents of a large file ahead of time: these parts, one after the other. No file changes yet, and
+    /// syncs of other threads go on meanwhile.
+    pub fn stage(&self, parts: &[&[u8]]) -> Staged {
+        match &self.backing {
+            Backing::Node(_) => Staged(Content::Bytes(parts.concat())),
+            Backing::Directory(directory) => Staged(directory.stage(parts)),
+        }
+    }
+
+    /// As [`replace`](Self::replace), with contents that were staged on this disk. The next sync is quick, however
+    /// large they are.
+    #[track_caller]
+    pub fn replace_staged(&self, file: &str, staged: Staged) {
+        match &self.backing {
+            Backing::Node(_) => self.replace(file, staged.0.into_bytes()),
+            Backing::Directory(directory) => directory.replace(file, staged.0),
+        }
+    }
+
     /// Makes every write so far durable, all at once.
     ///
-    /// When it returns, they survive a crash. If a crash comes first, none of them has happened.
+    /// When it returns, all that any thread wrote before the call survives a crash, also if another
+    /// thread's sync was under way. If a crash comes first, none of it has happened.
     /// Takes the time set by [`set_sync_delay`](Self::set_sync_delay), and may be called with a
     /// lock held: a disk does not need another thread to answer.
     #[track_caller]
     pub fn sync(&self) {
+        if let Backing::Directory(directory) = &self.backing {
+            return directory.sync();
+        }
         let place = Location::caller();
         self.wait_for_platter(place);
         if context::is_dying() {
@@ -214,6 +302,9 @@ impl Disk {
 
     #[track_caller]
     fn write(&self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        if let Backing::Directory(directory) = &self.backing {
+            return directory.write(file, kept, change);
+        }
         let place = Location::caller();
         context::step(place);
         if context::is_dying() {
@@ -230,13 +321,13 @@ impl Disk {
     fn show(&self, event: u64, change: Change<'_>) {
         let observer = |at| context::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
         for observer in (0..).map_while(observer) {
-            observer(&Written { node: self.life.node, event, change });
+            observer(&Written { node: self.life().node, event, change });
         }
     }
 
     fn wait_for_platter(&self, place: &'static Location<'static>) {
         let seed = crate::seed().unwrap_or_default();
-        let delay = self.with(|disk| disk.draw_sync_delay(seed, self.life.node)).unwrap_or_default();
+        let delay = self.with(|disk| disk.draw_sync_delay(seed, self.life().node)).unwrap_or_default();
         match context::mode() {
             Mode::Simulated => sim::with(|core| {
                 core.point(place);
@@ -249,92 +340,24 @@ impl Disk {
         }
     }
 
+    #[track_caller]
+    fn life(&self) -> Life {
+        let Backing::Node(life) = self.backing else { panic!("only the disk of a node has images and delays") };
+        life
+    }
+
     /// Runs `f` on the disk, unless this life is over.
     #[track_caller]
     fn with<R>(&self, f: impl FnOnce(&mut DiskEntry) -> R) -> Option<R> {
+        let life = self.life();
         context::on_world(|world| {
             let mut disks = world.disks.lock();
             // Checked with the disks locked: a crash that comes later loses what is
             // written now.
-            if !world.is_current(self.life) {
+            if !world.is_current(life) {
                 return None;
             }
-            Some(f(disks.entry(self.life.node).or_default()))
+            Some(f(disks.entry(life.node).or_default()))
         })
-    }
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct DiskEntry {
-    /// The files as the running life sees them.
-    files: BTreeMap<String, Vec<u8>>,
-    /// The files as a crash would leave them.
-    durable: Image,
-    /// For each file written since the last sync: how many of its first bytes are still those of
-    /// the durable one. A sync copies only the rest.
-    kept: BTreeMap<String, usize>,
-    written: u64,
-    /// Counts the syncs that had something to do.
-    version: u64,
-    sync_delay: Range<Duration>,
-    syncs: u64,
-}
-
-impl DiskEntry {
-    /// Changes a file whose first `kept` bytes stay as they are. Returns its length
-    /// before and after.
-    fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
-        let content = self.files.entry(file.to_owned()).or_default();
-        let before = content.len();
-        let kept = kept.min(before);
-        let known = self.kept.entry(file.to_owned()).or_insert(kept);
-        *known = kept.min(*known);
-        change(content);
-        self.written += content.len().saturating_sub(kept) as u64;
-        (before, content.len())
-    }
-
-    /// Returns the version of what is durable now.
-    fn sync(&mut self) -> u64 {
-        if self.kept.is_empty() {
-            return self.version;
-        }
-        let durable = Arc::make_mut(&mut self.durable.files);
-        for (name, kept) in std::mem::take(&mut self.kept) {
-            let content = &self.files[&name];
-            let durable = durable.entry(name).or_default();
-            match Arc::get_mut(durable) {
-                Some(durable) => {
-                    durable.truncate(kept);
-                    durable.extend_from_slice(&content[durable.len()..]);
-                }
-                None => *durable = Arc::new(content.clone()), // An image has the former bytes.
-            }
-        }
-        self.version += 1;
-        self.version
-    }
-
-    /// The files that were written since the last sync, as an event has them.
-    fn unsynced(&self) -> Vec<Value> {
-        self.kept.keys().map(|name| name.clone().into()).collect()
-    }
-
-    /// A crash: undoes all writes since the last sync.
-    pub(crate) fn lose_unsynced(&mut self) {
-        for name in std::mem::take(&mut self.kept).into_keys() {
-            match self.durable.read(&name) {
-                Some(durable) => self.files.insert(name, durable.to_vec()),
-                None => self.files.remove(&name),
-            };
-        }
-    }
-
-    fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Duration {
-        self.syncs += 1;
-        if self.sync_delay.is_empty() {
-            return Duration::ZERO;
-        }
-        Stream::new(seed, "sync", u64::from(node.0), self.syncs).between(self.sync_delay.clone())
     }
 }

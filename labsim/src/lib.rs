@@ -121,6 +121,7 @@ mod world;
 
 pub mod channel;
 pub mod disk;
+pub mod environment;
 pub mod links;
 pub mod node;
 pub mod note;

@@ -84,6 +84,13 @@ impl Node {
         self.id
     }
 
+    /// The first node of this world that has that name.
+    #[track_caller]
+    pub fn named(name: &str) -> Option<Self> {
+        let count = context::on_world(|world| world.nodes.lock().nodes.len());
+        (0..).take(count).map(|id| Self { id: NodeId(id) }).find(|node| *node.name() == *name)
+    }
+
     /// The node's name.
     #[track_caller]
     pub fn name(self) -> Arc<str> {

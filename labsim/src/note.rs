@@ -1,12 +1,14 @@
 //! Notes: a student's print statements, with time, node and thread.
 //!
 //! A world hands out its last notes with its outcome, so that a failed test shows what its servers did
-//! just before. Outside of a world a note goes to standard error at once.
+//! just before. Outside of a world a note goes to standard error at once, with the Unix time, by which
+//! the logs of several processes can be merged.
 //!
 //! Boundary: stores lines. Whether they are shown, and how, is the caller's choice.
 
 use std::fmt;
-use std::time::Duration;
+use std::io::Write;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
@@ -86,7 +88,11 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     };
     record::emit("note", || vec![("topic", note.topic.clone().into()), ("text", note.text.clone().into())]);
     match context::mode() {
-        Mode::Outside => eprintln!("{note}"),
+        Mode::Outside => {
+            let note = Note { at: UNIX_EPOCH.elapsed().unwrap_or_default(), ..note };
+            // Standard error may be a file on a full disk, which is no reason to panic.
+            let _ = std::io::stderr().write_all(format!("{note}\n").as_bytes());
+        }
         Mode::Simulated | Mode::Real => context::on_world(|world| {
             let mut notes = world.notes.lock();
             if notes.len() == NOTES_KEPT {

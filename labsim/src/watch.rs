@@ -17,7 +17,6 @@ use crate::context::{self, Mode};
 use crate::disk::Written;
 use crate::node::NodeId;
 use crate::outcome::{Failure, FailureKind};
-use crate::world::World;
 use crate::{real, sim};
 
 /// When something was published, and on which node.
@@ -72,14 +71,32 @@ impl WatchTable {
 ///
 /// Outside of a world.
 #[track_caller]
-pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) {
+pub fn subscribe<V: 'static>(listener: impl FnMut(&Seen, &V) + Send + 'static) {
+    let entry = entry(listener);
+    context::on_world(|world| world.watchers.lock().listeners.push(entry));
+}
+
+/// The listeners for threads that are in no world.
+static OUTSIDE: Mutex<Vec<(TypeId, Listener)>> = Mutex::new(Vec::new());
+
+/// As [`subscribe`], for what threads outside of any world publish, until the process ends. So a real server can
+/// make metrics of the values that its tests judge.
+pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'static) {
+    OUTSIDE.lock().push(entry(move |_, value| listener(value)));
+}
+
+/// Publishes a value that belongs to no observed lock. It is no step of a simulation.
+pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
+    Watch::THE.publish(value);
+}
+
+fn entry<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) -> (TypeId, Listener) {
     let listener = move |seen: &Seen, value: &dyn Any| {
         if let Some(value) = value.downcast_ref() {
             listener(seen, value);
         }
     };
-    let entry: (TypeId, Listener) = (TypeId::of::<V>(), Arc::new(Mutex::new(listener)));
-    context::on_world(|world| world.watchers.lock().listeners.push(entry));
+    (TypeId::of::<V>(), Arc::new(Mutex::new(listener)))
 }
 
 /// The right to publish. An observed lock hands it to its observer.
@@ -97,12 +114,12 @@ impl Watch {
         let value = LazyCell::new(view);
         // Each listener is taken out, so that the table is free while its code runs.
         let listener = |nth| {
-            let of_table = |world: &World| {
-                let table = world.watchers.lock();
-                let found = table.listeners.iter().filter(|(id, _)| *id == wanted).nth(nth);
+            let among = |listeners: &[(TypeId, Listener)]| {
+                let found = listeners.iter().filter(|(id, _)| *id == wanted).nth(nth);
                 found.map(|(_, listener)| Arc::clone(listener))
             };
-            context::with_world(of_table).flatten()
+            context::with_world(|world| among(&world.watchers.lock().listeners))
+                .unwrap_or_else(|| among(&OUTSIDE.lock()))
         };
         for listener in (0..).map_while(listener) {
             LazyCell::force(&value); // Before the listener is locked.

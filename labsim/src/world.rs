@@ -36,6 +36,7 @@ pub(crate) struct World {
     /// The last ones.
     pub(crate) notes: Mutex<VecDeque<Note>>,
     pub(crate) watchers: Mutex<WatchTable>,
+    pub(crate) environment: crate::environment::Values,
     /// On only in a simulation that is recorded.
     pub(crate) record: Mutex<Recorder>,
     /// The stream of threads that belong to no node.
@@ -57,6 +58,7 @@ impl World {
             disks: Mutex::default(),
             notes: Mutex::default(),
             watchers: Mutex::default(),
+            environment: Mutex::default(),
             record: Mutex::default(),
             draws: Mutex::new(Stream::new(seed, "no node", 0, 0)),
             entropy: Mutex::new(Stream::new(seed, "entropy", 0, 0)),

@@ -76,13 +76,13 @@ impl Disk {
     /// What a crash now would leave of this disk; see [`image_of`].
     #[track_caller]
     pub fn image(&self) -> Image {
-        image_of(self.life.node)
+        image_of(self.life().node)
     }
 
     /// Counts what was made durable; see [`version_of`].
     #[track_caller]
     pub fn version(&self) -> u64 {
-        version_of(self.life.node)
+        version_of(self.life().node)
     }
 
     /// Gives the disk the files of another one, durable at once: for a node that is to begin where

@@ -28,6 +28,7 @@
 mod clock;
 mod crash;
 mod determinism;
+mod directory;
 mod disk;
 mod dying;
 mod image;

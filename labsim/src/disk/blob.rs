@@ -1,0 +1,95 @@
+//! A large file of a directory, which lies beside the journal and is not kept in memory.
+//!
+//! It is written once, before a record names it. So other syncs do not wait for it.
+//!
+//! Boundary: one file. The journal says whether it is in use.
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// So much is synced at a time: a file system may let the journal's sync wait for all that is unwritten.
+const STEP_BYTES: usize = 4 << 20;
+const PREFIX: &str = "blob-";
+
+/// What the journal knows of a blob.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct BlobId {
+    pub(super) number: u64,
+    pub(super) len: usize,
+    pub(super) crc: u32,
+}
+
+/// Its file is removed with it, unless the journal names it.
+#[derive(Debug)]
+pub(super) struct Blob {
+    pub(super) id: BlobId,
+    pub(super) path: PathBuf,
+    is_named: AtomicBool,
+}
+
+impl Blob {
+    /// A blob that the journal names.
+    pub(super) fn named(folder: &Path, id: BlobId) -> Self {
+        Self { id, path: folder.join(format!("{PREFIX}{:016x}", id.number)), is_named: AtomicBool::new(true) }
+    }
+
+    /// True if a blob could have this path.
+    pub(super) fn has_path(path: &Path) -> bool {
+        let number = path.file_name().and_then(|name| name.to_str()?.strip_prefix(PREFIX));
+        number.is_some_and(|number| number.len() == 16 && u64::from_str_radix(number, 16).is_ok())
+    }
+
+    /// Writes a new one, and syncs its contents.
+    pub(super) fn write(folder: &Path, parts: &[&[u8]]) -> io::Result<Self> {
+        let mut blob = Self::named(folder, BlobId { number: rand::random(), len: 0, crc: 0 });
+        let mut file = File::create_new(&blob.path)?;
+        blob.set_named(false);
+        let mut hasher = crc32fast::Hasher::new();
+        for step in parts.iter().flat_map(|part| part.chunks(STEP_BYTES)) {
+            file.write_all(step)?;
+            file.sync_data()?;
+            hasher.update(step);
+            blob.id.len += step.len();
+        }
+        blob.id.crc = hasher.finalize();
+        Ok(blob)
+    }
+
+    pub(super) fn set_named(&self, is_named: bool) {
+        self.is_named.store(is_named, Ordering::Relaxed);
+    }
+
+    /// True if the file is as it was written.
+    pub(super) fn is_whole(&self) -> io::Result<bool> {
+        if !self.path.try_exists()? {
+            return Ok(false);
+        }
+        let mut file = BufReader::with_capacity(STEP_BYTES, File::open(&self.path)?);
+        let (mut hasher, mut len) = (crc32fast::Hasher::new(), 0);
+        while let step @ [_, ..] = file.fill_buf()? {
+            hasher.update(step);
+            len += step.len();
+            file.consume(STEP_BYTES);
+        }
+        Ok((len, hasher.finalize()) == (self.id.len, self.id.crc))
+    }
+
+    pub(super) fn read(&self) -> Vec<u8> {
+        let path = self.path.display();
+        let bytes = fs::read(&self.path).unwrap_or_else(|error| panic!("{path} cannot be read: {error}"));
+        assert!(crc32fast::hash(&bytes) == self.id.crc, "{path} has changed since it was written");
+        bytes
+    }
+}
+
+impl Drop for Blob {
+    fn drop(&mut self) {
+        if !*self.is_named.get_mut() {
+            let path = std::mem::take(&mut self.path);
+            // That takes long for a large file. If it fails, the next `open` removes it.
+            let _ = std::thread::Builder::new().spawn(move || fs::remove_file(path));
+        }
+    }
+}

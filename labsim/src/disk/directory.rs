@@ -1,0 +1,259 @@
+//! A disk in a folder of the machine: a lock file, a journal, and blobs.
+//!
+//! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
+//! is outdated, a sync writes a new one instead. Files are kept in memory too, unless they are blobs.
+//!
+//! Boundary: which bytes are durable, and when. Their format is in `journal.rs`.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Instant;
+
+use parking_lot::Mutex;
+
+use super::blob::Blob;
+use super::journal::{self, Edit, Unreadable};
+use super::writer::{JOURNAL, NEXT_JOURNAL, Writer, sync_folder, with_room};
+use super::{Activity, OpenError};
+use crate::{note, watch};
+
+const LOCK: &str = "lock";
+/// A journal is replaced when it is this much longer than twice its files.
+const SLACK_BYTES: usize = 16 << 20;
+/// Less than this is staged in memory, and goes through the journal.
+const BLOB_BYTES_MIN: usize = 256 << 10;
+
+/// The contents of a file.
+#[derive(Clone, Debug)]
+pub(super) enum Content {
+    Bytes(Vec<u8>),
+    Blob(Arc<Blob>),
+}
+
+pub(super) struct Directory {
+    folder: PathBuf,
+    /// Never held while the disk works.
+    files: Mutex<Files>,
+    /// Held during a sync, and taken before `files`. With it, the blobs that the journal names.
+    journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
+    /// The operating system releases its lock when this process ends, in whatever way.
+    _lock: File,
+}
+
+#[derive(Default)]
+struct Files {
+    contents: BTreeMap<String, Content>,
+    /// For each file that was written since the last sync: how many of its first bytes the journal has.
+    kept: BTreeMap<String, usize>,
+    written: u64,
+}
+
+impl Content {
+    fn len(&self) -> usize {
+        match self {
+            Self::Bytes(bytes) => bytes.len(),
+            Self::Blob(blob) => blob.id.len,
+        }
+    }
+
+    pub(super) fn into_bytes(self) -> Vec<u8> {
+        match self {
+            Self::Bytes(bytes) => bytes,
+            Self::Blob(blob) => blob.read(),
+        }
+    }
+}
+
+impl Directory {
+    pub(super) fn open(folder: &Path) -> Result<Self, OpenError> {
+        create_folder(folder).map_err(refused(folder))?;
+        let lock = lock(&folder.join(LOCK))?;
+        let listed = fs::read_dir(folder).and_then(|list| list.map(|entry| Ok(entry?.path())).collect());
+        let listed: Vec<PathBuf> = listed.map_err(refused(folder))?;
+        let file = folder.join(JOURNAL);
+        let (files, writer) = if listed.contains(&file) {
+            recover(folder)?
+        } else if listed.iter().any(|path| Blob::has_path(path)) {
+            return Err(OpenError::Damaged { file, at: 0 });
+        } else {
+            (Files::default(), Writer::create(folder, &[]).map_err(refused(&file))?)
+        };
+        let blobs = files.blobs();
+        let is_unnamed = |path: &Path| Blob::has_path(path) && blobs.iter().all(|blob| blob.path != path);
+        for left in listed.iter().filter(|path| is_unnamed(path) || path.ends_with(NEXT_JOURNAL)) {
+            let _ = fs::remove_file(left); // A crash has left it. It only takes room.
+        }
+        let journal = Mutex::new((writer, blobs));
+        Ok(Self { folder: folder.to_owned(), files: Mutex::new(files), journal, _lock: lock })
+    }
+
+    pub(super) fn read(&self, file: &str) -> Vec<u8> {
+        let content = self.files.lock().contents.get(file).cloned();
+        content.map(Content::into_bytes).unwrap_or_default()
+    }
+
+    pub(super) fn lengths(&self) -> Vec<(String, usize)> {
+        self.files.lock().contents.iter().map(|(name, content)| (name.clone(), content.len())).collect()
+    }
+
+    pub(super) fn written(&self) -> u64 {
+        self.files.lock().written
+    }
+
+    /// Changes a file whose first `kept` bytes stay as they are.
+    pub(super) fn write(&self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        self.files.lock().write(file, kept, change);
+    }
+
+    pub(super) fn stage(&self, parts: &[&[u8]]) -> Content {
+        if parts.iter().map(|part| part.len()).sum::<usize>() < BLOB_BYTES_MIN {
+            return Content::Bytes(parts.concat());
+        }
+        let blob = with_room(&self.folder, || Blob::write(&self.folder, parts));
+        with_room(&self.folder, || sync_folder(&self.folder));
+        Content::Blob(Arc::new(blob))
+    }
+
+    pub(super) fn replace(&self, file: &str, content: Content) {
+        if let Content::Blob(blob) = &content {
+            assert!(blob.path.parent() == Some(&self.folder), "{file} was staged on another disk");
+        }
+        self.files.lock().set(file, 0, content);
+    }
+
+    pub(super) fn sync(&self) {
+        let (writer, named) = &mut *self.journal.lock();
+        let (begun, mut files) = (Instant::now(), self.files.lock());
+        if files.kept.is_empty() {
+            return; // Nothing was written, or the sync that this one has waited for took it along.
+        }
+        let is_outdated = writer.bytes() > 2 * files.bytes_in_memory() + SLACK_BYTES;
+        let (changes, blobs) = (files.take_changes(is_outdated), files.blobs());
+        drop(files);
+
+        blobs.iter().for_each(|blob| blob.set_named(true));
+        if is_outdated {
+            let former = std::mem::replace(writer, with_room(&self.folder, || Writer::create(&self.folder, &changes)));
+            // Closing it frees its blocks, which takes long.
+            let _ = std::thread::Builder::new().spawn(move || drop(former));
+        } else {
+            with_room(&self.folder, || writer.append(&changes));
+        }
+        for former in std::mem::replace(named, blobs) {
+            former.set_named(named.iter().any(|blob| blob.id == former.id));
+        }
+        watch::publish(|| Activity::Synced { bytes: changes.len(), took: begun.elapsed() });
+    }
+}
+
+impl std::fmt::Debug for Directory {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.folder.fmt(f)
+    }
+}
+
+impl Files {
+    fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        let (kept, mut bytes) = match self.contents.remove(file).filter(|_| kept > 0) {
+            Some(Content::Bytes(bytes)) => (kept.min(bytes.len()), bytes),
+            Some(Content::Blob(blob)) => (0, blob.read()),
+            None => (0, Vec::new()),
+        };
+        change(&mut bytes);
+        self.set(file, kept, Content::Bytes(bytes));
+    }
+
+    fn set(&mut self, file: &str, kept: usize, content: Content) {
+        self.written += content.len().saturating_sub(kept) as u64;
+        self.contents.insert(file.to_owned(), content);
+        let known = self.kept.entry(file.to_owned()).or_insert(kept);
+        *known = kept.min(*known);
+    }
+
+    fn blobs(&self) -> Vec<Arc<Blob>> {
+        let blob = |content: &Content| if let Content::Blob(blob) = content { Some(Arc::clone(blob)) } else { None };
+        self.contents.values().filter_map(blob).collect()
+    }
+
+    fn bytes_in_memory(&self) -> usize {
+        self.contents.values().filter(|content| matches!(content, Content::Bytes(_))).map(Content::len).sum()
+    }
+
+    /// What the journal lacks; or everything, for a new journal.
+    fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
+        let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
+        for (name, content) in &self.contents {
+            let Some(kept) = (if is_for_new { Some(0) } else { kept.get(name).copied() }) else { continue };
+            let edit = match content {
+                Content::Bytes(bytes) => Edit::Write { kept, bytes: &bytes[kept..] },
+                Content::Blob(blob) => Edit::Blob(blob.id),
+            };
+            journal::push(&mut changes, name, edit);
+        }
+        changes
+    }
+}
+
+fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
+    move |error| OpenError::Io { path: path.to_owned(), error }
+}
+
+/// Makes a folder and those above it, so that they outlast a loss of power.
+fn create_folder(folder: &Path) -> io::Result<()> {
+    let folder = std::path::absolute(folder)?;
+    let missing = folder.ancestors().take_while(|above| !above.exists()).count();
+    fs::create_dir_all(&folder)?;
+    folder.ancestors().skip(1).take(missing).try_for_each(sync_folder)
+}
+
+fn lock(path: &Path) -> Result<File, OpenError> {
+    let mut file = File::options().write(true).create(true).truncate(false).open(path).map_err(refused(path))?;
+    match file.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::Error(error)) => return Err(refused(path)(error)),
+        Err(TryLockError::WouldBlock) => {
+            let process = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
+            return Err(OpenError::InUse { file: path.to_owned(), process });
+        }
+    }
+    // The number is only for that message, and a full disk has no room for it.
+    let _ = file.set_len(0).and_then(|()| writeln!(file, "{}", std::process::id()));
+    Ok(file)
+}
+
+/// Reads the journal, and checks the blobs that it names. Only then it cuts a torn record off.
+fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
+    let file = folder.join(JOURNAL);
+    let bytes = fs::read(&file).map_err(refused(&file))?;
+    let mut files = Files::default();
+    let read = journal::read(&bytes, |name, edit| match edit {
+        Edit::Blob(id) => files.set(name, 0, Content::Blob(Arc::new(Blob::named(folder, id)))),
+        Edit::Write { kept, bytes } => files.write(name, kept, |content| {
+            content.truncate(kept);
+            content.extend_from_slice(bytes);
+        }),
+    });
+    let end = match read {
+        Ok(end) => end,
+        Err(Unreadable::Damaged(at)) => return Err(OpenError::Damaged { file, at: at as u64 }),
+        Err(Unreadable::Newer(version)) => return Err(OpenError::Newer { file, version }),
+    };
+    for blob in files.blobs() {
+        if !blob.is_whole().map_err(refused(&blob.path))? {
+            return Err(OpenError::Damaged { file: blob.path.clone(), at: 0 });
+        }
+    }
+    if let Some(last) = bytes[end.at..].iter().rposition(|byte| *byte != 0) {
+        note!(
+            "disk",
+            "{} ends with {} bytes of a sync that was not finished; they are cut off",
+            file.display(),
+            last + 1
+        );
+    }
+    let writer = Writer::resume(folder, end).map_err(refused(&file))?;
+    Ok((Files { contents: files.contents, ..Files::default() }, writer))
+}

@@ -1,0 +1,88 @@
+//! The disk of a node in a world: its files in memory, and what a crash would leave of them.
+//!
+//! Boundary: one entry of the world's table. Takes no step.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Image;
+use crate::node::NodeId;
+use crate::rand::Stream;
+use crate::record::Value;
+
+#[derive(Debug, Default)]
+pub(crate) struct DiskEntry {
+    /// The files as the running life sees them.
+    pub(super) files: BTreeMap<String, Vec<u8>>,
+    /// The files as a crash would leave them.
+    pub(super) durable: Image,
+    /// For each file written since the last sync: how many of its first bytes are still those of
+    /// the durable one. A sync copies only the rest.
+    pub(super) kept: BTreeMap<String, usize>,
+    pub(super) written: u64,
+    /// Counts the syncs that had something to do.
+    pub(super) version: u64,
+    pub(super) sync_delay: Range<Duration>,
+    syncs: u64,
+}
+
+impl DiskEntry {
+    /// Changes a file whose first `kept` bytes stay as they are. Returns its length
+    /// before and after.
+    pub(super) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
+        let content = self.files.entry(file.to_owned()).or_default();
+        let before = content.len();
+        let kept = kept.min(before);
+        let known = self.kept.entry(file.to_owned()).or_insert(kept);
+        *known = kept.min(*known);
+        change(content);
+        self.written += content.len().saturating_sub(kept) as u64;
+        (before, content.len())
+    }
+
+    /// Returns the version of what is durable now.
+    pub(super) fn sync(&mut self) -> u64 {
+        if self.kept.is_empty() {
+            return self.version;
+        }
+        let durable = Arc::make_mut(&mut self.durable.files);
+        for (name, kept) in std::mem::take(&mut self.kept) {
+            let content = &self.files[&name];
+            let durable = durable.entry(name).or_default();
+            match Arc::get_mut(durable) {
+                Some(durable) => {
+                    durable.truncate(kept);
+                    durable.extend_from_slice(&content[durable.len()..]);
+                }
+                None => *durable = Arc::new(content.clone()), // An image has the former bytes.
+            }
+        }
+        self.version += 1;
+        self.version
+    }
+
+    /// The files that were written since the last sync, as an event has them.
+    pub(super) fn unsynced(&self) -> Vec<Value> {
+        self.kept.keys().map(|name| name.clone().into()).collect()
+    }
+
+    /// A crash: undoes all writes since the last sync.
+    pub(crate) fn lose_unsynced(&mut self) {
+        for name in std::mem::take(&mut self.kept).into_keys() {
+            match self.durable.read(&name) {
+                Some(durable) => self.files.insert(name, durable.to_vec()),
+                None => self.files.remove(&name),
+            };
+        }
+    }
+
+    pub(super) fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Duration {
+        self.syncs += 1;
+        if self.sync_delay.is_empty() {
+            return Duration::ZERO;
+        }
+        Stream::new(seed, "sync", u64::from(node.0), self.syncs).between(self.sync_delay.clone())
+    }
+}

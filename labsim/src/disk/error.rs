@@ -1,0 +1,64 @@
+//! Why a folder cannot be used as a disk.
+//!
+//! Boundary: a type, and its words.
+
+use std::path::PathBuf;
+use std::{fmt, io};
+
+/// Why [`Disk::open`](super::Disk::open) has failed. No data in the folder was changed.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum OpenError {
+    /// The operating system refuses.
+    Io {
+        /// The file or folder.
+        path: PathBuf,
+        /// Its reason.
+        error: io::Error,
+    },
+    /// Another process has the folder open, or another `Disk` of this one.
+    InUse {
+        /// The lock file.
+        file: PathBuf,
+        /// The process that the file names.
+        process: Option<u32>,
+    },
+    /// Data that was synced is missing, or has changed.
+    Damaged {
+        /// The file.
+        file: PathBuf,
+        /// The byte up to which it is known to be whole.
+        at: u64,
+    },
+    /// A later release has written it.
+    Newer {
+        /// The journal.
+        file: PathBuf,
+        /// The version of its format.
+        version: u32,
+    },
+}
+
+impl fmt::Display for OpenError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Io { path, error } => write!(f, "{}: {error}", path.display()),
+            Self::InUse { file, process } => {
+                let by = process.map_or("another process".to_owned(), |process| format!("process {process}"));
+                write!(f, "{} is locked by {by}; stop that, or use another folder", file.display())
+            }
+            Self::Damaged { file, at } => {
+                let what = if file.exists() { format!("damaged at byte {at} or later") } else { "missing".to_owned() };
+                write!(f, "{} is {what}, so data that was synced is lost; nothing was changed", file.display())
+            }
+            Self::Newer { file, version } => write!(
+                f,
+                "{} has format {version}, and this release reads up to {}; use the release that wrote it",
+                file.display(),
+                super::journal::VERSION
+            ),
+        }
+    }
+}
+
+impl std::error::Error for OpenError {}
