@@ -21,11 +21,13 @@ use labsim::{record, sync, thread};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::{decode, encode};
+use crate::codec::encode;
+use crate::end::decode_reply;
 use crate::error::CallError;
 use crate::network::{Server, Shared};
 use crate::observe::{Message, Moment, Passing};
 use crate::passage::Passage;
+use crate::service::WayBack;
 
 /// A call over a cut link fails within this many milliseconds.
 const CUT_MS: u64 = 100;
@@ -48,9 +50,9 @@ const REORDER_MS_MIN: u64 = 200;
 /// It waits longer by a time below a bound, which is itself drawn up to this many milliseconds.
 const REORDER_MS: u64 = 2000;
 
-/// Lets one node call another. Clones call the same node.
+/// The way from one node of a world to another.
 #[derive(Clone, Debug)]
-pub struct ClientEnd {
+pub(crate) struct Route {
     /// Weak, because servers own ends and the network owns servers.
     pub(crate) network: Weak<Shared>,
     pub(crate) from: Node,
@@ -75,33 +77,9 @@ struct Chances {
     reply_delay: Duration,
 }
 
-impl ClientEnd {
-    /// The node that is called.
-    pub fn server(&self) -> Node {
-        self.to
-    }
-
-    /// Sends `args` to the server and waits for its reply.
-    ///
-    /// Returns when the reply arrives or the network gives up: on a cut link within 7 s of virtual
-    /// time, or 100 ms without long delays. A handler that never returns is waited for as long as
-    /// its server lives and can be reached. Calls may overlap, and may arrive in another order than
-    /// they were made. `A` and `R` must be the types that the server's method has, and derive
-    /// `Debug`, so that a log of the run can show the messages.
-    ///
-    /// # Errors
-    ///
-    /// - [`CallError::Lost`]: no reply. The request may have been executed, even twice, or may yet
-    ///   be.
-    /// - [`CallError::Refused`]: the server has no such method. It was not executed.
-    ///
-    /// # Panics
-    ///
-    /// Fails the run if the calling thread holds a lock: a server that waits for
-    /// the network with its state locked cannot answer a server that waits for it.
-    /// Panics if the reply is not an `R`.
+impl Route {
     #[track_caller]
-    pub fn call<A, R>(&self, method: &'static str, args: &A) -> Result<R, CallError>
+    pub(crate) fn call<A, R>(&self, method: &'static str, args: &A) -> Result<R, CallError>
     where
         A: Serialize + Message,
         R: DeserializeOwned + Message,
@@ -118,9 +96,7 @@ impl ClientEnd {
         call.show(&network, passage.event(), Moment::RequestLeaves, args);
         let wait = match self.call_bytes(&network, call, passage, bytes) {
             Ok((event, reply)) => {
-                let reply = decode(&reply).unwrap_or_else(|error| {
-                    panic!("the reply of {method} is no {}: {error}", std::any::type_name::<R>())
-                });
+                let reply = decode_reply(method, &reply);
                 call.show(&network, event, Moment::ReplyArrives, &reply);
                 return Ok(reply);
             }
@@ -181,7 +157,8 @@ impl ClientEnd {
         // The checks are the network's: the caller has set no timer.
         let Reply { bytes: reply, passage } = loop {
             match record::quietly(|| reply_rx.recv_deadline(next_check)) {
-                Ok(reply) => break reply,
+                Ok(Some(reply)) => break reply,
+                Ok(None) => return Err(self.lost_within(LOSS_MS)),
                 Err(RecvTimeoutError::Timeout) => {}
                 // The handler died with its server. That shows at the next check,
                 // as it would if the handler were still running.
@@ -288,11 +265,23 @@ struct Request {
     call: Call,
     network: Weak<Shared>,
     args: Arc<[u8]>,
-    reply_tx: Sender<Reply>,
+    /// None: the server will not answer.
+    reply_tx: Sender<Option<Reply>>,
     passage: Passage,
 }
 
 impl Request {
+    fn show(&self, moment: Moment, value: &dyn Message) {
+        if let Some(network) = self.network.upgrade() {
+            self.call.show(&network, self.passage.event(), moment, value);
+        }
+    }
+
+    fn answer(self, bytes: Option<Vec<u8>>) {
+        // The caller may be gone, or have the reply of a duplicate already.
+        let _ = self.reply_tx.try_send(Some(Reply { bytes, passage: self.passage }));
+    }
+
     fn duplicate(&self) -> Self {
         let Self { call, network, args, reply_tx, passage } = self;
         let (network, args, reply_tx) = (Weak::clone(network), Arc::clone(args), reply_tx.clone());
@@ -324,23 +313,37 @@ fn carry(request: Request, travel: Duration) {
 fn hand_over(server: &Arc<Server>, delay: Duration, request: Request) {
     let server = Arc::clone(server);
     request.call.server.spawn_after(delay, request.call.method, move || {
-        let Request { call, network, args, reply_tx, passage } = request;
-        passage.request_arrives(args.len());
-        let bytes = server.service.handler(call.method).map(|handler| {
-            server.requests.fetch_add(1, Ordering::Relaxed);
-            handler(&args, &|moment, value, bytes| {
-                if moment == Moment::ReplyLeaves {
-                    passage.reply_leaves(Some(bytes));
-                }
-                if let Some(network) = network.upgrade() {
-                    call.show(&network, passage.event(), moment, value);
-                }
-            })
-        });
-        if bytes.is_none() {
-            passage.reply_leaves(None);
-        }
-        // The caller may be gone, or have the reply of a duplicate already.
-        let _ = reply_tx.try_send(Reply { bytes, passage });
+        let args = Arc::clone(&request.args);
+        request.passage.request_arrives(args.len());
+        let Some(method) = server.service.find(request.call.method) else {
+            request.passage.reply_leaves(None);
+            return request.answer(None);
+        };
+        server.requests.fetch_add(1, Ordering::Relaxed);
+        (method.handler)(&args, Box::new(request));
     });
+}
+
+impl WayBack for Request {
+    fn arrived(&self, args: &dyn Message) {
+        self.show(Moment::RequestArrives, args);
+    }
+
+    fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>) {
+        self.passage.reply_leaves(Some(bytes.len()));
+        self.show(Moment::ReplyLeaves, reply);
+        self.answer(Some(bytes));
+    }
+
+    fn refuse(self: Box<Self>, why: String) {
+        panic!("{why}"); // Both sides are one program, which is wrong.
+    }
+
+    fn abandon(self: Box<Self>) {
+        // After a crash, the caller learns of it by its checks.
+        if Node::current() == Some(self.call.server) && !record::is_dying() && !std::thread::panicking() {
+            self.passage.lost("lost");
+            let _ = self.reply_tx.try_send(None);
+        }
+    }
 }

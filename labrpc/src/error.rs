@@ -12,7 +12,7 @@ pub enum CallError {
     /// have been executed twice. The caller cannot tell a dead server from a
     /// slow one or from a broken link.
     Lost,
-    /// The server has no such method. It was not executed, and will not be.
+    /// The server has no such method, or over TCP cannot read the arguments. It was not executed, and will not be.
     Refused,
 }
 

@@ -46,24 +46,30 @@
 //!    more, most of them by less.
 //! 8. The reply is counted, with its bytes.
 //!
+//! # Between processes
+//!
+//! The same ends and services work over [`tcp`].
+//!
 //! # What is left out
 //!
-//! Connections, flow control and partial messages: a call arrives whole or not
+//! In a world: connections, flow control and partial messages: a call arrives whole or not
 //! at all. Encryption and authentication: every node is trusted.
 //!
 //! Boundary: moves bytes between nodes. Does not know what the calls mean.
 
 mod call;
 mod codec;
+mod end;
 mod error;
 mod network;
 mod observe;
 mod passage;
 mod service;
+pub mod tcp;
 
-pub use call::ClientEnd;
 pub use codec::{DecodeError, decode, encode};
+pub use end::ClientEnd;
 pub use error::CallError;
 pub use network::{Network, Traffic};
 pub use observe::{Message, Moment, Passing};
-pub use service::Service;
+pub use service::{Responder, Service};

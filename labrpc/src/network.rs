@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 
-use crate::call::ClientEnd;
+use crate::call::Route;
+use crate::end::{ClientEnd, Way};
 use crate::observe::{Observer, Passing};
 use crate::service::Service;
 
@@ -116,7 +117,7 @@ impl Network {
     /// dropped.
     pub fn end(&self, from: Node, to: Node) -> ClientEnd {
         let drawn = Arc::clone(self.shared.pairs.lock().entry((from.id(), to.id())).or_default());
-        ClientEnd { network: Arc::downgrade(&self.shared), from, to, drawn }
+        ClientEnd { way: Way::Links(Route { network: Arc::downgrade(&self.shared), from, to, drawn }) }
     }
 
     /// Reliable or not: in an unreliable network a request takes up to 27 ms,

@@ -24,11 +24,13 @@ mod counts;
 mod crashes;
 mod errors;
 mod handlers;
+mod later;
 mod links;
 mod memory;
 mod real;
 mod record;
 mod seeds;
+mod tcp;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

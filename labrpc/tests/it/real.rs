@@ -173,7 +173,8 @@ fn a_real_run_leaves_no_service_behind() {
         let runs = pair.serve_echo();
         // A handler that calls keeps an end, which must not keep the network.
         let end = pair.network.end(pair.server, pair.client);
-        pair.network.serve(pair.client, Service::new().method("ask", move |n: u64| end.server().id().0 + n as u32));
+        pair.network
+            .serve(pair.client, Service::new().method("ask", move |n: u64| end.address().len() as u32 + n as u32));
         assert_eq!(pair.echo(1), Ok(1));
         runs
     })

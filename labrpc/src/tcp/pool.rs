@@ -1,0 +1,75 @@
+//! Threads for handlers that may wait: one for each request, and used again.
+//!
+//! Boundary: threads. Does not know their work.
+
+use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
+
+const JOBS_MAX: usize = 1024;
+/// A thread ends when it has had no work for this long.
+const IDLE_MAX: Duration = Duration::from_secs(5);
+
+type Job = Box<dyn FnOnce() + Send>;
+
+#[derive(Default)]
+pub(super) struct Pool {
+    state: Mutex<State>,
+    has_job: Condvar,
+    thread_ended: Condvar,
+}
+
+#[derive(Default)]
+struct State {
+    waiting: VecDeque<Job>,
+    /// The jobs that wait or run. There are at least as many threads.
+    jobs: usize,
+    threads: usize,
+    is_stopped: bool,
+}
+
+impl Pool {
+    /// Runs a job, or drops it if there is no thread for it.
+    pub(super) fn run(self: &Arc<Self>, job: Job) {
+        let mut state = self.state.lock();
+        if state.jobs == state.threads {
+            let pool = Arc::clone(self);
+            if state.jobs == JOBS_MAX || super::spawn("handler", move || pool.work()).is_err() {
+                return;
+            }
+            state.threads += 1;
+        }
+        state.jobs += 1;
+        state.waiting.push_back(job);
+        self.has_job.notify_one();
+    }
+
+    fn work(&self) {
+        let (mut state, mut is_idle) = (self.state.lock(), false);
+        loop {
+            is_idle = match state.waiting.pop_front() {
+                Some(job) => {
+                    // The panic hook has reported a panic, and the caller learns that its call is lost.
+                    let _ = MutexGuard::unlocked(&mut state, || catch_unwind(AssertUnwindSafe(job)));
+                    state.jobs -= 1;
+                    false
+                }
+                None if is_idle || state.is_stopped => break,
+                None => self.has_job.wait_for(&mut state, IDLE_MAX).timed_out(),
+            };
+        }
+        state.threads -= 1;
+        self.thread_ended.notify_all();
+    }
+
+    /// Waits until all jobs are done.
+    pub(super) fn stop(&self) {
+        let mut state = self.state.lock();
+        state.is_stopped = true;
+        self.has_job.notify_all();
+        self.thread_ended.wait_while(&mut state, |state| state.threads > 0);
+    }
+}
