@@ -22,7 +22,7 @@ const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 const OTHERS: [&str; 6] = ["labsim", "labrpc", "raft", "kvraft", "tests/grading", "tests/runner"];
 /// Packages without this script, each with one that uses it and lists it.
 const OTHERS_OF: [(&str, &[&str]); 2] =
-    [("tests/grading", &["tests/linear", "tests/raft-interface"]), ("tests/runner", &["tests/page"])];
+    [("tests/grading", &["raft/config", "tests/linear", "tests/raft-interface"]), ("tests/runner", &["tests/page"])];
 
 fn main() {
     let here = std::env::current_dir().expect("cargo starts this in the package's folder");

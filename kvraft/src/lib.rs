@@ -49,6 +49,8 @@
 //! | `message.rs` | what crosses the network, and what is in the log |
 //! | `sessions.rs` | which commands were executed already |
 //! | `store.rs` | the store: what a command does, and what a snapshot holds |
+//! | `values.rs` | a map that goes on changing while a snapshot of it is written |
+//! | `calls.rs` | which call gets which answer |
 //! | `replica.rs` | any deterministic machine, replicated: submit, wait, answer |
 //! | `server.rs` | the service that clients call |
 //! | `clerk.rs` | a client |
@@ -56,12 +58,13 @@
 //! # What is left out
 //!
 //! A clerk learns who leads by asking around. A call that waits for a leader which was
-//! cut off is given up after [`ANSWER_TIMEOUT`], and no earlier. A snapshot is written
+//! cut off is given up after [`ANSWER_TIMEOUT`], and no earlier. A snapshot is taken over
 //! with the state's lock held. Sessions do not expire with time. Values are strings, and
 //! an append copies nothing but itself; a Get copies the whole value.
 //!
 //! Boundary: uses raft's public interface, labrpc and labsim. Knows no test.
 
+mod calls;
 mod clerk;
 mod interface;
 mod message;
@@ -69,6 +72,7 @@ mod replica;
 mod server;
 mod sessions;
 mod store;
+mod values;
 
 pub use clerk::Clerk;
 pub use interface::{ClerkError, Reads, Settings, Why};

@@ -1,41 +1,39 @@
 //! A replicated state machine: any deterministic machine, on a Raft log.
 //!
-//! Two threads meet here. A call *submits* a command, and waits. The service thread
-//! takes what comes out of the log, in order, applies it, and wakes the call whose very
+//! Two threads meet here. A call *submits* a command, and leaves a function. The service thread
+//! takes what comes out of the log, in order, applies it, and answers the call whose very
 //! command it was: the same place *and* the same term. At the same place another
 //! leader's command may stand, and its answer is not ours.
 //!
-//! Raft is asked with the lock open: it may take its time. So a command may come out of
-//! the log before its call has begun to wait. While a call is at that, answers that
-//! nobody waits for are kept.
+//! No thread waits for one call. The reader thread confirms all reads that have come at once, and
+//! a snapshot is written by a thread of its own while commands go on.
 //!
-//! | what comes out of the log | says of a command that waits at (index, term) |
-//! |---|---|
-//! | that index, that term | it was executed: here is the answer |
-//! | that index, another term | lost |
-//! | an earlier index, a later term | lost: terms never fall along a log |
-//! | a snapshot beyond it | nobody knows: maybe executed |
-//!
-//! Boundary: order and answers. What a command does is the machine's affair; who sends
-//! it, the service's.
+//! Boundary: order and answers. What a command does is the machine's affair; which call
+//! gets which answer is in `calls.rs`.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labsim::channel::Receiver;
+use labsim::channel::{self, Receiver, RecvTimeoutError};
 use labsim::sync::{Condvar, Mutex};
-use labsim::thread;
 use labsim::time::{Duration, Instant};
-use raft::{ApplyMsg, Bytes, EntryId, Index, Raft, ReadError, StartError};
+use labsim::{environment, thread};
+use raft::{ApplyMsg, Bytes, EntryId, Index, Raft, ReadError};
+use raft_config::{Configuration, Limits, Timeouts};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::calls::{Calls, Place};
+
 /// How long a call waits for its command to come out of the log. A leader that was cut
-/// off cannot know it, and its clients are better served elsewhere.
+/// off cannot know it, and its clients are better served elsewhere. With [`Timeouts`] it is the longest
+/// election timeout, if that is more.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What an entry takes in a log besides its command: an estimate.
 const ENTRY_BYTES: usize = 8;
+
+/// The most commands that are applied before the lock opens.
+const APPLIED_AT_ONCE: usize = 256;
 
 /// Something that is replicated. The same commands in the same order must lead to the
 /// same state and answers, wherever and whenever they are applied.
@@ -50,6 +48,13 @@ pub trait Machine: Send + 'static {
 
     /// Its whole state, as bytes.
     fn snapshot(&self) -> Bytes;
+
+    /// A function that returns the [`snapshot`](Self::snapshot) of this moment, whatever is applied meanwhile.
+    /// Commands wait during this call, and not during that function: a large machine does the work there.
+    fn snapshot_later(&mut self) -> Box<dyn FnOnce() -> Bytes + Send> {
+        let snapshot = self.snapshot();
+        Box::new(move || snapshot)
+    }
 
     /// Takes a state over that [`snapshot`](Self::snapshot) has written, here or
     /// elsewhere.
@@ -73,51 +78,60 @@ pub struct Replica<M: Machine> {
     state: Mutex<State<M>>,
     /// More is applied, and somebody waits for that to read.
     applied: Condvar,
-    /// The log may grow so long before there is a snapshot, in bytes. None: for ever.
-    max_raft_state: Option<usize>,
+    /// A read has come, or the service has ended.
+    read_came: Condvar,
+    answer_timeout: Duration,
 }
 
 struct State<M: Machine> {
     machine: M,
     /// The last entry that the machine has executed.
     last_applied: Index,
+    calls: Calls<M::Answer>,
+    /// Reads that wait for the reader thread.
+    reads: Vec<Read<M>>,
+    /// How many threads wait until more is applied.
+    readers: usize,
+    growth: Growth,
+    /// The service thread has ended.
+    is_over: bool,
+}
+
+/// Looks at the machine under the lock, and returns what is to be done with the lock open.
+type Read<M> = Box<dyn FnOnce(Result<&M, ReadError>) -> Box<dyn FnOnce()> + Send>;
+
+/// Says when a snapshot is due.
+#[derive(Default)]
+struct Growth {
+    /// The log may grow so long before there is a snapshot, in bytes. None: for ever.
+    max_raft_state: Option<usize>,
+    /// Or to this share of the last snapshot, if that is more.
+    log_percent: usize,
     /// Bytes of the commands since the last snapshot.
     log_bytes: usize,
-    /// The last snapshot that was taken over goes up to there.
-    restored_to: Index,
-    /// Calls that wait for their commands.
-    waiting: BTreeMap<Place, Waiting<M::Answer>>,
-    /// Calls that are about to wait, by the order in which they came, and what was applied
-    /// then.
-    submitting: BTreeMap<u64, Index>,
-    /// How many calls there were.
-    calls: u64,
-    /// Answers that a call which is about to wait may want.
-    early: BTreeMap<Place, M::Answer>,
-    /// How many calls wait to read.
-    readers: usize,
-}
-
-/// Where a command will be if it is ever committed. In the log's order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
-    index: Index,
-    term: u64,
-}
-
-struct Waiting<A> {
-    fate: Option<Result<A, SubmitError>>,
-    /// It is known. One call waits for that.
-    known: Arc<Condvar>,
+    snapshot_bytes: usize,
+    /// A snapshot is being written.
+    is_busy: bool,
 }
 
 impl<M: Machine> Replica<M> {
-    /// Starts the service thread. `apply` is what `raft` was given to tell the service.
+    /// Starts the service's threads. `apply` is what `raft` was given to tell the service.
     pub fn new(raft: Arc<Raft>, apply: Receiver<ApplyMsg>, machine: M, max_raft_state: Option<usize>) -> Arc<Self> {
-        let state = State::new(machine);
-        let replica = Arc::new(Self { raft, state: Mutex::new(state), applied: Condvar::new(), max_raft_state });
-        let service = Arc::clone(&replica);
+        let Limits { log_percent, .. } = environment::get().unwrap_or_default();
+        let election = environment::get::<Timeouts>().map(|timeouts| timeouts.election.end);
+        let growth = Growth { max_raft_state, log_percent, ..Growth::default() };
+        let calls = Calls::new();
+        let state = State { machine, last_applied: 0, calls, reads: Vec::new(), readers: 0, growth, is_over: false };
+        let replica = Arc::new(Self {
+            raft,
+            state: Mutex::new(state),
+            applied: Condvar::new(),
+            read_came: Condvar::new(),
+            answer_timeout: ANSWER_TIMEOUT.max(election.unwrap_or_default()),
+        });
+        let (service, reader) = (Arc::clone(&replica), Arc::clone(&replica));
         thread::spawn("service", move || service.run_service(&apply));
+        thread::spawn("reader", move || reader.run_reader());
         replica
     }
 
@@ -132,25 +146,37 @@ impl<M: Machine> Replica<M> {
     ///
     /// See [`SubmitError`]. [`SubmitError::Unknown`] after [`ANSWER_TIMEOUT`] at most.
     pub fn submit(&self, command: &M::Command) -> Result<M::Answer, SubmitError> {
-        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let (answer_tx, answer_rx) = channel::bounded(1);
+        self.submit_then(command, move |answer| _ = answer_tx.send(answer));
+        answer_rx.recv_timeout(self.answer_timeout).unwrap_or(Err(SubmitError::Unknown))
+    }
+
+    /// As [`submit`](Self::submit), but returns at once. `then` gets the result with no lock held, mostly on the
+    /// service thread, and must not wait.
+    pub fn submit_then(
+        &self,
+        command: &M::Command,
+        then: impl FnOnce(Result<M::Answer, SubmitError>) + Send + 'static,
+    ) {
         let command = labrpc::encode(command);
-        let call = self.state.lock().begin_call();
+        let call = self.state.lock().calls.begin();
         let started = self.raft.start(Bytes::from(command));
+        let place = started.ok().map(|EntryId { index, term }| Place { index, term });
+        self.with_state(|state| state.calls.wait(call, place, Instant::now() + self.answer_timeout, Box::new(then)));
+    }
+
+    /// Runs `body` with the lock held, and then answers the calls whose results are known.
+    #[track_caller]
+    fn with_state<T>(&self, body: impl FnOnce(&mut State<M>) -> T) -> T {
         let mut state = self.state.lock();
-        let place = match started {
-            Ok(EntryId { index, term }) => Place { index, term },
-            Err(StartError::NotLeader | StartError::Killed) => {
-                state.end_call(call);
-                return Err(SubmitError::NotTaken);
-            }
-        };
-        let known = Arc::new(Condvar::new());
-        let fate = state.fate_so_far(place);
-        state.end_call(call);
-        state.waiting.insert(place, Waiting { fate, known: Arc::clone(&known) });
-        known.wait_while_until(&mut state, |state| state.waiting[&place].fate.is_none(), deadline);
-        let waited = state.waiting.remove(&place).expect("only its own call removes it");
-        waited.fate.unwrap_or(Err(SubmitError::Unknown))
+        let result = body(&mut state);
+        if state.is_over {
+            state.calls.give_up(|_| true);
+        }
+        let settled = state.calls.take_settled();
+        drop(state);
+        settled.into_iter().for_each(|(then, fate)| then(fate));
+        result
     }
 
     /// Reads the machine as it is after every command that was answered before this
@@ -161,7 +187,7 @@ impl<M: Machine> Replica<M> {
     /// Those of [`Raft::read_index`]; [`ReadError::TimedOut`] also if this server is so
     /// far behind.
     pub fn read<T>(&self, body: impl FnOnce(&M) -> T) -> Result<T, ReadError> {
-        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let deadline = Instant::now() + self.answer_timeout;
         let index = self.raft.read_index(deadline)?;
         let mut state = self.state.lock();
         state.readers += 1;
@@ -173,108 +199,115 @@ impl<M: Machine> Replica<M> {
         Ok(body(&state.machine))
     }
 
-    /// Applies what comes out of the log. Ends when this server is killed.
-    fn run_service(&self, apply: &Receiver<ApplyMsg>) {
-        for told in apply {
-            let mut state = self.state.lock();
-            match told {
-                ApplyMsg::Command { index, term, command } => state.execute(Place { index, term }, &command),
-                ApplyMsg::Snapshot { index, data, .. } => state.take_over(index, &data),
-            }
-            if state.readers > 0 {
-                self.applied.notify_all();
-            }
-            let snapshot = state.snapshot_if_due(self.max_raft_state);
-            drop(state); // Raft writes to the disk now.
-            if let Some((index, data)) = snapshot {
-                self.raft.snapshot(index, data);
-            }
+    /// As [`read`](Self::read), but returns at once. `then` gets the result with no lock held, and must not wait.
+    pub fn read_then<T: 'static>(
+        &self,
+        body: impl FnOnce(&M) -> T + Send + 'static,
+        then: impl FnOnce(Result<T, ReadError>) + Send + 'static,
+    ) {
+        let mut state = self.state.lock();
+        if state.is_over {
+            drop(state);
+            return then(Err(ReadError::Killed));
         }
+        state.reads.push(Box::new(|machine| {
+            let result = machine.map(body);
+            Box::new(|| then(result))
+        }));
+        self.read_came.notify_one();
+    }
+
+    /// Makes one [`read`](Self::read) of all reads that came before it began. Ends with the service thread.
+    fn run_reader(&self) {
+        loop {
+            let mut state = self.state.lock();
+            self.read_came.wait_while(&mut state, |state| !state.is_over && state.reads.is_empty());
+            let mut reads = std::mem::take(&mut state.reads);
+            drop(state);
+            if reads.is_empty() {
+                return;
+            }
+            let mut look = |machine: Result<&M, _>| reads.drain(..).map(|read| read(machine)).collect::<Vec<_>>();
+            let answers = self.read(|machine| look(Ok(machine))).unwrap_or_else(|error| look(Err(error)));
+            answers.into_iter().for_each(|answer| answer());
+        }
+    }
+
+    /// Applies what comes out of the log, and gives calls up in time. Ends when this server is killed.
+    fn run_service(self: &Arc<Self>, apply: &Receiver<ApplyMsg>) {
+        let mut deadline = Instant::now() + self.answer_timeout;
+        loop {
+            let messages: Vec<ApplyMsg> = match apply.recv_deadline(deadline) {
+                Ok(first) => std::iter::once(first).chain(apply.try_iter()).take(APPLIED_AT_ONCE).collect(),
+                Err(RecvTimeoutError::Timeout) => Vec::new(),
+                Err(RecvTimeoutError::Disconnected) => break,
+            };
+            self.with_state(|state| {
+                messages.into_iter().for_each(|message| state.apply(message));
+                if state.readers > 0 {
+                    self.applied.notify_all();
+                }
+                let now = Instant::now();
+                if now >= deadline {
+                    // A call that comes from now on has a later deadline.
+                    deadline = state.calls.give_up(|due| due <= now).unwrap_or(now + self.answer_timeout);
+                }
+                self.snapshot_if_due(state);
+            });
+        }
+        self.with_state(|state| state.is_over = true);
+        self.read_came.notify_one();
+    }
+
+    fn snapshot_if_due(self: &Arc<Self>, state: &mut State<M>) {
+        if !state.growth.begin_if_due() {
+            return;
+        }
+        let (replica, index, write) = (Arc::clone(self), state.last_applied, state.machine.snapshot_later());
+        thread::spawn("snapshot", move || {
+            let data = write();
+            let bytes = data.len();
+            replica.raft.snapshot(index, data);
+            replica.with_state(|state| {
+                (state.growth.snapshot_bytes, state.growth.is_busy) = (bytes, false);
+                replica.snapshot_if_due(state);
+            });
+        });
     }
 }
 
 impl<M: Machine> State<M> {
-    fn new(machine: M) -> Self {
-        Self {
-            machine,
-            last_applied: 0,
-            log_bytes: 0,
-            restored_to: 0,
-            waiting: BTreeMap::new(),
-            submitting: BTreeMap::new(),
-            calls: 0,
-            early: BTreeMap::new(),
-            readers: 0,
-        }
-    }
-
-    /// A call is about to ask Raft. Returns its number.
-    fn begin_call(&mut self) -> u64 {
-        self.calls += 1;
-        self.submitting.insert(self.calls, self.last_applied);
-        self.calls
-    }
-
-    /// What is known already of a command that Raft has just taken.
-    fn fate_so_far(&mut self, place: Place) -> Option<Result<M::Answer, SubmitError>> {
-        match self.early.remove(&place) {
-            Some(answer) => Some(Ok(answer)),
-            None if place.index <= self.restored_to => Some(Err(SubmitError::Unknown)),
-            None if place.index <= self.last_applied => Some(Err(SubmitError::Lost)),
-            None => None,
-        }
-    }
-
-    /// The call has asked Raft. What came early is kept for those who came later only.
-    fn end_call(&mut self, call: u64) {
-        self.submitting.remove(&call);
-        let applied_before = self.submitting.values().min().copied().unwrap_or(Index::MAX);
-        self.early.retain(|place, _| place.index > applied_before);
-    }
-
-    fn execute(&mut self, place: Place, command: &[u8]) {
-        let decoded = labrpc::decode(command).expect("what is in the log was put there by a service like this one");
-        let answer = self.machine.apply(place.index, decoded);
-        self.last_applied = place.index;
-        self.log_bytes += command.len() + ENTRY_BYTES;
-        let mut answer = Some(answer);
-        for (waits, waiting) in &mut self.waiting {
-            if *waits == place {
-                waiting.settle(Ok(answer.take().expect("a place is waited for once")));
-            } else if waits.index <= place.index || waits.term < place.term {
-                waiting.settle(Err(SubmitError::Lost));
+    fn apply(&mut self, message: ApplyMsg) {
+        match message {
+            ApplyMsg::Command { index, term, command } => {
+                // A configuration is Raft's own affair (§6).
+                let answer = Configuration::from_command(&command).is_none().then(|| {
+                    let decoded = labrpc::decode(&command).expect("it was put into the log by a service like this one");
+                    self.machine.apply(index, decoded)
+                });
+                self.last_applied = index;
+                self.growth.log_bytes += command.len() + ENTRY_BYTES;
+                self.calls.executed(Place { index, term }, answer);
+            }
+            ApplyMsg::Snapshot { index, data, .. } => {
+                self.machine.restore(&data);
+                self.last_applied = index;
+                (self.growth.log_bytes, self.growth.snapshot_bytes) = (0, data.len());
+                self.calls.skipped_to(index);
             }
         }
-        if let Some(answer) = answer.filter(|_| !self.submitting.is_empty()) {
-            self.early.insert(place, answer);
-        }
-    }
-
-    fn take_over(&mut self, index: Index, snapshot: &[u8]) {
-        self.machine.restore(snapshot);
-        (self.last_applied, self.restored_to) = (index, index);
-        self.log_bytes = 0;
-        for (_, waiting) in self.waiting.range_mut(..Place { index: index + 1, term: 0 }) {
-            waiting.settle(Err(SubmitError::Unknown));
-        }
-    }
-
-    fn snapshot_if_due(&mut self, max_raft_state: Option<usize>) -> Option<(Index, Bytes)> {
-        if self.log_bytes < max_raft_state? {
-            return None;
-        }
-        self.log_bytes = 0;
-        Some((self.last_applied, self.machine.snapshot()))
     }
 }
 
-impl<A> Waiting<A> {
-    /// The first to know is right; the call may not have looked yet.
-    fn settle(&mut self, fate: Result<A, SubmitError>) {
-        if self.fate.is_none() {
-            self.fate = Some(fate);
-            self.known.notify_one();
+impl Growth {
+    /// True if a snapshot is due. Then it counts as begun.
+    fn begin_if_due(&mut self) -> bool {
+        let share = self.snapshot_bytes / 100 * self.log_percent;
+        let is_due = !self.is_busy && self.max_raft_state.is_some_and(|max| self.log_bytes >= max.max(share).max(1));
+        if is_due {
+            (self.log_bytes, self.is_busy) = (0, true);
         }
+        is_due
     }
 }
 
@@ -282,114 +315,21 @@ impl<A> Waiting<A> {
 mod tests {
     use super::*;
 
-    /// Adds up what it is told.
-    #[derive(Default)]
-    struct Adder(u64);
-
-    impl Machine for Adder {
-        type Command = u64;
-        type Answer = u64;
-        fn apply(&mut self, _index: Index, command: u64) -> u64 {
-            self.0 += command;
-            self.0
-        }
-        fn snapshot(&self) -> Bytes {
-            labrpc::encode(&self.0).into()
-        }
-        fn restore(&mut self, snapshot: &[u8]) {
-            self.0 = labrpc::decode(snapshot).expect("it was written by an adder");
-        }
-    }
-
-    const fn place(index: Index, term: u64) -> Place {
-        Place { index, term }
-    }
-
-    /// A machine whose calls wait at those places.
-    fn waiting_at(places: &[Place]) -> State<Adder> {
-        let waiting = |place: &Place| (*place, Waiting { fate: None, known: Arc::new(Condvar::new()) });
-        let waiting = places.iter().map(waiting).collect();
-        State { waiting, ..State::new(Adder::default()) }
-    }
-
-    fn fates(state: &State<Adder>) -> Vec<Option<Result<u64, SubmitError>>> {
-        state.waiting.values().map(|waiting| waiting.fate).collect()
-    }
-
-    #[test]
-    fn a_call_is_answered_for_its_own_command_only_3a() {
-        let lost = Some(Err(SubmitError::Lost));
-        let rows = [
-            // What waits, what is committed, what is known then.
-            (vec![place(1, 1)], place(1, 1), vec![Some(Ok(5))]),
-            (vec![place(1, 1)], place(1, 2), vec![lost]),
-            (vec![place(2, 1)], place(1, 1), vec![None]),
-            (vec![place(2, 1)], place(1, 2), vec![lost]),
-            (vec![place(2, 2)], place(1, 1), vec![None]),
-            (vec![place(1, 2)], place(1, 1), vec![lost]),
-            (vec![place(1, 1), place(1, 2), place(2, 2)], place(1, 2), vec![lost, Some(Ok(5)), None]),
-        ];
-        for (waits, committed, known) in rows {
-            let mut state = waiting_at(&waits);
-            state.execute(committed, &labrpc::encode(&5_u64));
-            assert_eq!(fates(&state), known);
-            assert_eq!(state.last_applied, committed.index);
-        }
-    }
-
-    /// Raft has taken a command, and it comes out of the log before its call waits.
-    #[test]
-    fn an_answer_may_come_early_3a() {
-        let mut state = waiting_at(&[]);
-        let first = state.begin_call();
-        for index in 1..=2 {
-            state.execute(place(index, 1), &labrpc::encode(&5_u64));
-        }
-        let (second, third) = (state.begin_call(), state.begin_call());
-        state.execute(place(3, 1), &labrpc::encode(&5_u64));
-        state.end_call(third);
-        assert_eq!(state.fate_so_far(place(1, 1)), Some(Ok(5)), "the first may want it");
-        assert_eq!(state.fate_so_far(place(2, 2)), Some(Err(SubmitError::Lost)));
-        assert_eq!(state.fate_so_far(place(4, 1)), None);
-        state.end_call(first);
-        assert_eq!(state.early.len(), 1, "the second came later than the others");
-        assert_eq!(state.fate_so_far(place(3, 1)), Some(Ok(15)), "the second may want it");
-        state.execute(place(4, 1), &labrpc::encode(&5_u64));
-        state.end_call(second);
-        assert!(state.early.is_empty(), "nobody is left who may want it");
-        state.execute(place(5, 1), &labrpc::encode(&5_u64));
-        assert!(state.early.is_empty());
-
-        let call = state.begin_call();
-        state.take_over(6, &Adder(7).snapshot());
-        assert_eq!(state.fate_so_far(place(6, 1)), Some(Err(SubmitError::Unknown)));
-        state.end_call(call);
-    }
-
-    #[test]
-    fn a_snapshot_leaves_a_call_in_doubt_3b() {
-        let mut state = waiting_at(&[place(2, 1), place(3, 1), place(4, 1)]);
-        state.take_over(3, &Adder(7).snapshot());
-        let unknown = Some(Err(SubmitError::Unknown));
-        assert_eq!((fates(&state), state.machine.0), (vec![unknown, unknown, None], 7));
-        assert_eq!(state.last_applied, 3);
-        state.execute(place(4, 1), &labrpc::encode(&1_u64));
-        assert_eq!(fates(&state), [unknown, unknown, Some(Ok(8))], "what is known stays");
-    }
-
     #[test]
     fn a_snapshot_is_due_after_so_many_bytes_3b() {
-        let mut state = waiting_at(&[]);
-        let mut snapshots = Vec::new();
-        for index in 1..=10 {
-            state.execute(place(index, 1), &labrpc::encode(&1_u64)); // 1 byte, and 8 for the entry.
-            snapshots.extend(state.snapshot_if_due(Some(30)).map(|(index, _)| index));
+        // The limit, the log, the last snapshot.
+        let rows = [
+            (Some(30), 29, 0, false),
+            (Some(30), 30, 0, true),
+            (Some(30), 99, 400, false),
+            (Some(30), 100, 400, true),
+            (None, 999, 0, false),
+        ];
+        for (max_raft_state, log_bytes, snapshot_bytes, is_due) in rows {
+            let mut growth = Growth { max_raft_state, log_percent: 25, log_bytes, snapshot_bytes, is_busy: false };
+            assert_eq!(growth.begin_if_due(), is_due, "{log_bytes} bytes");
+            growth.log_bytes = log_bytes;
+            assert!(!growth.begin_if_due(), "one at a time");
         }
-        assert_eq!(snapshots, [4, 8]);
-        state.take_over(12, &Adder(7).snapshot());
-        state.execute(place(13, 1), &labrpc::encode(&1_u64));
-        assert_eq!(state.snapshot_if_due(Some(10)), None, "the log begins anew");
-        state.log_bytes = usize::MAX;
-        assert_eq!(state.snapshot_if_due(None), None);
     }
 }

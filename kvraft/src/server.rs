@@ -5,15 +5,19 @@
 
 use std::sync::Arc;
 
-use labrpc::{ClientEnd, Service};
+use labrpc::{ClientEnd, Message, Responder, Service};
 use labsim::channel;
 use labsim::disk::Disk;
 use raft::{Raft, ReadError, ServerId};
+use serde::Serialize;
 
 use crate::interface::{Reads, Settings};
 use crate::message::{Command, Refusal, Request, SessionId, WriteOutcome};
 use crate::replica::{Replica, SubmitError};
 use crate::store::{Answer, Store};
+
+/// Answers a clerk.
+type Reply<T> = Responder<Result<T, Refusal>>;
 
 /// One server of the key-value service.
 pub struct KvServer {
@@ -41,9 +45,9 @@ impl KvServer {
     pub fn service(self: &Arc<Self>) -> Service {
         let [opens, reads, writes] = [(); 3].map(|()| Arc::clone(self));
         let raft = self.raft().service();
-        raft.method("OpenSession", move |()| opens.open_session())
-            .method("Get", move |key: String| reads.get(key))
-            .method("Write", move |request: Request| writes.write(request))
+        raft.method_later("OpenSession", move |(), reply| opens.open_session(reply))
+            .method_later("Get", move |key, reply| reads.get(key, reply))
+            .method_later("Write", move |request, reply| writes.write(request, reply))
     }
 
     /// Its Raft.
@@ -57,40 +61,50 @@ impl KvServer {
         self.raft().kill();
     }
 
-    fn open_session(&self) -> Result<SessionId, Refusal> {
-        match self.submit(&Command::OpenSession)? {
-            Answer::Opened(id) => Ok(id),
+    fn open_session(&self, reply: Reply<SessionId>) {
+        self.submit(&Command::OpenSession, reply, |answer| match answer {
+            Answer::Opened(id) => id,
             answer => panic!("a session was opened, and the answer is {answer:?}"),
-        }
+        });
     }
 
-    fn write(&self, request: Request) -> Result<WriteOutcome, Refusal> {
-        match self.submit(&Command::Write(request))? {
-            Answer::Written(outcome) => Ok(outcome),
+    fn write(&self, request: Request, reply: Reply<WriteOutcome>) {
+        self.submit(&Command::Write(request), reply, |answer| match answer {
+            Answer::Written(outcome) => outcome,
             answer => panic!("a key was written, and the answer is {answer:?}"),
-        }
+        });
     }
 
-    fn get(&self, key: String) -> Result<String, Refusal> {
-        if self.reads == Reads::Index {
-            match self.replica.read(|store| store.get(&key)) {
-                Ok(value) => return Ok(value),
-                Err(ReadError::NothingCommitted) => {} // A new leader: through the log.
-                Err(ReadError::NotLeader | ReadError::Killed) => return Err(Refusal::NotLeader),
-                Err(ReadError::TimedOut) => return Err(Refusal::TimedOut),
-            }
+    fn get(self: &Arc<Self>, key: String, reply: Reply<String>) {
+        if self.reads == Reads::Log {
+            return self.get_through_log(key, reply);
         }
-        match self.submit(&Command::Get { key })? {
-            Answer::Value(value) => Ok(value),
+        // Weak, since the server keeps this function.
+        let (server, asked) = (Arc::downgrade(self), key.clone());
+        let answer = move |read| match (read, server.upgrade()) {
+            (Ok(value), _) => reply.send(Ok(value)),
+            (Err(ReadError::NothingCommitted), Some(server)) => server.get_through_log(key, reply), // A new leader.
+            (Err(ReadError::TimedOut), _) => reply.send(Err(Refusal::TimedOut)),
+            (Err(_), _) => reply.send(Err(Refusal::NotLeader)),
+        };
+        self.replica.read_then(move |store| store.get(&asked), answer);
+    }
+
+    fn get_through_log(&self, key: String, reply: Reply<String>) {
+        self.submit(&Command::Get { key }, reply, |answer| match answer {
+            Answer::Value(value) => value,
             answer => panic!("a key was read, and the answer is {answer:?}"),
-        }
+        });
     }
 
-    fn submit(&self, command: &Command) -> Result<Answer, Refusal> {
-        self.replica.submit(command).map_err(|error| match error {
-            SubmitError::NotTaken => Refusal::NotLeader,
-            SubmitError::Lost => Refusal::Lost,
-            SubmitError::Unknown => Refusal::TimedOut,
-        })
+    /// Replies with what `unpack` makes of the command's answer.
+    fn submit<T: Serialize + Message>(&self, command: &Command, reply: Reply<T>, unpack: fn(Answer) -> T) {
+        self.replica.submit_then(command, move |answer| {
+            reply.send(answer.map(unpack).map_err(|error| match error {
+                SubmitError::NotTaken => Refusal::NotLeader,
+                SubmitError::Lost => Refusal::Lost,
+                SubmitError::Unknown => Refusal::TimedOut,
+            }));
+        });
     }
 }

@@ -5,14 +5,13 @@
 //!
 //! Boundary: one machine. Knows no log and no network.
 
-use std::collections::BTreeMap;
-
 use raft::{Bytes, Index};
 use serde::{Deserialize, Serialize};
 
 use crate::message::{Command, SessionId, Write, WriteOutcome};
 use crate::replica::Machine;
 use crate::sessions::{Freshness, Sessions};
+use crate::values::Values;
 
 /// What a command comes to.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,14 +27,14 @@ pub enum Answer {
 /// Keys with their values, and the sessions of those who write them.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Store {
-    values: BTreeMap<String, String>,
+    values: Values,
     sessions: Sessions,
 }
 
 impl Store {
     /// Nothing, for at most so many sessions.
     pub fn new(sessions_max: usize) -> Self {
-        Self { values: BTreeMap::new(), sessions: Sessions::new(sessions_max) }
+        Self { values: Values::default(), sessions: Sessions::new(sessions_max) }
     }
 
     /// A key's value; empty if it was never written.
@@ -45,10 +44,8 @@ impl Store {
 
     fn write(&mut self, key: String, write: Write) {
         match write {
-            Write::Put(value) => {
-                self.values.insert(key, value);
-            }
-            Write::Append(value) => self.values.entry(key).or_default().push_str(&value),
+            Write::Put(value) => *self.values.get_mut(key) = value,
+            Write::Append(value) => self.values.get_mut(key).push_str(&value),
         }
     }
 }
@@ -78,7 +75,13 @@ impl Machine for Store {
         labrpc::encode(self).into()
     }
 
+    fn snapshot_later(&mut self) -> Box<dyn FnOnce() -> Bytes + Send> {
+        let store = Self { values: self.values.share(), sessions: self.sessions.clone() };
+        Box::new(move || store.snapshot())
+    }
+
     fn restore(&mut self, snapshot: &[u8]) {
+        self.values = Values::default(); // Or both would be in memory at once.
         *self = labrpc::decode(snapshot).expect("a snapshot is what a store has written");
     }
 }

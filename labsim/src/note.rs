@@ -2,12 +2,11 @@
 //!
 //! A world hands out its last notes with its outcome, so that a failed test shows what its servers did
 //! just before. Outside of a world a note goes to standard error at once, with the Unix time, by which
-//! the logs of several processes can be merged.
+//! the logs of several processes can be merged; or to [a listener](crate::watch::subscribe_outside) for [`Note`]s.
 //!
 //! Boundary: stores lines. Whether they are shown, and how, is the caller's choice.
 
 use std::fmt;
-use std::io::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
@@ -90,8 +89,11 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     match context::mode() {
         Mode::Outside => {
             let note = Note { at: UNIX_EPOCH.elapsed().unwrap_or_default(), ..note };
-            // Standard error may be a file on a full disk, which is no reason to panic.
-            let _ = std::io::stderr().write_all(format!("{note}\n").as_bytes());
+            let mut unheard = Some(note);
+            crate::watch::publish(|| unheard.take().expect("a value is made once"));
+            if let Some(note) = unheard {
+                eprintln!("{note}");
+            }
         }
         Mode::Simulated | Mode::Real => context::on_world(|world| {
             let mut notes = world.notes.lock();

@@ -47,7 +47,7 @@ impl State {
         let mut messages = Vec::new();
         if self.last_applied < base.index {
             // The entries are gone; the snapshot is what they came to.
-            messages.push(ApplyMsg::Snapshot { index: base.index, term: base.term, data: self.snapshot.clone() });
+            messages.push(ApplyMsg::Snapshot { index: base.index, term: base.term, data: self.snapshot.data.clone() });
             self.last_applied = base.index;
         }
         let count = usize::try_from(self.commit_index - self.last_applied).expect("a log fits in memory");

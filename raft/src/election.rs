@@ -11,11 +11,11 @@
 //! Boundary: terms and votes. What a leader does with its office is in
 //! `replication.rs`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use labsim::note;
 use labsim::time::Instant;
-use labsim::{note, thread};
 
 use crate::message::{RequestVoteArgs, RequestVoteReply, ServerId};
 use crate::peer::Raft;
@@ -63,18 +63,24 @@ impl Raft {
             if !state.is_election_due() {
                 return None;
             }
+            if !state.may_campaign() {
+                state.reset_election_deadline();
+                return None;
+            }
             state.begin_election();
-            Some((state.request_vote_args(), state.peers()))
+            let peers: Vec<_> = state.peers().into_iter().map(|peer| (peer, self.end(state, peer))).collect();
+            Some((state.request_vote_args(), peers))
         });
         let Some((args, peers)) = decided else { return };
+        self.with_state(|state| state.count_own_vote(&args));
 
         // Candidates.1, its last part: requests to all other servers.
-        for peer in peers {
-            let (raft, args) = (Arc::clone(self), args.clone());
-            thread::spawn(format!("ask {peer} for a vote"), move || {
+        for (peer, end) in peers {
+            let raft = Arc::clone(self);
+            end.call_then(format_args!("ask {peer} for a vote"), "RequestVote", args.clone(), move |args, reply| {
                 // A lost vote is not asked for again: the next election will.
-                if let Ok(reply) = raft.link(peer).end.call("RequestVote", &args) {
-                    raft.with_state(|state| state.handle_vote_reply(peer, &args, &reply));
+                if let Ok(reply) = reply {
+                    raft.with_state(|state| state.handle_vote_reply(peer, args, &reply));
                 }
             });
         }
@@ -102,12 +108,14 @@ impl State {
         self.current_term += 1;
         self.voted_for = Some(self.me);
         self.unsaved.promises = true;
-        self.role = Role::Candidate { votes: BTreeSet::from([self.me]) };
+        self.role = Role::Candidate { votes: BTreeSet::new() };
         self.reset_election_deadline();
         note!("election", "{} becomes a candidate in term {}", self.me, self.current_term);
-        if self.quorum() == 1 {
-            self.become_leader(); // Candidates.2: alone, it is a majority.
-        }
+    }
+
+    /// A candidate's own vote counts when it is on disk, as any other does. Alone, it may be a majority.
+    pub(crate) fn count_own_vote(&mut self, asked: &RequestVoteArgs) {
+        self.handle_vote_reply(self.me, asked, &RequestVoteReply { term: asked.term, granted: true });
     }
 
     pub(crate) fn request_vote_args(&self) -> RequestVoteArgs {
@@ -116,6 +124,9 @@ impl State {
 
     /// RequestVote RPC, receiver implementation (Figure 2).
     pub(crate) fn handle_request_vote(&mut self, args: &RequestVoteArgs) -> RequestVoteReply {
+        if self.ignores(args.candidate) {
+            return RequestVoteReply { term: self.current_term, granted: false }; // Membership.6
+        }
         self.observe_term(args.term); // AllServers.2
 
         // RequestVote.1: a candidate of a term that is over learns so.
@@ -146,12 +157,12 @@ impl State {
         if asked.term != self.current_term || !reply.granted {
             return; // Of an election that is over, or a refusal.
         }
-        let quorum = self.quorum();
         let Role::Candidate { votes } = &mut self.role else {
             return; // Decided already, by other votes or by another leader.
         };
         votes.insert(from); // A set: a vote that arrives twice is one vote.
-        if votes.len() >= quorum {
+        let votes = votes.clone();
+        if self.by_majority(|server| votes.contains(&server)) {
             self.become_leader(); // Candidates.2
         }
     }
@@ -159,9 +170,10 @@ impl State {
     /// Becomes the leader, which sends at once (`replication.rs`).
     fn become_leader(&mut self) {
         note!("election", "{} leads term {}", self.me, self.current_term);
-        let progress = self.peers().into_iter().map(|peer| (peer, self.new_progress())).collect();
-        self.role = Role::Leader { progress };
+        self.role = Role::Leader { progress: BTreeMap::new() };
         self.election_deadline = None;
+        self.meet_peers();
+        self.advance_membership();
     }
 }
 
@@ -239,7 +251,7 @@ mod tests {
         let mut state = server(4, Some(B));
         state.begin_election();
         assert_eq!((state.current_term, state.voted_for), (5, Some(ME)));
-        assert!(matches!(&state.role, Role::Candidate { votes } if votes.len() == 1));
+        assert!(matches!(&state.role, Role::Candidate { votes } if votes.is_empty()), "it is not saved yet");
         assert!(state.unsaved.promises);
         state.check_invariants();
     }
@@ -250,6 +262,7 @@ mod tests {
             let mut state = server_of(servers);
             state.begin_election();
             let asked = state.request_vote_args();
+            state.count_own_vote(&asked);
             for voter in 1..servers {
                 assert_eq!(state.is_leader(), voter >= needed, "{servers} servers, {voter} votes");
                 state.handle_vote_reply(ServerId(voter), &asked, &grant(1));
@@ -264,6 +277,7 @@ mod tests {
         let mut state = server_of(5);
         state.begin_election();
         let asked = state.request_vote_args();
+        state.count_own_vote(&asked);
         for _ in 0..5 {
             state.handle_vote_reply(A, &asked, &grant(1));
         }
@@ -275,6 +289,7 @@ mod tests {
         let mut state = server_of(3);
         state.begin_election();
         let asked = state.request_vote_args();
+        state.count_own_vote(&asked);
         for refuses in [A, B] {
             state.handle_vote_reply(refuses, &asked, &RequestVoteReply { term: 1, granted: false });
         }
@@ -303,10 +318,12 @@ mod tests {
         state.begin_election();
         let first = state.request_vote_args();
         state.begin_election();
+        state.count_own_vote(&state.request_vote_args());
         state.handle_vote_reply(A, &first, &grant(1));
         assert!(!state.is_leader());
 
         let second = state.request_vote_args();
+        state.count_own_vote(&second);
         state.handle_vote_reply(A, &second, &grant(2));
         assert!(state.is_leader());
     }
@@ -317,6 +334,7 @@ mod tests {
         let mut state = server_of(3);
         state.begin_election();
         let asked = state.request_vote_args();
+        state.count_own_vote(&asked);
         state.handle_vote_reply(A, &asked, &grant(1));
         assert!(state.is_leader());
 

@@ -9,7 +9,8 @@
 //! for servers are counted here from the top: `AllServers.1` and `.2`, `Followers.1`
 //! and `.2`, `Candidates.1` to `.4`, `Leaders.1` to `.4`. `Persistent` is its first
 //! box: what others may rely on is on disk. `StaleReply` is what it takes for granted:
-//! an answer counts only in the term and role in which its request was sent.
+//! an answer counts only in the term and role in which its request was sent. The rules of §6
+//! are `Membership.1` to `.7`.
 //!
 //! A [`Raft`] is one server of a cluster. Give it a way to each of the others, a
 //! disk, and a channel; offer its [`service`](Raft::service) to them. Then
@@ -29,7 +30,7 @@
 //!
 //! All changes that messages and timers bring are made in one function, `with_state`,
 //! which checks the state's invariants before it releases the lock, and notifies the
-//! threads that have something to do now. Only the replicators and the applier, which
+//! threads that have something to do now. Only replicator, saver and applier, which
 //! wait with that lock for work, mark by themselves what they take, and check the same.
 //! The lock is an observed one: at each unlock it publishes a [`View`] of the state, for
 //! those who watch the run.
@@ -42,23 +43,26 @@
 //! leaves, before a candidacy is announced, before a leader counts itself among
 //! those that have an entry, and when the service has made a snapshot. A command that
 //! was just started is promised to no other server, and a hundred of them share one write.
-//! What is written is what changed: entries are appended to a file.
+//! What is written is what changed: entries are appended to a file. The lock is open while the
+//! disk syncs.
 //!
 //! # The threads
 //!
 //! | thread | waits for | then |
 //! |---|---|---|
-//! | elections | the election deadline | becomes a candidate, and asks each peer from a thread of its own |
-//! | a replicator for each peer | something to send there, or the next heartbeat | sends it, from a thread of its own |
+//! | elections | the election deadline | becomes a candidate, and asks each peer |
+//! | replicator | something to send to a peer, or its next heartbeat | sends it |
+//! | saver | a promise, or a leader's new entry | saves, and lets the promises leave |
 //! | applier | a commit index ahead of what is applied | sends it to the service |
-//! | one for each request that comes in | | answers it |
+//! | those of the network | a request, or an answer | handle it |
+//!
+//! None of them waits for a call: `call_then` is given the function that judges the answer.
 //!
 //! # One command's way
 //!
-//! The leader appends it to its log and wakes its replicators (`start`). Each
-//! sends what its peer lacks, as far as is known (`next_request`). New entries then
-//! wait until those are answered, and go together; if no answer comes by the next
-//! heartbeat, all that is missing is sent again. The peer checks that it has the
+//! The leader appends it to its log (`start`), which wakes saver and replicator. Each peer is
+//! sent what it lacks, as far as is known (`next_request`); if no answer comes by the next
+//! heartbeat, that is sent again. The peer checks that it has the
 //! entry before, and takes over what it lacks (`handle_append_entries`); that is
 //! saved, and then it says so (`answer_append_entries`). The answer moves the
 //! leader's picture of that peer (`handle_append_reply`); when a majority has the
@@ -76,53 +80,50 @@
 //! | `election.rs` | §5.2, §5.4.1 | how a leader is chosen |
 //! | `log.rs` | §5.3 | the entries |
 //! | `replication.rs` | §5.3, §5.4.2 | how entries are copied, and committed |
+//! | `progress.rs` | Figure 2, Volatile state on leaders | what a follower has, and when it gets more |
 //! | `apply.rs` | Figure 2, AllServers.1 | how the service learns of them |
-//! | `persist.rs` | Figure 2, Persistent state | what survives a crash |
-//! | `snapshot.rs` | §7, Figure 13 | how the log forgets |
+//! | `persist.rs`, `save.rs` | Figure 2, Persistent state | what survives a crash, and when it is saved |
+//! | `membership.rs` | §6 | what a majority is, and how the servers change |
+//! | `snapshot.rs`, `transfer.rs` | §7, Figure 13 | how the log forgets, and how a snapshot is sent |
 //! | `read.rs` | §8, its end | how a leader makes sure that it still is one |
 //! | `peer.rs` | | the lock and the threads |
 //! | `view.rs`, `publish.rs` | | what a peer shows of itself at each unlock |
 //!
 //! # What is left out
 //!
-//! A snapshot is sent in one piece, where Figure 13 sends chunks. A leader does
-//! not tell its followers of a commit at once but with the next message, so they
-//! apply up to a heartbeat later. New entries wait until the last ones are answered;
-//! to send them at once would hide the network's latency, and make late answers
-//! harder to judge. A refusal names one index: the first of the term in the way, or
+//! A leader does not tell its followers of a commit at once but with the next message, so they
+//! apply up to a heartbeat later. A refusal names one index: the first of the term in the way, or
 //! the end of a shorter log. The paper also sends that term (§5.3), which helps a
 //! leader that has entries of it. A request for a vote is not repeated within its
-//! term. A new leader adds no entry of its own (§8), so entries of earlier terms wait
-//! for the next command.
+//! term. A new leader adds no entry of its own (§8) but to finish a change of members, so
+//! entries of earlier terms wait for the next command.
 //!
-//! A snapshot is sent whole again with each heartbeat until it is answered. The lock
-//! is held while the disk syncs: a disk that takes longer than an election
-//! timeout deposes leaders. The leader saves when it counts itself, and not while its
-//! request is under way. Nothing bounds the calls that wait for an answer but the
-//! network, which gives each up in the end. A sync is relied on to be atomic over
-//! three files; there are no checksums. [`StartError::NotLeader`] does not say who
-//! leads.
+//! Log and snapshot are kept in memory too. Checksums, and a sync that is atomic over several
+//! files, are the disk's part. [`StartError::NotLeader`] does not say which server leads.
 //!
-//! For good: membership changes (§6), clients and their sessions (§8, which is
-//! the service's part), and the extensions of Ongaro's thesis (pre-vote,
-//! check-quorum, leadership transfer).
+//! For good: clients and their sessions (§8, which is the service's part), and these
+//! extensions of Ongaro's thesis: pre-vote, check-quorum, leadership transfer.
 //!
-//! Boundary: uses labsim and labrpc. Does not know the tests.
+//! Boundary: uses labsim, labrpc and raft-config. Does not know the tests.
 
 mod apply;
 mod election;
 mod interface;
 mod log;
+mod membership;
 mod message;
 mod peer;
 mod persist;
+mod progress;
 mod publish;
 mod read;
 mod replication;
+mod save;
 mod snapshot;
 mod state;
 #[cfg(test)]
 mod testing;
+mod transfer;
 mod view;
 
 pub use bytes::Bytes;

@@ -100,6 +100,16 @@ impl Log {
         &self.entries[from..self.entries.len().min(from.saturating_add(max))]
     }
 
+    /// The same with `bytes_max` of commands at the most, unless the first one alone has more.
+    pub(crate) fn batch_from(&self, first: Index, max: usize, bytes_max: usize) -> &[Entry] {
+        let (entries, mut bytes) = (self.entries_from(first, max), 0);
+        let too_much = entries.iter().position(|entry| {
+            bytes += entry.command.len();
+            bytes > bytes_max
+        });
+        &entries[..too_much.map_or(entries.len(), |slot| slot.max(1))]
+    }
+
     /// The first index that has the term of the entry at `index`, as far back as
     /// the log goes.
     pub(crate) fn first_of_term_at(&self, index: Index) -> Index {
@@ -110,16 +120,17 @@ impl Log {
 
     /// Drops what a snapshot stands for, and keeps what follows `last_included`. If
     /// the log has another entry there, or ends before, then nothing of it is worth
-    /// keeping (InstallSnapshot.6, InstallSnapshot.7).
-    pub(crate) fn compact(&mut self, last_included: EntryId) {
-        match self.slot(last_included.index) {
+    /// keeping (InstallSnapshot.6, InstallSnapshot.7). Returns the entries that are dropped.
+    pub(crate) fn compact(&mut self, last_included: EntryId) -> Vec<Entry> {
+        let kept = match self.slot(last_included.index) {
             Some(slot) if self.term_at(last_included.index) == Some(last_included.term) => {
                 // Into new memory: what is dropped must not stay allocated.
-                self.entries = self.entries[slot + 1..].to_vec();
+                self.entries.split_off(slot + 1)
             }
-            _ => self.entries = Vec::new(),
-        }
+            _ => Vec::new(),
+        };
         self.base = last_included;
+        std::mem::replace(&mut self.entries, kept)
     }
 
     /// Where the entry at `index` lies, or would; nowhere for `base` and before.

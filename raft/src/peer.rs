@@ -6,18 +6,20 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use labrpc::{ClientEnd, Service};
+use labrpc::{ClientEnd, Responder, Service};
 use labsim::channel::Sender;
 use labsim::disk::Disk;
 use labsim::sync::{Condvar, Mutex, MutexGuard};
 use labsim::thread;
 use labsim::time::Duration;
+use raft_config::{Configuration, Ends};
 
 use crate::interface::{ApplyMsg, Settings};
 use crate::message::{ServerId, Term};
 use crate::persist::Kept;
 use crate::publish::Publisher;
 use crate::state::State;
+use crate::transfer::Gathered;
 
 /// How long a server waits for a leader before it becomes a candidate (§5.2).
 /// Drawn anew at each restart of the timer; the end is excluded.
@@ -29,7 +31,7 @@ use crate::state::State;
 ///
 /// At least twice the heartbeat interval, so that one lost heartbeat starts no
 /// election; and short enough that several elections fit into the five seconds
-/// within which a new leader is due.
+/// within which a new leader is due. [`raft_config::Timeouts`] replace both constants.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(250)..Duration::from_millis(500);
 
 /// How often an idle leader sends to each peer: ten times a second, which is as
@@ -42,6 +44,10 @@ pub struct Raft {
     state: Mutex<State>,
     /// This server came to lead, was deposed, or was killed.
     pub(crate) role_changed: Condvar,
+    /// A request is due sooner than the replicator thinks, or this server was killed.
+    pub(crate) something_to_send: Condvar,
+    /// A promise or an entry waits for the saver, or this server was killed.
+    pub(crate) something_to_save: Condvar,
     /// There is more to apply, or this server was killed.
     pub(crate) commit_advanced: Condvar,
     /// A peer has answered in a round of reads, or this server does not lead any more,
@@ -50,16 +56,9 @@ pub struct Raft {
 
     // Fixed when the peer starts, or with a lock of its own.
     pub(crate) disk: Disk,
-    /// By the server that they lead to.
-    links: Vec<PeerLink>,
-}
-
-/// The way to one of the servers.
-pub(crate) struct PeerLink {
-    pub(crate) end: ClientEnd,
-    /// There may be entries to send there, or this server came to lead, was deposed,
-    /// or was killed.
-    pub(crate) something_to_send: Condvar,
+    ends: Ends,
+    /// The pieces of a snapshot that have come.
+    pub(crate) gathered: Mutex<Gathered>,
 }
 
 impl Raft {
@@ -71,9 +70,12 @@ impl Raft {
     /// sent on `apply`. The threads belong to the calling thread's node, and go on
     /// until [`kill`](Self::kill), or until that node crashes.
     ///
+    /// `ends` are the first configuration (§6), on each server and in each life. If `me`
+    /// is beyond them, this server waits until it is added.
+    ///
     /// # Panics
     ///
-    /// If `me` is not one of the servers, or a batch has no entries.
+    /// If there are no ends, or a batch has no entries.
     pub fn new(
         ends: Vec<ClientEnd>,
         me: ServerId,
@@ -81,37 +83,38 @@ impl Raft {
         apply: Sender<ApplyMsg>,
         settings: Settings,
     ) -> Arc<Self> {
-        assert!((me.0 as usize) < ends.len(), "{me} is not one of {} servers", ends.len());
         assert!(settings.batch_entries >= 1, "a batch has at least one entry");
-        let servers = (0..ends.len() as u32).map(ServerId).collect();
-        let state = State::new(me, servers, settings, Kept::load(&disk));
-        let peers = state.peers();
+        let state = State::new(me, Configuration::first(&ends), settings, Kept::load(&disk));
         let raft = Arc::new(Self {
             state: Mutex::observed(state, Publisher::observer()),
             role_changed: Condvar::new(),
+            something_to_send: Condvar::new(),
+            something_to_save: Condvar::new(),
             commit_advanced: Condvar::new(),
             leadership_confirmed: Condvar::new(),
             disk,
-            links: ends.into_iter().map(|end| PeerLink { end, something_to_send: Condvar::new() }).collect(),
+            ends: Ends::new(ends),
+            gathered: Mutex::default(),
         });
-        let elections = Arc::clone(&raft);
+        let [elections, replicator, saver, applier] = [(); 4].map(|()| Arc::clone(&raft));
         thread::spawn("elections", move || elections.run_elections());
-        for peer in peers {
-            let replicator = Arc::clone(&raft);
-            thread::spawn(format!("replicator to {peer}"), move || replicator.run_replicator(peer));
-        }
-        let applier = Arc::clone(&raft);
+        thread::spawn("replicator", move || replicator.run_replicator());
+        thread::spawn("saver", move || saver.run_saver());
         thread::spawn("applier", move || applier.run_applier(&apply));
         raft
     }
 
     /// What this server offers to the others: the RPCs of Figures 2 and 13.
     pub fn service(self: &Arc<Self>) -> Service {
-        let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
+        let [votes, entries, snapshots, pieces] = [(); 4].map(|()| Arc::clone(self));
         Service::new()
             .method("RequestVote", move |args| votes.answer_request_vote(&args))
-            .method("AppendEntries", move |args| entries.answer_append_entries(&args))
-            .method("InstallSnapshot", move |args| snapshots.answer_install_snapshot(&args))
+            .method_later("AppendEntries", move |args, responder| entries.answer_append_entries(&args, responder))
+            .method_later("InstallSnapshot", move |args, responder| snapshots.answer_install_snapshot(args, responder))
+            .method_later("SnapshotPiece", move |piece, responder: Responder<_>| {
+                let received = pieces.gathered.lock().add(piece);
+                responder.send(received);
+            })
     }
 
     /// The server's term, and whether it leads it. Both may have changed by the
@@ -131,18 +134,13 @@ impl Raft {
         self.role_changed.notify_all();
         self.commit_advanced.notify_all();
         self.leadership_confirmed.notify_all();
-        self.wake_replicators();
+        self.something_to_send.notify_all();
+        self.something_to_save.notify_all();
     }
 
     /// The way to `peer`.
-    pub(crate) fn link(&self, peer: ServerId) -> &PeerLink {
-        &self.links[peer.0 as usize]
-    }
-
-    pub(crate) fn wake_replicators(&self) {
-        for link in &self.links {
-            link.something_to_send.notify_one(); // One thread waits there.
-        }
+    pub(crate) fn end(&self, state: &State, peer: ServerId) -> ClientEnd {
+        self.ends.get(peer.0, state.configuration().address(peer.0).expect("a peer is a member"))
     }
 
     /// The state, to read it, or to wait until there is something to do and take
@@ -165,27 +163,19 @@ impl Raft {
         if state.commit_index > commit_before {
             self.commit_advanced.notify_one(); // The applier, and nobody else.
         }
+        if state.is_sending_due_sooner() {
+            self.something_to_send.notify_one(); // Not at the next heartbeat: now.
+        }
+        if state.is_saving_due() {
+            self.something_to_save.notify_one();
+        }
         if state.is_leader() != was_leader {
             self.role_changed.notify_all();
-            self.wake_replicators();
             if state.read_round > 0 {
                 self.leadership_confirmed.notify_all();
             }
         }
         result
-    }
-
-    /// As `with_state`, for a section whose result is a promise to others.
-    ///
-    /// Figure 2 wants the persistent state "updated on stable storage before
-    /// responding to RPCs". It saves all that is unsaved (Persistent).
-    #[track_caller]
-    pub(crate) fn promise<T>(&self, body: impl FnOnce(&mut State) -> T) -> T {
-        self.with_state(|state| {
-            let result = body(state);
-            state.save_unsaved(&self.disk);
-            result
-        })
     }
 }
 
@@ -256,6 +246,7 @@ mod tests {
             let ask = |term, candidate| RequestVoteArgs { term, candidate, last: EntryId { term: 9, index: 9 } };
             let asks_after_a_crash = |answer: &dyn Fn(&Raft)| {
                 let (raft, _) = start(&network, &nodes);
+                network.serve(nodes[0], raft.service());
                 answer(&raft);
                 nodes[0].crash();
                 nodes[0].restart();
@@ -264,17 +255,17 @@ mod tests {
             let raft = asks_after_a_crash(&|raft| assert!(raft.answer_request_vote(&ask(5, ServerId(1))).granted));
             assert!(!raft.answer_request_vote(&ask(5, ServerId(2))).granted, "it has voted in term 5");
 
-            let (term, leader) = (6, ServerId(1));
+            let (term, leader, end) = (6, ServerId(1), network.end(nodes[1], nodes[0]));
             let entries = vec![Entry { term, command: vec![1].into() }];
             let append = AppendEntriesArgs { term, leader, prev: EntryId::default(), entries, leader_commit: 0 };
-            let raft = asks_after_a_crash(&|raft| assert!(raft.answer_append_entries(&append).success));
+            let raft = asks_after_a_crash(&|_| assert_eq!(end.call("AppendEntries", &append), Ok((term, true, 0))));
             assert_eq!(raft.lock().log.last(), EntryId { term, index: 1 });
 
             let last_included = EntryId { term, index: 4 };
             let install = InstallSnapshotArgs { term, leader, last_included, data: vec![4].into() };
-            let raft = asks_after_a_crash(&|raft| assert_eq!(raft.answer_install_snapshot(&install).term, term));
+            let raft = asks_after_a_crash(&|_| assert_eq!(end.call("InstallSnapshot", &install), Ok(term)));
             let state = raft.lock();
-            assert_eq!((state.log.base(), &state.snapshot[..]), (last_included, &[4][..]));
+            assert_eq!((state.log.base(), &state.snapshot.data[..]), (last_included, &[4][..]));
         });
         outcome.result.unwrap();
     }

@@ -1,17 +1,20 @@
 //! What survives a crash (Figure 2, "Persistent state on all servers", and the
 //! snapshot of §7).
 //!
-//! Three files. The term and the vote are a few bytes, and replaced. Entries are
+//! Four files. The term and the vote are a few bytes, and replaced. Entries are
 //! appended to the log's file as they come, and cut off it where they give way,
 //! so that saving costs what changed and not what there is. A snapshot replaces
-//! its file, and the log's with it, since its beginning has gone. One `sync`
+//! its two files, and the log's with them, since its beginning has gone. One `sync`
 //! makes all of it durable at once, or nothing: no crash leaves a new snapshot
 //! with an old log.
 //!
-//! Boundary: the files and their format. When to save is decided by the threads.
+//! Real clusters have stored these files, so a change of their format needs a reader for this one.
+//!
+//! Boundary: the files and their format. When to save is decided in `save.rs`.
 
 use bytes::Bytes;
 use labsim::disk::Disk;
+use raft_config::Configuration;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Log;
@@ -22,7 +25,9 @@ use crate::state::State;
 const PROMISES_FILE: &str = "promises";
 /// The file that holds the entries, one after the other, each after its length.
 const LOG_FILE: &str = "log";
-/// The file that holds the snapshot, and the last entry that is in it. The labs know
+/// The file that holds the last entry in the snapshot, and the configuration as of that entry.
+const BASE_FILE: &str = "base";
+/// The file that holds the snapshot. The labs know
 /// it by this name: in part 2D they measure all others.
 const SNAPSHOT_FILE: &str = "snapshot";
 
@@ -46,6 +51,8 @@ pub(crate) struct Kept {
     pub(crate) promises: Promises,
     pub(crate) log: Log,
     pub(crate) snapshot: Bytes,
+    /// That of the snapshot; None for the first one.
+    pub(crate) configuration: Option<Configuration>,
     pub(crate) journal: Journal,
 }
 
@@ -108,7 +115,8 @@ impl Journal {
 impl Kept {
     /// Reads all of it; nothing on a new disk.
     pub(crate) fn load(disk: &Disk) -> Self {
-        let (base, snapshot): (EntryId, Bytes) = read(disk, SNAPSHOT_FILE);
+        let (base, configuration): (EntryId, _) = read(disk, BASE_FILE);
+        let snapshot = disk.read(SNAPSHOT_FILE).into();
         let mut journal = Journal { base: base.index, ends: Vec::new() };
         let mut entries = Vec::new();
         let file = disk.read(LOG_FILE);
@@ -117,7 +125,7 @@ impl Kept {
             entries.push(rest.get(..len).and_then(|entry| labrpc::decode(entry).ok()).expect(WHOLE));
             journal.ends.push(journal.len() + size_of::<EntryLen>() + len);
         }
-        Self { promises: read(disk, PROMISES_FILE), log: Log::new(base, entries), snapshot, journal }
+        Self { promises: read(disk, PROMISES_FILE), log: Log::new(base, entries), snapshot, configuration, journal }
     }
 }
 
@@ -127,32 +135,26 @@ fn read<T: Default + serde::de::DeserializeOwned>(disk: &Disk, file: &str) -> T 
 }
 
 impl State {
-    /// Puts on disk what is not there yet. When it returns, it is (Persistent).
-    pub(crate) fn save_unsaved(&mut self, disk: &Disk) {
+    /// Writes what has changed. It is on disk after the next sync.
+    pub(crate) fn write_unsaved(&mut self, disk: &Disk) {
         let unsaved = std::mem::take(&mut self.unsaved);
-        if unsaved == Unsaved::default() {
-            return;
-        }
         if unsaved.promises {
             let promises = Promises { current_term: self.current_term, voted_for: self.voted_for };
             disk.replace(PROMISES_FILE, labrpc::encode(&promises));
         }
         let base = self.log.base();
         if unsaved.snapshot {
-            disk.replace(SNAPSHOT_FILE, labrpc::encode(&(base, &self.snapshot)));
+            match self.snapshot.staged.take() {
+                Some(staged) => disk.replace_staged(SNAPSHOT_FILE, staged),
+                None => disk.replace(SNAPSHOT_FILE, self.snapshot.data.to_vec()),
+            }
+            disk.replace(BASE_FILE, labrpc::encode(&(base, self.configuration_at(base.index))));
             self.journal = Journal { base: base.index, ends: Vec::new() };
             disk.replace(LOG_FILE, self.journal.add(self.log.entries_from(base.index + 1, usize::MAX)));
         } else if let Some(first) = unsaved.log_from {
             disk.truncate(LOG_FILE, self.journal.cut(first));
             disk.append(LOG_FILE, &self.journal.add(self.log.entries_from(first, usize::MAX)));
         }
-        disk.sync();
-    }
-
-    /// The last entry that is on disk, together with all before it: a snapshot is
-    /// saved in the section that took it, so none is ever missing here.
-    pub(crate) fn last_saved(&self) -> Index {
-        self.unsaved.log_from.map_or(self.log.last().index, |first| first - 1)
     }
 }
 
@@ -171,11 +173,11 @@ mod tests {
             let mut state = crate::testing::server_of(3);
             let saves_and_loads = |state: &mut State| {
                 let before = disk.len(LOG_FILE);
-                state.save_unsaved(&disk);
+                state.write_unsaved(&disk);
                 let kept = Kept::load(&disk);
                 let promises = Promises { current_term: state.current_term, voted_for: state.voted_for };
                 assert_eq!((&kept.promises, &kept.log), (&promises, &state.log));
-                assert_eq!((&kept.snapshot, &kept.journal), (&state.snapshot, &state.journal));
+                assert_eq!((&kept.snapshot, &kept.journal), (&state.snapshot.data, &state.journal));
                 (before, disk.len(LOG_FILE))
             };
             assert_eq!(saves_and_loads(&mut state), (0, 0));
@@ -191,7 +193,7 @@ mod tests {
             }
             let last = state.log.id_at(3).expect("it is there");
             state.log.compact(last);
-            state.snapshot = Bytes::from(vec![1, 2, 3]);
+            state.snapshot.data = Bytes::from(vec![1, 2, 3]);
             state.unsaved.snapshot = true;
             let (before, after) = saves_and_loads(&mut state);
             assert!(after < before, "what is in the snapshot is dropped from the log's file");

@@ -33,7 +33,6 @@ impl Raft {
     /// See [`ReadError`]. [`ReadError::TimedOut`] if it is not certain by `deadline`.
     pub fn read_index(&self, deadline: Instant) -> Result<Index, ReadError> {
         let (term, round, index) = self.with_state(State::begin_read)?;
-        self.wake_replicators(); // Not at the next heartbeat: now.
         let mut state = self.lock();
         self.leadership_confirmed.wait_while_until(
             &mut state,
@@ -73,14 +72,13 @@ impl State {
     /// one of the term that it leads.
     fn is_confirmed(&self, round: u64) -> bool {
         let Role::Leader { progress } = &self.role else { return false };
-        let others = progress.values().filter(|progress| progress.heard_round >= round).count();
-        others + 1 >= self.quorum()
+        self.by_majority(|server| progress.get(&server).map_or(server == self.me, |peer| peer.heard_round >= round))
     }
 
     /// `from` has answered a request that was made in `round`. Whatever it says: if it is
     /// in our term, then it has not let another leader in. Returns whether that is news.
-    pub(crate) fn hear_round(&mut self, from: ServerId, asked: Term, answered: Term, round: u64) -> bool {
-        let Some(progress) = self.progress_if_current(from, asked, answered) else { return false };
+    pub(crate) fn hear_round(&mut self, from: ServerId, asked: Term, round: u64) -> bool {
+        let Some(progress) = self.progress_if_current(from, asked) else { return false };
         let is_news = round > progress.heard_round;
         progress.heard_round = round.max(progress.heard_round);
         is_news
@@ -90,7 +88,6 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::Due;
     use crate::testing::{A, B, leader_in, stored};
 
     /// A leader of term 3 among three, which has committed an entry of that term.
@@ -122,16 +119,17 @@ mod tests {
         let mut leader = leader();
         let (_, round, _) = leader.begin_read().expect("it leads");
         assert!(!leader.is_confirmed(round));
-        leader.hear_round(A, 3, 3, round - 1);
-        leader.hear_round(A, 2, 3, round); // Asked in another term.
+        leader.hear_round(A, 3, round - 1);
+        leader.hear_round(A, 2, round); // Asked in another term.
         assert!(!leader.is_confirmed(round));
-        assert!(leader.hear_round(A, 3, 3, round), "that is news");
+        assert!(leader.hear_round(A, 3, round), "that is news");
         assert!(leader.is_confirmed(round), "two of three");
-        assert!(!leader.hear_round(A, 3, 3, round - 1), "it comes late");
+        assert!(!leader.hear_round(A, 3, round - 1), "it comes late");
         assert!(leader.is_confirmed(round), "and takes nothing back");
         let (_, next, _) = leader.begin_read().expect("it leads");
         assert!(!leader.is_confirmed(next), "each read has a round of its own");
-        leader.hear_round(B, 3, 4, next);
+        leader.observe_term(4);
+        leader.hear_round(B, 3, next);
         assert!(!leader.is_confirmed(round), "it was deposed");
     }
 
@@ -139,7 +137,7 @@ mod tests {
     fn a_read_is_sent_at_once_and_the_next_ones_wait_for_its_answer_3a() {
         let mut leader = leader();
         let now = Instant::now();
-        let is_due = |leader: &mut State, peer| matches!(leader.next_request(peer, now), Due::Now(_));
+        let is_due = |leader: &mut State, peer| leader.next_request(peer, now).is_some();
         assert!(is_due(&mut leader, A), "the first heartbeat");
         assert!(!is_due(&mut leader, A));
         leader.begin_read().expect("it leads");
@@ -147,9 +145,9 @@ mod tests {
         leader.begin_read().expect("it leads");
         leader.begin_read().expect("it leads");
         assert!(!is_due(&mut leader, A), "the first is not answered");
-        leader.hear_round(A, 3, 3, 1);
+        leader.hear_round(A, 3, 1);
         assert!(is_due(&mut leader, A) && !is_due(&mut leader, A), "one round for both");
-        leader.hear_round(A, 3, 3, 3);
+        leader.hear_round(A, 3, 3);
         assert!(!is_due(&mut leader, A));
     }
 }

@@ -1,8 +1,8 @@
 //! How entries get from the leader's log into everybody's (§5.3), and when they
 //! are committed (§5.4.2).
 //!
-//! Read from [`Raft::start`] on: a command is appended to the leader's log; a
-//! replicator for each peer sends what that peer lacks; the peer stores it; its
+//! Read from [`Raft::start`] on: a command is appended to the leader's log; the
+//! replicator sends each peer what it lacks; the peer stores it; its
 //! answer is judged, and what a majority has is committed.
 //!
 //! Boundary: AppendEntries. How a server came to lead is in `election.rs`; what
@@ -11,52 +11,34 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-
-use labsim::thread;
+use labrpc::{ClientEnd, Responder};
 use labsim::time::Instant;
 
 use crate::interface::StartError;
 use crate::message::{
     AppendEntriesArgs, AppendEntriesReply, Entry, EntryId, Index, InstallSnapshotArgs, ServerId, Term,
 };
-use crate::peer::{HEARTBEAT_INTERVAL, Raft};
+use crate::peer::Raft;
+use crate::progress::{Batch, Progress};
 use crate::state::{Role, State};
-use crate::view::PeerProgress;
-
-/// A leader's view of one follower's log. Invariant: `matched < next`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Progress {
-    /// Figure 2's `nextIndex`: the first entry to send. A guess; may move back.
-    pub(crate) next: Index,
-    /// Figure 2's `matchIndex`: the last entry known to be stored. Never moves
-    /// back.
-    pub(crate) matched: Index,
-    /// Not in Figure 2: entries from `next` on are on their way. They are sent
-    /// again when the next heartbeat is due, and others only when an answer has
-    /// moved `next`: so one request at a time carries all that came meanwhile.
-    pub(crate) in_flight: bool,
-    /// When the next heartbeat is due, if nothing is sent before.
-    pub(crate) heartbeat_due: Instant,
-    /// The round of reads in which it was last sent something; see `read.rs`.
-    pub(crate) asked_round: u64,
-    /// The last round in which it has answered.
-    pub(crate) heard_round: u64,
-}
+use crate::transfer::Piece;
 
 /// What a follower is sent.
 #[derive(Clone, Debug)]
 pub(crate) enum Request {
     Append(AppendEntriesArgs),
     Install(InstallSnapshotArgs),
+    Piece(Piece),
 }
 
-/// When a follower is sent something.
-#[derive(Debug)]
-pub(crate) enum Due {
-    Now(Request),
-    At(Instant),
-    /// Not while this server does not lead.
-    Never,
+/// What a leader remembers of a request until it is answered.
+#[derive(Clone, Copy)]
+struct Sent {
+    to: ServerId,
+    term: Term,
+    at: Instant,
+    /// The round of reads that it belongs to.
+    round: u64,
 }
 
 impl Raft {
@@ -69,100 +51,96 @@ impl Raft {
     ///
     /// It need not be on any disk when this returns: nothing was promised yet.
     ///
+    /// A [`raft_config::Configuration`] begins a change of members (§6). One that does not fit
+    /// the present members is refused as if this server did not lead.
+    ///
     /// # Errors
     ///
     /// [`StartError::NotLeader`] and [`StartError::Killed`]: it was not taken,
     /// and will never be applied because of this call.
     pub fn start(&self, command: Bytes) -> Result<EntryId, StartError> {
-        let started = self.with_state(|state| {
-            let id = state.append_command(command)?;
-            if state.quorum() == 1 {
-                self.save_and_count(state); // Nobody will answer.
-            }
-            Ok(id)
-        })?;
-        self.wake_replicators(); // Not at the next heartbeat: now.
-        Ok(started)
+        self.with_state(|state| state.append_command(command))
     }
 
-    /// Sends to one peer for as long as this server leads: at once when it is
+    /// Sends to the peers for as long as this server leads: at once when it is
     /// elected, when there is something new, and when idle for too long. Ends
     /// when this server is killed.
-    pub(crate) fn run_replicator(self: &Arc<Self>, peer: ServerId) {
-        while let Some((request, round)) = self.next_request(peer) {
-            // Sent by another thread, for a call may take seconds.
-            let raft = Arc::clone(self);
-            match request {
-                Request::Append(args) => thread::spawn(format!("append to {peer}"), move || {
-                    if let Ok(reply) = raft.link(peer).end.call("AppendEntries", &args) {
-                        raft.judge(peer, |state| {
-                            let has_moved = state.handle_append_reply(peer, &args, &reply);
-                            (has_moved, state.hear_round(peer, args.term, reply.term, round))
-                        });
-                    }
-                }),
-                Request::Install(args) => thread::spawn(format!("install on {peer}"), move || {
-                    if let Ok(reply) = raft.link(peer).end.call("InstallSnapshot", &args) {
-                        raft.judge(peer, |state| {
-                            let has_moved = state.handle_install_reply(peer, &args, &reply);
-                            (has_moved, state.hear_round(peer, args.term, reply.term, round))
-                        });
-                    }
-                }),
-            };
+    pub(crate) fn run_replicator(self: &Arc<Self>) {
+        while let Some(requests) = self.next_requests() {
+            for (end, request, sent) in requests {
+                self.send(&end, request, sent);
+            }
         }
     }
 
-    /// Waits until there is something to send to `peer`. Returns it, and the round of
-    /// reads that it belongs to; None if this server was killed.
-    fn next_request(&self, peer: ServerId) -> Option<(Request, u64)> {
-        let something_to_send = &self.link(peer).something_to_send;
+    /// Waits until there is something to send. None if this server was killed.
+    fn next_requests(&self) -> Option<Vec<(ClientEnd, Request, Sent)>> {
         let mut state = self.lock();
-        loop {
-            if state.killed {
-                return None;
-            }
-            match state.next_request(peer, Instant::now()) {
-                Due::Now(request) => {
+        while !state.killed {
+            let (at, term, round) = (Instant::now(), state.current_term, state.read_round);
+            state.sending_due = state.first_request_due();
+            match state.sending_due {
+                None => self.something_to_send.wait(&mut state),
+                Some(moment) if moment > at => _ = self.something_to_send.wait_until(&mut state, moment),
+                Some(_) => {
+                    let requests = state.peers().into_iter().filter_map(|to| {
+                        let request = state.next_request(to, at)?;
+                        Some((self.end(&state, to), request, Sent { to, term, at, round }))
+                    });
+                    let requests = requests.collect();
                     state.check_invariants();
-                    return Some((request, state.read_round));
+                    return Some(requests);
                 }
-                Due::At(moment) => {
-                    something_to_send.wait_until(&mut state, moment);
-                }
-                Due::Never => something_to_send.wait(&mut state),
+            }
+        }
+        None
+    }
+
+    /// Does not wait for the answer, which may take seconds. A request without one is made up for by a heartbeat.
+    fn send(self: &Arc<Self>, end: &ClientEnd, request: Request, sent: Sent) {
+        let (raft, peer) = (Arc::clone(self), sent.to);
+        match request {
+            Request::Append(args) => {
+                end.call_then(format_args!("append to {peer}"), "AppendEntries", args, move |args, reply| {
+                    let Ok(reply) = reply else { return };
+                    raft.judge(sent, |state| state.handle_append_reply(peer, args, &reply));
+                });
+            }
+            Request::Install(args) => {
+                end.call_then(format_args!("install on {peer}"), "InstallSnapshot", args, move |args, reply| {
+                    let Ok(reply) = reply else { return };
+                    raft.judge(sent, |state| state.handle_install_reply(peer, args, &reply));
+                });
+            }
+            Request::Piece(piece) => {
+                end.call_then(format_args!("piece to {peer}"), "SnapshotPiece", piece, move |piece, reply| {
+                    let Ok(Some(received)) = reply else { return };
+                    raft.with_state(|state| state.handle_piece_reply(peer, piece, received));
+                });
             }
         }
     }
 
-    /// Judges an answer of `peer`. `body` says whether it has moved what is known
-    /// of that peer's log, and whether a read may have waited for it.
-    fn judge(&self, peer: ServerId, body: impl FnOnce(&mut State) -> (bool, bool)) {
-        let (has_more, is_heard) = self.with_state(|state| {
-            let (has_moved, is_heard) = body(state);
-            if has_moved {
-                self.save_and_count(state);
+    /// Judges an answer. `body` says whether it has moved what is known of that peer's log.
+    fn judge(&self, sent: Sent, body: impl FnOnce(&mut State) -> bool) {
+        let is_heard = self.with_state(|state| {
+            if body(state) {
+                state.advance_commit_by_majority();
             }
-            ((has_moved || is_heard) && state.has_more_for(peer), is_heard)
+            let heartbeat = state.timeouts.heartbeat;
+            if let Some(progress) = state.progress_if_current(sent.to, sent.term) {
+                progress.hear(sent.at, Instant::now(), heartbeat);
+            }
+            state.hear_round(sent.to, sent.term, sent.round)
         });
-        if has_more {
-            self.link(peer).something_to_send.notify_one();
-        }
         if is_heard {
             self.leadership_confirmed.notify_all(); // Each read knows its own round.
         }
     }
 
-    /// Counts who has what, this server included. That is a promise like any other:
-    /// what we count must be on our disk (Persistent).
-    fn save_and_count(&self, state: &mut State) {
-        state.save_unsaved(&self.disk);
-        state.advance_commit_by_majority();
-    }
-
-    /// Answers a leader. What is in the answer is a promise.
-    pub(crate) fn answer_append_entries(&self, args: &AppendEntriesArgs) -> AppendEntriesReply {
-        self.promise(|state| state.handle_append_entries(args)) // Followers.1
+    /// Answers a leader (Followers.1). What is in the answer is a promise.
+    pub(crate) fn answer_append_entries(&self, args: &AppendEntriesArgs, responder: Responder<AppendEntriesReply>) {
+        self.promise_then(|state| state.handle_append_entries(args), |reply| responder.send(reply));
     }
 }
 
@@ -173,58 +151,75 @@ impl State {
         if self.killed {
             return Err(StartError::Killed);
         }
-        if !self.is_leader() {
+        if !self.is_leader() || !self.may_append(&command) {
             return Err(StartError::NotLeader);
         }
+        Ok(self.append_own(command))
+    }
+
+    /// A leader adds an entry of its term.
+    pub(crate) fn append_own(&mut self, command: Bytes) -> EntryId {
         let id = self.log.append(Entry { term: self.current_term, command });
         self.unsaved.note_log(id.index);
-        Ok(id)
+        self.read_configurations(id.index);
+        id
     }
 
-    /// What a new leader knows of its followers: nothing. It guesses that they
-    /// have all that it has, and is told otherwise (Figure 2, "Volatile state on
-    /// leaders").
-    pub(crate) fn new_progress(&self) -> Progress {
-        // Leaders.1: the first heartbeat is due upon election.
-        Progress {
-            next: self.log.last().index + 1,
-            matched: 0,
-            in_flight: false,
-            heartbeat_due: Instant::now(),
-            asked_round: 0,
-            heard_round: 0,
+    /// When something is to be sent next. None while this server does not lead.
+    pub(crate) fn first_request_due(&self) -> Option<Instant> {
+        let Role::Leader { progress } = &self.role else { return None };
+        progress.values().map(|progress| progress.due(self)).min()
+    }
+
+    /// True if the replicator would wake too late.
+    pub(crate) fn is_sending_due_sooner(&self) -> bool {
+        self.first_request_due().is_some_and(|due| self.sending_due.is_none_or(|known| due < known))
+    }
+
+    /// What is due to `peer` now. It counts as sent.
+    pub(crate) fn next_request(&mut self, peer: ServerId, now: Instant) -> Option<Request> {
+        let Role::Leader { progress } = &self.role else { return None };
+        let mut progress = progress.get(&peer).filter(|progress| progress.due(self) <= now)?.clone();
+        let request = self.request_for(&mut progress, now);
+        if !matches!(request, Request::Piece(_)) {
+            progress.asked_round = self.read_round;
+            let oldest = progress.in_flight.front().map_or(now, |batch| batch.sent_at);
+            progress.heartbeat_due = oldest + self.timeouts.heartbeat; // Leaders.1: repeated when idle.
         }
+        *self.progress_if_current(peer, self.current_term)? = progress;
+        Some(request)
     }
 
-    /// What there is to send to `peer`, and when. What is due now counts as sent.
-    pub(crate) fn next_request(&mut self, peer: ServerId, now: Instant) -> Due {
-        let (last, round) = (self.log.last().index, self.read_round);
-        let Role::Leader { progress } = &mut self.role else { return Due::Never };
-        let progress = progress.get_mut(&peer).expect("a leader knows all its peers");
-        let is_new = progress.has_more(last) || progress.is_wanted(round);
-        let is_idle = now >= progress.heartbeat_due; // Leaders.1: repeated when idle.
-        if !is_new && !is_idle {
-            return Due::At(progress.heartbeat_due);
+    /// The entries that a follower lacks, or the snapshot if the first of them are only in there (§7), or else a
+    /// heartbeat.
+    fn request_for(&self, progress: &mut Progress, now: Instant) -> Request {
+        if now >= progress.heartbeat_due {
+            progress.give_up();
         }
-        progress.heartbeat_due = now + HEARTBEAT_INTERVAL;
-        progress.in_flight = progress.next <= last;
-        let next = progress.next;
-        progress.asked_round = round;
-        Due::Now(self.request_from(next))
-    }
-
-    /// The entries from `next` on, or the snapshot if the first of them are only
-    /// in there (§7).
-    fn request_from(&self, next: Index) -> Request {
-        let Some(prev) = self.log.id_at(next - 1) else {
-            return Request::Install(self.install_snapshot_args());
-        };
+        let (base, end) = (self.log.base(), self.log.last().index);
+        let has_entries = progress.entries_due(end, self.limits.window).is_some_and(|due| due <= now);
+        let next = if has_entries { progress.first_unsent() } else { progress.next };
+        if progress.transfer.is_some() || has_entries && next <= base.index {
+            return self.request_of_transfer(progress, now);
+        }
+        let prev = self.log.id_at(next - 1).unwrap_or(base);
+        if !has_entries {
+            return self.append_request(prev, &[]);
+        }
         // Leaders.3: entries from next index on.
+        let entries = self.log.batch_from(next, self.settings.batch_entries, self.limits.batch_bytes);
+        let last = prev.index + entries.len() as Index;
+        let (is_full, is_pipelined) = (last < end, next > progress.next);
+        progress.in_flight.push_back(Batch { prev: prev.index, last, sent_at: now, is_full, is_pipelined });
+        self.append_request(prev, entries)
+    }
+
+    pub(crate) fn append_request(&self, prev: EntryId, entries: &[Entry]) -> Request {
         Request::Append(AppendEntriesArgs {
             term: self.current_term,
             leader: self.me,
             prev,
-            entries: self.log.entries_from(next, self.settings.batch_entries).to_vec(),
+            entries: entries.to_vec(),
             leader_commit: self.commit_index,
         })
     }
@@ -251,6 +246,7 @@ impl State {
         if let Some(first) = self.log.merge(args.prev.index, &args.entries) {
             assert!(first > self.commit_index, "{} replaces entry {first}, which is committed", self.me);
             self.unsaved.note_log(first);
+            self.read_configurations(first);
         }
 
         // AppendEntries.5: up to the last entry that this request vouches for.
@@ -276,7 +272,8 @@ impl State {
         asked: &AppendEntriesArgs,
         reply: &AppendEntriesReply,
     ) -> bool {
-        let Some(progress) = self.progress_if_current(from, asked.term, reply.term) else { return false };
+        self.observe_term(reply.term); // AllServers.2
+        let Some(progress) = self.progress_if_current(from, asked.term) else { return false };
 
         // Leaders.3: success moves both indexes, a refusal moves the guess back.
         if reply.success {
@@ -290,84 +287,41 @@ impl State {
     ///
     /// The lock was open while the question was on its way. The answer counts only
     /// if this server still leads the very term that it asked in (StaleReply).
-    pub(crate) fn progress_if_current(&mut self, from: ServerId, asked: Term, answered: Term) -> Option<&mut Progress> {
-        self.observe_term(answered); // AllServers.2
+    pub(crate) fn progress_if_current(&mut self, from: ServerId, asked: Term) -> Option<&mut Progress> {
         if asked != self.current_term {
             return None;
         }
         let Role::Leader { progress } = &mut self.role else { return None };
-        Some(progress.get_mut(&from).expect("only peers are asked"))
+        progress.get_mut(&from)
     }
 
     /// What a majority has stored is committed, if it is of our own term. An older
     /// entry that a majority has may still be replaced (Figure 8); it is committed
     /// when a later one of our term is, and with it.
     pub(crate) fn advance_commit_by_majority(&mut self) {
-        let Role::Leader { progress } = &self.role else { return };
-        let mut stored: Vec<Index> = progress.values().map(|progress| progress.matched).collect();
-        stored.push(self.last_saved());
-        stored.sort_unstable();
-        let by_majority = stored[stored.len() - self.quorum()];
+        if !self.is_leader() {
+            return;
+        }
+        let by_majority = self.by_majority(|server| self.stored_on(server));
         // Leaders.4.
         if self.log.term_at(by_majority) == Some(self.current_term) {
             self.advance_commit(by_majority);
+        }
+        self.advance_membership();
+    }
+
+    /// How much of a leader's log is known to be on the disk of a member. For its own, its candidacy has saved all
+    /// that it had before.
+    pub(crate) fn stored_on(&self, server: ServerId) -> Index {
+        match &self.role {
+            Role::Leader { progress } if server != self.me => progress.get(&server).map_or(0, |peer| peer.matched),
+            _ => self.last_saved.index,
         }
     }
 
     /// What is committed stays so: the index never moves back.
     pub(crate) fn advance_commit(&mut self, index: Index) {
         self.commit_index = self.commit_index.max(index);
-    }
-
-    /// True if there is something that could be sent to `peer` now.
-    fn has_more_for(&self, peer: ServerId) -> bool {
-        let Role::Leader { progress } = &self.role else { return false };
-        let has_more =
-            |progress: &Progress| progress.has_more(self.log.last().index) || progress.is_wanted(self.read_round);
-        progress.get(&peer).is_some_and(has_more)
-    }
-}
-
-impl Progress {
-    /// How a view has it.
-    pub(crate) fn show((server, progress): (&ServerId, &Self)) -> PeerProgress {
-        PeerProgress { server: *server, next: progress.next, matched: progress.matched }
-    }
-
-    /// Whether there are entries to send, in a log that ends at `last`.
-    fn has_more(&self, last: Index) -> bool {
-        self.next <= last && !self.in_flight
-    }
-
-    /// Whether a read of `round` waits for its answer, and it was not asked yet. One round
-    /// at a time: what comes meanwhile goes with the next.
-    fn is_wanted(&self, round: u64) -> bool {
-        self.asked_round < round && self.asked_round == self.heard_round
-    }
-
-    /// The follower has all entries up to `stored`. Returns whether that is news.
-    pub(crate) fn advance(&mut self, stored: Index) -> bool {
-        if stored <= self.matched {
-            return false; // It answered a later request before.
-        }
-        self.matched = stored;
-        if stored >= self.next {
-            self.next = stored + 1;
-            self.in_flight = false;
-        }
-        true
-    }
-
-    /// The follower does not have the entry at `refused`, and proposes to try at
-    /// `retry_at`. Returns whether that is news.
-    fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
-        // StaleReply, too: it must be the answer to what we guess at present.
-        if refused + 1 != self.next || refused <= self.matched {
-            return false;
-        }
-        self.next = retry_at.clamp(self.matched + 1, refused);
-        self.in_flight = false;
-        true
     }
 }
 

@@ -2,14 +2,46 @@
 //! how it got there.
 //!
 //! A follower that lacks entries which the leader has forgotten is sent the
-//! leader's snapshot instead, in one piece where Figure 13 has chunks.
+//! leader's snapshot instead (`transfer.rs`). A large one is written to the disk before the lock is
+//! taken, so entries go on meanwhile.
 //!
 //! Boundary: InstallSnapshot. Does not look into a snapshot.
 
-use crate::message::{EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, ServerId};
-use crate::peer::Raft;
-use crate::state::State;
+use std::sync::Arc;
+
 use bytes::Bytes;
+use labrpc::Responder;
+use labsim::disk::Staged;
+use labsim::thread;
+use labsim::time::Instant;
+use raft_config::Configuration;
+
+use crate::message::{Entry, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, ServerId};
+use crate::peer::Raft;
+use crate::progress::Progress;
+use crate::replication::Request;
+use crate::state::State;
+use crate::transfer::Piece;
+
+/// A follower is away if it has not answered for this many election timeouts.
+const AWAY_TIMEOUTS: u32 = 10;
+
+/// What a service wrote of itself.
+#[derive(Debug)]
+pub(crate) struct Snapshot {
+    pub(crate) data: Bytes,
+    /// The same bytes, if they wait on the disk to become the snapshot's file.
+    pub(crate) staged: Option<Staged>,
+}
+
+impl From<Bytes> for Snapshot {
+    fn from(data: Bytes) -> Self {
+        Self { data, staged: None }
+    }
+}
+
+/// What a snapshot has replaced. To free it takes long, so that is done with the lock open.
+type Replaced = (Vec<Entry>, Snapshot);
 
 impl Raft {
     /// The service has written down its state as of the entry at `index`, the
@@ -22,37 +54,69 @@ impl Raft {
     ///
     /// If the entry at `index` was not handed out to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
-        self.promise(|state| state.take_snapshot(index, data));
+        let snapshot = self.stage(data);
+        self.promise(|state| state.take_snapshot(index, snapshot));
     }
 
-    /// Answers a leader. What is in the answer is a promise.
-    pub(crate) fn answer_install_snapshot(&self, args: &InstallSnapshotArgs) -> InstallSnapshotReply {
-        self.promise(|state| state.handle_install_snapshot(args)) // Followers.1
+    fn stage(&self, data: Bytes) -> Snapshot {
+        Snapshot { staged: Some(self.disk.stage(&[&data])), data }
+    }
+
+    /// Answers a leader (Followers.1). What is in the answer is a promise.
+    pub(crate) fn answer_install_snapshot(
+        self: &Arc<Self>,
+        args: InstallSnapshotArgs,
+        responder: Responder<InstallSnapshotReply>,
+    ) {
+        let answer = |reply| responder.send(reply);
+        if !args.data.is_empty() {
+            let snapshot = args.data.clone().into();
+            return self.promise_then(|state| state.handle_install_snapshot(&args, snapshot, None), answer);
+        }
+        // It has come in pieces. Without them there is no answer, since any would say that it is installed.
+        self.with_state(|state| state.observe_term(args.term)); // AllServers.2
+        let Some((data, configuration)) = self.gathered.lock().take(&args) else { return };
+        let raft = Arc::clone(self);
+        thread::spawn("install", move || {
+            let snapshot = raft.stage(data);
+            raft.promise_then(|state| state.handle_install_snapshot(&args, snapshot, configuration), answer);
+        });
     }
 }
 
 impl State {
     /// Replaces the log up to `index` by what the service made of it.
-    pub(crate) fn take_snapshot(&mut self, index: Index, data: Bytes) {
+    pub(crate) fn take_snapshot(&mut self, index: Index, snapshot: Snapshot) -> Option<Replaced> {
         let Self { me, last_applied, .. } = self;
         assert!(index <= *last_applied, "{me} has a snapshot up to {index}, and has applied {last_applied}");
-        if index > self.log.base().index {
-            let last_included = self.log.id_at(index).expect("what was applied after the snapshot is in the log");
-            self.replace_prefix(last_included, data);
+        if index <= self.log.base().index {
+            return None;
         }
+        let last_included = self.log.id_at(index).expect("what was applied after the snapshot is in the log");
+        Some(self.replace_prefix(last_included, snapshot))
     }
 
-    pub(crate) fn install_snapshot_args(&self) -> InstallSnapshotArgs {
-        InstallSnapshotArgs {
-            term: self.current_term,
-            leader: self.me,
-            last_included: self.log.base(),
-            data: self.snapshot.clone(),
+    /// What is due to a follower that needs the snapshot: the next part of it, or a heartbeat that asks whether it is
+    /// installed.
+    pub(crate) fn request_of_transfer(&self, progress: &mut Progress, now: Instant) -> Request {
+        progress.give_up();
+        let is_away = now > progress.heard_at + AWAY_TIMEOUTS * self.timeouts.election.end;
+        let transfer = progress.transfer.get_or_insert_with(|| self.new_transfer());
+        transfer.renew(self.new_transfer(), is_away);
+        if transfer.is_due() {
+            transfer.next_request(self.current_term, self.me, self.limits.piece_bytes, now)
+        } else {
+            self.append_request(transfer.last_included, &[])
         }
     }
 
     /// InstallSnapshot RPC, receiver implementation (Figure 13).
-    pub(crate) fn handle_install_snapshot(&mut self, args: &InstallSnapshotArgs) -> InstallSnapshotReply {
+    pub(crate) fn handle_install_snapshot(
+        &mut self,
+        args: &InstallSnapshotArgs,
+        snapshot: Snapshot,
+        configuration: Option<Configuration>,
+    ) -> InstallSnapshotReply {
         self.observe_term(args.term); // AllServers.2
 
         // InstallSnapshot.1: a leader of a term that is over learns so.
@@ -61,12 +125,11 @@ impl State {
         }
         self.follow(args.leader); // Candidates.3, Followers.2
 
-        // InstallSnapshot.2, InstallSnapshot.3, InstallSnapshot.4 write chunks to a
-        // file, and wait for the last: there is one, and it is here.
         // Not in Figure 13: a snapshot of nothing but what is known to be committed
         // here is dropped. The service must not go back in time.
         if args.last_included.index > self.commit_index {
-            self.replace_prefix(args.last_included, args.data.clone());
+            self.replace_prefix(args.last_included, snapshot);
+            self.restore_configurations(configuration); // Membership.7
             // InstallSnapshot.8: the service is reset. The figure stops before that
             // if entries follow, for the service could apply those that led here.
             // They are dropped, so it takes the snapshot in either case. There is
@@ -77,12 +140,18 @@ impl State {
         InstallSnapshotReply { term: self.current_term }
     }
 
-    fn replace_prefix(&mut self, last_included: EntryId, data: Bytes) {
+    fn replace_prefix(&mut self, last_included: EntryId, snapshot: Snapshot) -> Replaced {
         // InstallSnapshot.6, InstallSnapshot.7: entries that follow it stay, if the
         // log has the one that it ends with; otherwise none does.
-        self.log.compact(last_included);
-        self.snapshot = data; // InstallSnapshot.5: the one before is discarded.
+        let entries = self.log.compact(last_included);
         self.unsaved.snapshot = true;
+        (entries, std::mem::replace(&mut self.snapshot, snapshot)) // InstallSnapshot.5: the one before is discarded.
+    }
+
+    pub(crate) fn handle_piece_reply(&mut self, from: ServerId, asked: &Piece, received: usize) {
+        if let Some(Progress { transfer: Some(transfer), .. }) = self.progress_if_current(from, asked.term) {
+            transfer.handle_reply(asked, received);
+        }
     }
 
     /// Learns from an answer to a snapshot, and returns whether there was
@@ -93,7 +162,8 @@ impl State {
         asked: &InstallSnapshotArgs,
         reply: &InstallSnapshotReply,
     ) -> bool {
-        let progress = self.progress_if_current(from, asked.term, reply.term);
+        self.observe_term(reply.term); // AllServers.2
+        let progress = self.progress_if_current(from, asked.term);
         progress.is_some_and(|progress| progress.advance(asked.last_included.index))
     }
 }
@@ -129,7 +199,7 @@ mod tests {
             state.log.merge(0, &entries_of(&[1, 1, 2, 2]));
             (state.commit_index, state.last_applied) = (1, 1);
             let before = state.election_deadline;
-            assert_eq!(state.handle_install_snapshot(&install(term, last)).term, 3);
+            assert_eq!(state.handle_install_snapshot(&install(term, last), Bytes::new().into(), None).term, 3);
             let (base, end) = (state.log.base(), state.log.last());
             assert_eq!(((base.term, base.index), (end.term, end.index)), (base_after, last_after), "{last:?}");
             assert_eq!(state.commit_index, commit_after, "{last:?}");
@@ -149,12 +219,12 @@ mod tests {
         let mut state = server(3, None);
         state.log.merge(0, &entries_of(&[1, 1, 2, 2]));
         (state.commit_index, state.last_applied) = (4, 4);
-        state.take_snapshot(3, Bytes::from(vec![3]));
-        let after = (state.log.clone(), state.snapshot.clone());
+        state.take_snapshot(3, Bytes::from(vec![3]).into());
+        let after = (state.log.clone(), state.snapshot.data.clone());
         state.unsaved.snapshot = false;
         for older in [1, 3] {
-            state.take_snapshot(older, Bytes::from(vec![1]));
-            assert_eq!((&state.log, &state.snapshot), (&after.0, &after.1));
+            state.take_snapshot(older, Bytes::from(vec![1]).into());
+            assert_eq!((&state.log, &state.snapshot.data), (&after.0, &after.1));
             assert!(!state.unsaved.snapshot);
         }
     }
@@ -165,9 +235,9 @@ mod tests {
     fn a_late_answer_to_a_snapshot_moves_nothing_2d() {
         let mut leader = leader_of(3, &[1, 1, 1, 1]);
         (leader.commit_index, leader.last_applied) = (4, 4);
-        leader.take_snapshot(4, Bytes::from(vec![4]));
+        leader.take_snapshot(4, Bytes::from(vec![4]).into());
         let before = stored(&mut leader, A, 0);
-        let asked = InstallSnapshotArgs { term: leader.current_term - 1, ..leader.install_snapshot_args() };
+        let asked = install(leader.current_term - 1, (1, 4));
         let reply = InstallSnapshotReply { term: leader.current_term };
         assert!(!leader.handle_install_reply(A, &asked, &reply));
         let crate::state::Role::Leader { progress } = &leader.role else { panic!("it leads") };
@@ -178,10 +248,10 @@ mod tests {
     #[test]
     fn a_snapshot_of_a_higher_term_deposes_2d() {
         let mut leader = leader_of(3, &[1]);
-        leader.handle_install_snapshot(&install(9, (1, 1)));
+        leader.handle_install_snapshot(&install(9, (1, 1)), Bytes::new().into(), None);
         assert_eq!((leader.is_leader(), leader.current_term), (false, 9));
         let mut leader = leader_of(3, &[1]);
-        let asked = leader.install_snapshot_args();
+        let asked = install(leader.current_term, (1, 1));
         leader.handle_install_reply(A, &asked, &InstallSnapshotReply { term: 9 });
         assert_eq!((leader.is_leader(), leader.current_term), (false, 9));
     }
@@ -190,14 +260,12 @@ mod tests {
     /// both indexes; one that is not gets entries.
     #[test]
     fn the_snapshot_is_for_those_who_lack_what_is_in_it_2d() {
-        use crate::replication::{Due, Request};
-        use labsim::time::Instant;
         for next in 1..=5 {
             let mut leader = leader_of(3, &[1, 1, 1, 1]);
             (leader.commit_index, leader.last_applied) = (4, 4);
-            leader.take_snapshot(2, Bytes::from(vec![2]));
+            leader.take_snapshot(2, Bytes::from(vec![2]).into());
             stored(&mut leader, A, next - 1);
-            let Due::Now(request) = leader.next_request(A, Instant::now()) else { panic!("the first is due at once") };
+            let Some(request) = leader.next_request(A, Instant::now()) else { panic!("the first is due at once") };
             match request {
                 Request::Install(asked) => {
                     assert!(next <= 2, "next {next}");
@@ -206,6 +274,7 @@ mod tests {
                     assert!(leader.handle_install_reply(A, &asked, &reply));
                     assert!(!leader.handle_install_reply(A, &asked, &reply), "it says nothing new");
                 }
+                Request::Piece(piece) => panic!("it fits in one message: {piece:?}"),
                 Request::Append(asked) => {
                     assert!(next >= 3, "next {next}");
                     assert_eq!((asked.prev.index, asked.entries.len()), (next - 1, 5 - next as usize));

@@ -1,26 +1,27 @@
 //! What a peer knows, and the rules that hold for all servers.
 //!
 //! A method that takes `&mut State` runs inside a critical section by
-//! construction. None of them locks or sends, and only `save_unsaved` waits: for
-//! the disk. So this file, and the `impl State` blocks of its neighbours, can be
+//! construction. None of them locks, sends or waits.
+//! So this file, and the `impl State` blocks of its neighbours, can be
 //! tested without any thread.
 //!
 //! Boundary: state and its changes. Locks and threads are in `peer.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
 use labsim::time::Instant;
-
-use labsim::{note, rand};
+use labsim::{environment, note, rand};
+use raft_config::{Configuration, Configurations, Limits, Timeouts};
 
 use crate::interface::Settings;
 use crate::log::Log;
-use crate::message::{Index, ServerId, Term};
-use crate::peer::ELECTION_TIMEOUT;
+use crate::message::{EntryId, Index, ServerId, Term};
+use crate::peer::{ELECTION_TIMEOUT, HEARTBEAT_INTERVAL};
 use crate::persist::{Journal, Kept, Unsaved};
+use crate::progress::Progress;
 use crate::publish::StateView;
-use crate::replication::Progress;
+use crate::save::{Promise, Saver};
+use crate::snapshot::Snapshot;
 use crate::view::RoleName;
 
 /// Everything one peer knows, behind one lock.
@@ -31,7 +32,7 @@ use crate::view::RoleName;
 ///
 /// - `role = Candidate` or `role = Leader` implies `voted_for = me`
 /// - `role = Candidate` or `role = Leader` implies `current_term >= 1`
-/// - `role = Candidate` implies `me in votes`, and fewer votes than a majority
+/// - `role = Candidate` implies fewer votes than a majority
 /// - `role = Leader` if and only if `election_deadline = None`
 /// - `log.base <= commit_index <= log.last`, and `last_applied <= commit_index`
 /// - `log.last.term <= current_term`
@@ -39,8 +40,10 @@ use crate::view::RoleName;
 pub(crate) struct State {
     // Fixed when the peer starts.
     pub(crate) me: ServerId,
-    pub(crate) servers: Vec<ServerId>,
+    pub(crate) first_configuration: Configuration,
     pub(crate) settings: Settings,
+    pub(crate) timeouts: Timeouts,
+    pub(crate) limits: Limits,
 
     // Persistent state on all servers. Code that changes one of these marks
     // it in `unsaved`.
@@ -48,7 +51,9 @@ pub(crate) struct State {
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
     /// What the service wrote of itself up to the log's base (§7).
-    pub(crate) snapshot: Bytes,
+    pub(crate) snapshot: Snapshot,
+    /// Those of the snapshot and the log (§6).
+    pub(crate) configurations: Configurations,
 
     // Volatile state on all servers.
     pub(crate) commit_index: Index,
@@ -62,9 +67,17 @@ pub(crate) struct State {
     // Not in Figure 2: what a peer with threads needs besides.
     /// When to become a candidate. A leader has no such moment.
     pub(crate) election_deadline: Option<Instant>,
-    /// What is not on disk yet of the persistent state. Cleared only where that is
-    /// saved.
+    /// When a leader was last heard.
+    pub(crate) leader_heard_at: Option<Instant>,
+    /// When the replicator wakes by itself.
+    pub(crate) sending_due: Option<Instant>,
+    /// What is not written yet of the persistent state.
     pub(crate) unsaved: Unsaved,
+    pub(crate) saver: Saver,
+    /// The promises that wait for the next sync.
+    pub(crate) promised: Vec<Promise>,
+    /// The log's last entry as of the last sync in this life.
+    pub(crate) last_saved: EntryId,
     /// Where on disk the entries lie that are saved.
     pub(crate) journal: Journal,
     /// How many reads have asked whether this server leads still, in this life.
@@ -86,37 +99,37 @@ pub(crate) enum Role {
 
 impl State {
     /// A follower, as every server starts (§5.2), with what its disk kept.
-    pub(crate) fn new(me: ServerId, servers: Vec<ServerId>, settings: Settings, kept: Kept) -> Self {
+    pub(crate) fn new(me: ServerId, first: Configuration, settings: Settings, kept: Kept) -> Self {
         let mut state = Self {
             me,
-            servers,
+            configurations: Configurations::new(0, first.clone()),
+            first_configuration: first,
             settings,
+            timeouts: environment::get()
+                .unwrap_or(Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL }),
+            limits: environment::get().unwrap_or_default(),
             current_term: kept.promises.current_term,
             voted_for: kept.promises.voted_for,
             // What is in a snapshot was committed.
             commit_index: kept.log.base().index,
             last_applied: 0,
             log: kept.log,
-            snapshot: kept.snapshot,
+            snapshot: kept.snapshot.into(),
             unsaved: Unsaved::default(),
+            saver: Saver::Idle,
+            promised: Vec::new(),
+            last_saved: EntryId::default(),
             journal: kept.journal,
             role: Role::Follower,
             election_deadline: None,
+            leader_heard_at: None,
+            sending_due: None,
             read_round: 0,
             killed: false,
         };
+        state.restore_configurations(kept.configuration);
         state.reset_election_deadline();
         state
-    }
-
-    /// The other servers.
-    pub(crate) fn peers(&self) -> Vec<ServerId> {
-        self.servers.iter().copied().filter(|server| *server != self.me).collect()
-    }
-
-    /// How many servers are a majority of all.
-    pub(crate) fn quorum(&self) -> usize {
-        self.servers.len() / 2 + 1
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -162,13 +175,14 @@ impl State {
         if matches!(self.role, Role::Candidate { .. }) {
             self.become_follower(); // Candidates.3
         }
+        self.leader_heard_at = Some(Instant::now());
         self.reset_election_deadline(); // Followers.2: the current leader was heard.
     }
 
     /// Starts the wait for a leader anew, with a timeout that is drawn anew:
     /// were all the same, all would begin at once, again and again (§5.2).
     pub(crate) fn reset_election_deadline(&mut self) {
-        self.election_deadline = Some(Instant::now() + rand::between(ELECTION_TIMEOUT));
+        self.election_deadline = Some(Instant::now() + rand::between(self.timeouts.election.clone()));
     }
 
     /// What this server shows of itself.
@@ -203,8 +217,8 @@ impl State {
                     *voted_for == Some(*me),
                     "{me} is a candidate in term {current_term} and voted for {voted_for:?}"
                 );
-                assert!(votes.contains(me), "{me} is a candidate in term {current_term} without its own vote");
-                assert!(votes.len() < self.quorum(), "{me} has {} votes and does not lead", votes.len());
+                let has_won = self.by_majority(|server| votes.contains(&server));
+                assert!(!has_won, "{me} has {} votes and does not lead", votes.len());
             }
             Role::Leader { progress } => {
                 assert!(*voted_for == Some(*me), "{me} leads term {current_term} and voted for {voted_for:?}");

@@ -3,11 +3,12 @@
 //! Boundary: for the tests of this crate. Knows no threads.
 
 use bytes::Bytes;
+use raft_config::{Configuration, Servers};
 
 use crate::interface::Settings;
 use crate::message::{Entry, Index, RequestVoteReply, ServerId, Term};
 use crate::persist::{Kept, Promises};
-use crate::replication::Progress;
+use crate::progress::Progress;
 use crate::state::{Role, State};
 
 pub(crate) const ME: ServerId = ServerId(0);
@@ -19,9 +20,17 @@ pub(crate) fn entries_of(terms: &[Term]) -> Vec<Entry> {
     terms.iter().map(|term| Entry { term: *term, command: Bytes::default() }).collect()
 }
 
+pub(crate) fn servers(ids: &[u32]) -> Servers {
+    ids.iter().map(|id| (*id, format!("S{id}"))).collect()
+}
+
+fn first(count: u32) -> Configuration {
+    Configuration::Stable(servers(&Vec::from_iter(0..count)))
+}
+
 /// Server `me` of `count`, as it starts the first time.
 pub(crate) fn server_named(me: u32, count: u32) -> State {
-    State::new(ServerId(me), (0..count).map(ServerId).collect(), Settings::default(), Kept::default())
+    State::new(ServerId(me), first(count), Settings::default(), Kept::default())
 }
 
 /// One of `count` servers, as it starts the first time.
@@ -32,7 +41,7 @@ pub(crate) fn server_of(count: u32) -> State {
 /// One of three servers, with promises from an earlier life.
 pub(crate) fn server(current_term: Term, voted_for: Option<ServerId>) -> State {
     let kept = Kept { promises: Promises { current_term, voted_for }, ..Kept::default() };
-    State::new(ME, (0..3).map(ServerId).collect(), Settings::default(), kept)
+    State::new(ME, first(3), Settings::default(), kept)
 }
 
 /// One of `count` servers, which has entries of these terms and was elected in
@@ -49,7 +58,7 @@ pub(crate) fn leader_in(term: Term, count: u32, terms: &[Term]) -> State {
     state.observe_term(term - 1);
     state.begin_election();
     let asked = state.request_vote_args();
-    for voter in 1..count {
+    for voter in 0..count {
         let granted = RequestVoteReply { term: state.current_term, granted: true };
         state.handle_vote_reply(ServerId(voter), &asked, &granted);
     }
@@ -63,5 +72,5 @@ pub(crate) fn stored(leader: &mut State, peer: ServerId, matched: Index) -> Prog
     let progress = progress.get_mut(&peer).expect("it is a peer");
     progress.next = matched + 1;
     progress.matched = matched;
-    *progress
+    progress.clone()
 }

@@ -4,6 +4,7 @@
 
 use super::*;
 use crate::message::RequestVoteReply;
+use crate::peer::HEARTBEAT_INTERVAL;
 use crate::testing::entries_of;
 use crate::testing::{A, B, ME, leader_in, leader_of, server, stored};
 
@@ -22,16 +23,13 @@ fn terms_of(state: &State) -> Vec<Term> {
 
 /// What `leader` would send to `peer` now.
 fn request_to(leader: &mut State, peer: ServerId) -> Request {
-    match leader.next_request(peer, Instant::now()) {
-        Due::Now(request) => request,
-        other => panic!("nothing is due to {peer}: {other:?}"),
-    }
+    leader.next_request(peer, Instant::now()).expect("something is due")
 }
 
 fn append_to(leader: &mut State, peer: ServerId) -> AppendEntriesArgs {
     match request_to(leader, peer) {
         Request::Append(args) => args,
-        Request::Install(args) => panic!("a snapshot is due to {peer}: {args:?}"),
+        other => panic!("a snapshot is due to {peer}: {other:?}"),
     }
 }
 
@@ -165,12 +163,12 @@ fn a_majority_commits_what_is_of_the_own_term_2b() {
     ];
     for (matched, commit) in rows {
         let mut leader = leader_of(5, &log[..3]);
-        leader.unsaved.log_from = None;
+        leader.last_saved = leader.log.last();
         assert_eq!(leader.current_term, 3);
         for _ in &log[3..] {
             leader.append_command(Bytes::default()).expect("it leads");
         }
-        leader.unsaved.log_from = None;
+        leader.last_saved = leader.log.last();
         for (peer, matched) in (1..).map(ServerId).zip(matched) {
             stored(&mut leader, peer, matched);
         }
@@ -190,7 +188,7 @@ fn a_request_from_before_the_snapshot_brings_what_is_new_2d() {
         let mut state = server(2, None);
         state.log.merge(0, &entries_of(&[1, 1, 2]));
         (state.commit_index, state.last_applied) = (3, 3);
-        state.take_snapshot(3, Bytes::from(vec![3]));
+        state.take_snapshot(3, Bytes::from(vec![3]).into());
         let reply = state.handle_append_entries(&append(2, (if prev > 2 { 2 } else { prev.min(1) }, prev), terms, 0));
         assert!(reply.success, "after {prev}");
         assert_eq!(terms_of(&state), after, "after {prev}");
@@ -213,7 +211,7 @@ fn a_commit_index_never_falls_2b() {
 fn whoever_was_deposed_sends_nothing_2a() {
     let mut leader = leader_of(3, &[]);
     leader.observe_term(9);
-    assert!(matches!(leader.next_request(A, Instant::now()), Due::Never));
+    assert!(leader.first_request_due().is_none());
 }
 
 /// Persistent: what is not on the leader's own disk does not count as its own.
@@ -223,10 +221,10 @@ fn a_leader_counts_itself_for_what_is_saved_2c() {
     leader.append_command(Bytes::default()).expect("it leads");
     leader.append_command(Bytes::default()).expect("it leads");
     stored(&mut leader, A, 2);
-    leader.unsaved.log_from = Some(2);
+    leader.last_saved.index = 1;
     leader.advance_commit_by_majority();
     assert_eq!(leader.commit_index, 1);
-    leader.unsaved.log_from = None;
+    leader.last_saved = leader.log.last();
     leader.advance_commit_by_majority();
     assert_eq!(leader.commit_index, 2);
 }
@@ -240,6 +238,7 @@ fn figure_8_step_by_step_2c() {
     fn elect(servers: &mut [State], candidate: usize, voters: &[usize]) {
         servers[candidate].begin_election();
         let asked = servers[candidate].request_vote_args();
+        servers[candidate].count_own_vote(&asked);
         for voter in voters {
             let reply = servers[*voter].handle_request_vote(&asked);
             assert!(reply.granted, "S{voter} refuses S{candidate} term {}", asked.term);
@@ -251,10 +250,10 @@ fn figure_8_step_by_step_2c() {
     fn replicate(servers: &mut [State], leader: usize, peer: usize, max: usize) {
         let id = ServerId(peer as u32);
         for _ in 0..max {
-            let Due::Now(Request::Append(asked)) = servers[leader].next_request(id, Instant::now()) else { return };
+            let Some(Request::Append(asked)) = servers[leader].next_request(id, Instant::now()) else { return };
             let reply = servers[peer].handle_append_entries(&asked);
             servers[leader].handle_append_reply(id, &asked, &reply);
-            servers[leader].unsaved = Default::default(); // It saves before it counts.
+            servers[leader].last_saved = servers[leader].log.last(); // It saves before it counts.
             servers[leader].advance_commit_by_majority();
         }
     }
@@ -347,14 +346,14 @@ fn commands_that_come_together_go_together_2b() {
     let first = append_to(&mut leader, A);
     assert_eq!(first.entries.len(), 1);
     started(&mut leader, 4);
-    assert!(matches!(leader.next_request(A, Instant::now()), Due::At(_)), "one is on its way");
+    assert!(leader.next_request(A, Instant::now()).is_none(), "one is on its way");
     let reply = AppendEntriesReply { term: leader.current_term, success: true, retry_at: 0 };
     assert!(leader.handle_append_reply(A, &first, &reply));
     assert_eq!(append_to(&mut leader, A).entries.len(), 3, "the limit");
 
     // No answer came: the heartbeat carries them again.
     let due = Instant::now() + HEARTBEAT_INTERVAL;
-    let Due::Now(Request::Append(again)) = leader.next_request(A, due) else { panic!("a heartbeat is due") };
+    let Some(Request::Append(again)) = leader.next_request(A, due) else { panic!("a heartbeat is due") };
     assert_eq!((again.prev.index, again.entries.len()), (1, 3));
 }
 
@@ -368,5 +367,5 @@ fn a_new_leader_is_heard_at_once_2a() {
     }
     let asked = leader.request_vote_args();
     leader.handle_vote_reply(B, &asked, &RequestVoteReply { term: leader.current_term, granted: true });
-    assert!(matches!(leader.next_request(A, Instant::now()), Due::At(_)), "a late vote changes nothing");
+    assert!(leader.next_request(A, Instant::now()).is_none(), "a late vote changes nothing");
 }

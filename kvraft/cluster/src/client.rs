@@ -1,0 +1,168 @@
+//! The requests of a client, from the command line or the shell.
+//!
+//! Boundary: one request at a time, to servers that it has not started.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail, ensure};
+use clap::{Args, Subcommand};
+use kvraft::{Clerk, ClerkError};
+use labrpc::ClientEnd;
+use parking_lot::Mutex;
+
+use crate::history::{Call, History};
+use crate::load::Load;
+use crate::member::Member;
+use crate::survey::{self, Survey};
+use crate::{say, status};
+
+/// The most bytes of a key and a value in one call. A larger entry would hold up heartbeats.
+pub(crate) const BYTES_MAX: usize = 4 << 20;
+/// After a failed call the members are looked up again, unless they are known for less than this.
+const FRESH: Duration = Duration::from_millis(500);
+
+#[derive(Args)]
+pub(crate) struct Options {
+    /// Servers of the cluster; for a client one is enough [default: those of `up`]
+    #[arg(long, global = true, value_name = "A,B,C", value_delimiter = ',', value_parser = survey::address)]
+    pub(crate) cluster: Vec<String>,
+    /// A client gives a call up after this long
+    #[arg(long, global = true, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
+    timeout: Duration,
+    /// A client adds its calls to this file, for `cargo lab history --model kv`
+    #[arg(long, global = true, value_name = "FILE")]
+    history: Option<PathBuf>,
+}
+
+pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
+    let seconds = text.parse().ok().filter(|seconds| (0.001..=1e7).contains(seconds));
+    seconds.map(Duration::from_secs_f64).ok_or_else(|| "give a number of seconds from 0.001 to 10000000".to_owned())
+}
+
+#[derive(Subcommand)]
+pub(crate) enum Request {
+    /// Give a key a value
+    #[command(allow_negative_numbers = true)]
+    Put { key: String, value: String },
+    /// Print a key's value; an empty line if it has none
+    #[command(allow_negative_numbers = true)]
+    Get { key: String },
+    /// Add to the end of a key's value
+    #[command(allow_negative_numbers = true)]
+    Append { key: String, value: String },
+    /// Print a line for each server
+    Status {
+        /// As JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Add a server to the cluster, or remove one
+    #[command(subcommand)]
+    Member(Member),
+    /// Make many calls at once, and measure them
+    Load(Load),
+}
+
+pub(crate) struct Client {
+    shared: Arc<Shared>,
+    /// With its number in the history. After a call without an answer it is another client.
+    clerk: Option<(u64, Clerk)>,
+}
+
+struct Shared {
+    timeout: Duration,
+    history: History,
+    known: Mutex<Known>,
+}
+
+/// Where the cluster is. The clients of one process share their connections.
+#[derive(Default)]
+struct Known {
+    given: Vec<String>,
+    ends: Vec<ClientEnd>,
+    since: Option<Instant>,
+}
+
+impl Known {
+    fn addresses(&self) -> Vec<String> {
+        let members = self.ends.iter().map(|end| labrpc::tcp::split(&end.address()).1.to_owned());
+        self.given.iter().cloned().chain(members.filter(|member| !self.given.contains(member))).collect()
+    }
+}
+
+impl Client {
+    pub(crate) fn new(options: Options) -> Result<Self> {
+        let (history, known) =
+            (History::open(options.history.as_deref())?, Known { given: options.cluster, ..Known::default() });
+        Ok(Self {
+            shared: Arc::new(Shared { timeout: options.timeout, history, known: Mutex::new(known) }),
+            clerk: None,
+        })
+    }
+
+    /// Another client of the same cluster, with the same history.
+    pub(crate) fn sibling(&self) -> Self {
+        Self { shared: Arc::clone(&self.shared), clerk: None }
+    }
+
+    /// The cluster has other servers now.
+    pub(crate) fn move_to(&mut self, given: Vec<String>) {
+        *self.shared.known.lock() = Known { given, ..Known::default() };
+        self.clerk = None;
+    }
+
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        self.shared.known.lock().addresses()
+    }
+
+    pub(crate) fn has_history(&self) -> bool {
+        self.shared.history.is_on()
+    }
+
+    /// Fails only if no server has ever answered.
+    pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
+        let mut known = self.shared.known.lock();
+        if known.since.is_none_or(|since| since.elapsed() > FRESH) {
+            match Survey::until(&known.addresses(), |status| status.figures.is_leader) {
+                Ok(survey) => known.ends = survey.ends(),
+                Err(error) if known.ends.is_empty() => return Err(error),
+                Err(_) => {}
+            }
+            known.since = Some(Instant::now());
+        }
+        Ok(known.ends.clone())
+    }
+
+    /// Returns the value of a get. After the inner error, another call may succeed.
+    pub(crate) fn call(&mut self, key: &str, call: Call<'_>) -> Result<Result<Option<String>, ClerkError>> {
+        let bytes = key.len() + if let Call::Put(value) | Call::Append(value) = call { value.len() } else { 0 };
+        ensure!(
+            bytes <= BYTES_MAX,
+            "key and value have {bytes} bytes, and the limit is 4 MiB; append the value in parts"
+        );
+        let (number, mut clerk) = match self.clerk.take() {
+            Some(clerk) => clerk,
+            None => (rand::random_range(0..1 << 40), Clerk::new(self.ends()?).with_patience(self.shared.timeout)),
+        };
+        let result = self.shared.history.call(number, &mut clerk, key, call)?;
+        self.clerk = result.is_ok().then_some((number, clerk));
+        Ok(result)
+    }
+
+    pub(crate) fn run(&mut self, request: Request) -> Result<()> {
+        let result = match request {
+            Request::Put { key, value } => self.call(&key, Call::Put(&value))?,
+            Request::Get { key } => self.call(&key, Call::Get)?,
+            Request::Append { key, value } => self.call(&key, Call::Append(&value))?,
+            Request::Status { json } => return status::show(&Survey::all(&self.addresses())?, json),
+            Request::Member(member) => return member.run(&self.addresses()),
+            Request::Load(load) => return load.run(self),
+        };
+        match result {
+            Ok(value) => say(value.as_deref().unwrap_or("ok")),
+            Err(error) => bail!("{error}. `status` shows the servers"),
+        }
+    }
+}

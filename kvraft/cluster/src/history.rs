@@ -1,0 +1,87 @@
+//! Calls of clients, and the file in which `cargo lab history --model kv` finds them.
+//!
+//! The file has Jepsen's form, in lines of JSON. Its order is the order of time: each line is appended by one system
+//! call, before a call begins and after it has ended. So several processes of one machine can share a file.
+//!
+//! Boundary: makes a call, and writes it down. Judges nothing.
+
+use std::fs::File;
+use std::io::{Read, Write};
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use kvraft::{Clerk, ClerkError};
+use serde_json::json;
+
+const BEGINNING: &str = r#"{"process":"#;
+
+#[derive(Clone, Copy)]
+pub(crate) enum Call<'a> {
+    Get,
+    Put(&'a str),
+    Append(&'a str),
+}
+
+pub(crate) struct History(Option<File>);
+
+impl History {
+    pub(crate) fn open(path: Option<&Path>) -> Result<Self> {
+        let Some(path) = path else { return Ok(Self(None)) };
+        let shown = path.display();
+        let file = File::options()
+            .read(true)
+            .append(true)
+            .create(true)
+            .open(path)
+            .with_context(|| format!("cannot write {shown}"))?;
+        let mut first = Vec::new();
+        if file.metadata()?.is_file() {
+            (&file).take(BEGINNING.len() as u64).read_to_end(&mut first)?;
+        }
+        ensure!(
+            first.is_empty() || first == BEGINNING.as_bytes(),
+            "{shown} is no history of this program; name another file"
+        );
+        Ok(Self(Some(file)))
+    }
+
+    pub(crate) fn is_on(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Makes a call of the client with that number, and returns the value of a get. The outer error is the file's.
+    pub(crate) fn call(
+        &self,
+        client: u64,
+        clerk: &mut Clerk,
+        key: &str,
+        call: Call<'_>,
+    ) -> Result<Result<Option<String>, ClerkError>> {
+        let (name, written) = match call {
+            Call::Get => ("get", None),
+            Call::Put(value) => ("put", Some(value)),
+            Call::Append(value) => ("append", Some(value)),
+        };
+        let note = |kind: &str, value: Option<&str>| {
+            let Some(mut file) = self.0.as_ref() else { return Ok(()) };
+            let line = format!(
+                r#"{BEGINNING}{client},"type":"{kind}","f":"{name}","key":{},"value":{}}}"#,
+                json!(key),
+                json!(value)
+            );
+            file.write_all((line + "\n").as_bytes()).context("cannot write the history")
+        };
+        note("invoke", written)?;
+        let result = match call {
+            Call::Get => clerk.get(key).map(Some),
+            Call::Put(value) => clerk.put(key, value).map(|()| None),
+            Call::Append(value) => clerk.append(key, value).map(|()| None),
+        };
+        match &result {
+            Ok(read) => note("ok", read.as_deref().or(written))?,
+            Err(ClerkError::NotExecuted(_)) => note("fail", written)?,
+            Err(_) => note("info", written)?,
+        }
+        Ok(result)
+    }
+}

@@ -1,0 +1,88 @@
+//! The Raft and the key-value service of this workspace as processes. `kvraft/cluster/README.md` is the manual.
+//!
+//! | file | is |
+//! |---|---|
+//! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs` | one server |
+//! | `survey.rs`, `status.rs` | how servers are found, and what they say of themselves |
+//! | `client.rs`, `history.rs`, `load.rs` | clients |
+//! | `member.rs`, `trial.rs` | changes of members, and whether this workspace's Raft can make them |
+//! | `up.rs`, `shell.rs` | a cluster on this machine |
+//!
+//! Boundary: uses of raft and kvraft only the interface of the handouts, so a student's crates work here too.
+
+mod client;
+mod history;
+mod identity;
+mod load;
+mod member;
+mod metrics;
+mod serve;
+mod shell;
+mod status;
+mod survey;
+mod trial;
+mod tuning;
+mod up;
+
+use std::io::Write;
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Parser, Subcommand};
+
+use crate::client::{Client, Options, Request};
+
+/// The exit code after a panic, as that of `cargo lab`.
+const PANIC: i32 = 13;
+
+/// Runs the Raft and the key-value service of this workspace as processes. Begin with `up`.
+#[derive(Parser)]
+#[command(version, after_help = "The manual: kvraft/cluster/README.md")]
+struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    options: Options,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Start a cluster on this machine, and a shell to use it
+    Up(up::Up),
+    /// Run one server
+    Serve(serve::Serve),
+    #[command(flatten)]
+    Request(Request),
+}
+
+fn main() -> ExitCode {
+    // Locks are not poisoned: after a panic the other threads would go on with the state that caused it.
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        if !labsim::is_simulated() {
+            std::process::exit(PANIC);
+        }
+    }));
+    // The log may be a file on a full disk, where `eprintln!` would panic.
+    labsim::watch::subscribe_outside(|note: &labsim::note::Note| _ = writeln!(std::io::stderr(), "{note}"));
+    let Arguments { command, options } = Arguments::parse();
+    let done = match command {
+        Command::Up(up) => up.run(options),
+        Command::Serve(serve) => serve.run(&options.cluster),
+        Command::Request(request) => Client::new(options).and_then(|mut client| client.run(request)),
+    };
+    done.inspect_err(complain).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+/// Prints a line. A reader that has left is no error.
+fn say(line: impl std::fmt::Display) -> Result<()> {
+    match writeln!(std::io::stdout(), "{line}") {
+        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
+fn complain(error: &anyhow::Error) {
+    let _ = writeln!(std::io::stderr(), "error: {error:#}"); // There is no other place to say it.
+}

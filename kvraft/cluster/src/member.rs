@@ -1,0 +1,147 @@
+//! `member add` and `member remove`: offers a configuration to the leader, and waits until the change is committed.
+//!
+//! Either may be repeated after any failure. Removing a server that is still catching up takes its addition back.
+//!
+//! Boundary: asks. Raft takes the steps of the change.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use clap::Subcommand;
+use kvraft::Clerk;
+use labrpc::tcp;
+use raft_config::{Configuration, Latest, Servers};
+
+use crate::identity::Identity;
+use crate::status::Status;
+use crate::survey::{self, ANSWER_TIME, Survey};
+use crate::{say, trial};
+
+const POLL: Duration = Duration::from_millis(100);
+/// How long something may stand in a change's way. A server may take any time to catch up.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+#[derive(Subcommand)]
+pub(crate) enum Member {
+    /// Add a server that was started with `serve --join`; in the shell of `up`, without an address, start one
+    Add {
+        #[arg(value_parser = survey::address)]
+        address: Option<String>,
+    },
+    /// Remove a server, whether it runs or not
+    Remove {
+        /// Its name, such as S1
+        #[arg(value_parser = server)]
+        server: u32,
+    },
+}
+
+/// `S1`, or `1`.
+pub(crate) fn server(text: &str) -> Result<u32, String> {
+    text.strip_prefix(['S', 's'])
+        .unwrap_or(text)
+        .parse()
+        .map_err(|_| "name a server as `status` does, such as S1".to_owned())
+}
+
+/// A server, and the address that it is to have among the members; None if it is to be no member.
+struct Change(u32, Option<String>);
+
+impl Member {
+    pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
+        trial::changes_members()?;
+        let survey = Survey::all(cluster)?;
+        let change = match self {
+            Self::Add { address } => {
+                let added = find(&address.context("name the new server: member add HOST:PORT")?, &survey)?;
+                Change(added.id, Some(added.named_address()))
+            }
+            Self::Remove { server } => {
+                let (configuration, is_known) =
+                    (survey.configuration(), |status: &Status| status.identity.tokens.contains_key(&server));
+                let exists = configuration.address(server).is_some() || survey.answers.iter().any(is_known);
+                ensure!(exists, "there is no S{server}; `status` shows the servers");
+                ensure!(
+                    configuration.old_and_new().0.keys().ne([&server]),
+                    "S{server} is the last member; add another one first"
+                );
+                Change(server, None)
+            }
+        };
+        // The server that was named may be the one that leaves.
+        let members = survey.configuration().members().map(|(_, address)| address.to_owned());
+        let members = change.make(&Vec::from_iter(change.1.iter().cloned().chain(members)))?;
+        let names: Vec<String> = members.keys().map(|id| format!("S{id}")).collect();
+        let done = if change.1.is_some() { "added" } else { "removed" };
+        say(format!("S{} is {done}; the members are {}", change.0, names.join(", ")))
+    }
+}
+
+/// The server at an address, if it can be added to that cluster.
+fn find(address: &str, cluster: &Survey) -> Result<Identity> {
+    let start = format!("start one with `serve --join {address}` in a new folder");
+    let found = Survey::until(&[address.to_owned()], |_| true)
+        .map_err(|_| anyhow!("no server answers at {address}; {start}"))?;
+    let added = found.answers[0].identity.clone();
+    for Status { identity, .. } in &cluster.answers {
+        ensure!(identity.first == added.first, "{address} is a server of another cluster; {start}");
+        let is_same = identity.tokens.get(&added.id).is_none_or(|token| *token == added.tokens[&added.id]);
+        ensure!(is_same, "{address} calls itself S{}, as another server did; {start}", added.id);
+    }
+    Ok(added)
+}
+
+impl Change {
+    /// Returns the members afterwards.
+    fn make(&self, cluster: &[String]) -> Result<Servers> {
+        let (begun, mut moved, mut has_told) = (Instant::now(), Instant::now(), false);
+        loop {
+            match Survey::all(cluster).and_then(|survey| self.advance(&survey)) {
+                Ok(Some(members)) => return Ok(members),
+                Ok(None) => moved = Instant::now(),
+                Err(error) if moved.elapsed() > PATIENCE => {
+                    return Err(error.context("the change is not made; you can ask again"));
+                }
+                Err(_) => {}
+            }
+            if begun.elapsed() > PATIENCE / 2 && !std::mem::replace(&mut has_told, true) {
+                eprintln!("waiting; `status` shows how far the servers are");
+            }
+            std::thread::sleep(POLL);
+        }
+    }
+
+    /// Does what is due. None while the change is under way; an error says what stands in its way.
+    fn advance(&self, survey: &Survey) -> Result<Option<Servers>> {
+        let (Self(id, address), leader) = (self, survey.leader().context("there is no leader")?);
+        let Latest { index, configuration } = &leader.members;
+        let (old, asked) = configuration.old_and_new();
+        let mut new = old.clone();
+        new.remove(id);
+        new.extend(address.clone().map(|address| (*id, address)));
+        ensure!(survey.has_majority_of(old), "no majority of the members answers");
+        ensure!(survey.has_majority_of(&new), "no majority of the remaining members answers");
+        ensure!(
+            address.is_none() || survey.of(*id).is_some(),
+            "S{id} does not answer; `member remove S{id}` takes it back"
+        );
+        if *asked != new {
+            let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
+            ensure!(other.is_none(), "{configuration} is under way; wait for it, or remove the server that it adds");
+            let change = Configuration::CatchingUp { old: old.clone(), new };
+            let is_taken = tcp::end(leader.identity.named_address()).call("cluster.Change", &change);
+            ensure!(is_taken == Ok(true), "S{} does not take it", leader.identity.id);
+            return Ok(None);
+        }
+        if leader.figures.log.is_none_or(|log| log.committed < *index) {
+            // A new leader commits nothing until a client calls.
+            Clerk::new(survey.ends())
+                .with_patience(ANSWER_TIME)
+                .get("")
+                .ok()
+                .context("the cluster answers no client")?;
+            ensure!(leader.figures.log.is_none(), "{configuration} is not committed");
+        }
+        Ok(configuration.next().is_none().then_some(new))
+    }
+}

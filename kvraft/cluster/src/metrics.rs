@@ -1,0 +1,192 @@
+//! A server's metrics, for Prometheus and for `status`.
+//!
+//! They are made of what Raft publishes for its tests, and of what the disk publishes. So a student's Raft has them too.
+//!
+//! Boundary: listens and counts. Its listeners run under Raft's lock, and do little.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
+
+use anyhow::{Result, anyhow};
+use labrpc::tcp::Serving;
+use labsim::disk::Activity;
+use labsim::watch::subscribe_outside;
+use parking_lot::Mutex;
+use prometheus::{Gauge, GaugeVec, Histogram, HistogramOpts, IntCounter, Opts, Registry, TextEncoder};
+use raft::{Raft, RoleName, View};
+use raft_config::Latest;
+use tiny_http::{Header, Response};
+
+use crate::status::{Figures, Log};
+
+/// The most entries whose commit is timed at once.
+const TIMED_MAX: usize = 10_000;
+
+pub(crate) struct Metrics {
+    seen: Mutex<Seen>,
+    commit_seconds: Histogram,
+    sync_seconds: Histogram,
+    raft: OnceLock<Arc<Raft>>,
+    serving: OnceLock<Serving>,
+}
+
+#[derive(Default)]
+struct Seen {
+    figures: Figures,
+    members: Option<Latest>,
+    /// The last term in which it was a candidate.
+    campaigned: u64,
+    /// A leader's entries that are not committed, and when they were appended.
+    appended: VecDeque<(u64, Instant)>,
+    waiting_for_room: u32,
+}
+
+fn histogram(name: &str, help: &str) -> Histogram {
+    let buckets = prometheus::exponential_buckets(0.000_125, 2.0, 17).expect("they rise");
+    Histogram::with_opts(HistogramOpts::new(name, help).buckets(buckets)).expect("its name is valid")
+}
+
+impl Metrics {
+    /// Begins to listen.
+    pub(crate) fn collect() -> Arc<Self> {
+        let metrics = Arc::new(Self {
+            seen: Mutex::default(),
+            commit_seconds: histogram("raft_commit_seconds", "From a leader's append of an entry to its commit."),
+            sync_seconds: histogram("raft_sync_seconds", "The time of a sync."),
+            raft: OnceLock::new(),
+            serving: OnceLock::new(),
+        });
+        let [views, disk, members] = [(); 3].map(|()| Arc::clone(&metrics));
+        subscribe_outside(move |view| views.see(view));
+        subscribe_outside(move |activity| disk.see_disk(*activity));
+        subscribe_outside(move |latest: &Latest| members.seen.lock().members = Some(latest.clone()));
+        metrics
+    }
+
+    /// A Raft that has published no configuration has the `first`.
+    pub(crate) fn watch(&self, raft: Arc<Raft>, first: Latest) {
+        self.seen.lock().members.get_or_insert(first);
+        self.raft.get_or_init(|| raft);
+    }
+
+    pub(crate) fn watch_requests(&self, serving: Serving) {
+        self.serving.get_or_init(|| serving);
+    }
+
+    fn see(&self, view: &View) {
+        let Seen { figures, campaigned, appended, .. } = &mut *self.seen.lock();
+        let (log, last) = (figures.log.get_or_insert_default(), view.last.index);
+        if !matches!(view.role, RoleName::Follower) && view.term > *campaigned {
+            *campaigned = view.term;
+            figures.elections += 1;
+        }
+        if !matches!(view.role, RoleName::Leader) {
+            appended.clear();
+        } else if last > log.last && appended.len() < TIMED_MAX {
+            appended.push_back((last, Instant::now()));
+        }
+        let committed = appended.partition_point(|(index, _)| *index <= view.commit_index);
+        appended.drain(..committed).for_each(|(_, since)| self.commit_seconds.observe(since.elapsed().as_secs_f64()));
+        *log = Log { snapshot: view.base.index, applied: view.last_applied, committed: view.commit_index, last };
+        figures.lag.clear();
+        let followers = view.progress.iter().filter(|peer| peer.server != view.server);
+        figures.lag.extend(followers.map(|peer| (peer.server.0, last.saturating_sub(peer.matched))));
+    }
+
+    fn see_disk(&self, activity: Activity) {
+        let mut seen = self.seen.lock();
+        match activity {
+            Activity::Synced { bytes, took } => {
+                self.sync_seconds.observe(took.as_secs_f64());
+                seen.figures.synced_bytes += bytes as u64;
+            }
+            Activity::Full => seen.waiting_for_room += 1,
+            Activity::HasRoom => seen.waiting_for_room -= 1,
+            _ => {}
+        }
+        seen.figures.is_disk_full = seen.waiting_for_room > 0;
+    }
+
+    pub(crate) fn members(&self) -> Latest {
+        self.seen.lock().members.clone().expect("`watch` was called")
+    }
+
+    pub(crate) fn figures(&self) -> Figures {
+        let (term, is_leader) = self.raft.get().map(|raft| raft.status()).unwrap_or_default();
+        let mean_ms = |of: &Histogram| {
+            (of.get_sample_count() > 0).then(|| 1e3 * of.get_sample_sum() / of.get_sample_count() as f64)
+        };
+        Figures {
+            process: std::process::id(),
+            term,
+            is_leader,
+            commit_ms: mean_ms(&self.commit_seconds),
+            syncs: self.sync_seconds.get_sample_count(),
+            sync_ms: mean_ms(&self.sync_seconds),
+            open_requests: self.serving.get().map_or(0, Serving::open_requests) as u64,
+            ..self.seen.lock().figures.clone()
+        }
+    }
+
+    fn page(&self) -> prometheus::Result<String> {
+        let (registry, figures) = (Registry::new(), self.figures());
+        let mut gauges = vec![
+            ("raft_term", "The current term.", figures.term),
+            ("raft_is_leader", "1 if this server leads.", figures.is_leader.into()),
+            ("raft_disk_full", "1 while a write waits for room.", figures.is_disk_full.into()),
+            ("raft_open_requests", "Requests that wait for their answers.", figures.open_requests),
+        ];
+        if let Some(Log { snapshot, applied, committed, last }) = figures.log {
+            gauges.extend([
+                ("raft_snapshot_index", "The last entry in the snapshot.", snapshot),
+                ("raft_commit_index", "The last entry that is known to be committed.", committed),
+                ("raft_uncommitted_entries", "Entries that wait for their commit.", last.saturating_sub(committed)),
+                (
+                    "raft_unapplied_entries",
+                    "Committed entries that the service has not received.",
+                    committed.saturating_sub(applied),
+                ),
+            ]);
+        }
+        for (name, help, value) in gauges {
+            let gauge = Gauge::new(name, help)?;
+            gauge.set(value as f64);
+            registry.register(Box::new(gauge))?;
+        }
+        for (name, help, value) in [
+            ("raft_elections_total", "Elections that this server has begun.", figures.elections),
+            ("raft_synced_bytes_total", "Bytes that were written to the journal.", figures.synced_bytes),
+        ] {
+            let counter = IntCounter::new(name, help)?;
+            counter.inc_by(value);
+            registry.register(Box::new(counter))?;
+        }
+        let lag = Opts::new("raft_follower_lag_entries", "Entries of this leader that a follower has not confirmed.");
+        let lag = GaugeVec::new(lag, &["follower"])?;
+        figures.lag.iter().for_each(|(id, entries)| lag.with_label_values(&[format!("S{id}")]).set(*entries as f64));
+        registry.register(Box::new(lag))?;
+        registry.register(Box::new(self.commit_seconds.clone()))?;
+        registry.register(Box::new(self.sync_seconds.clone()))?;
+        TextEncoder::new().encode_to_string(&registry.gather())
+    }
+
+    /// Answers `GET /metrics`, on a thread of its own.
+    pub(crate) fn serve_page(self: &Arc<Self>, address: &str) -> Result<()> {
+        let server =
+            tiny_http::Server::http(address).map_err(|error| anyhow!("cannot serve metrics on {address}: {error}"))?;
+        let (metrics, kind) =
+            (Arc::clone(self), Header::from_bytes("Content-Type", prometheus::TEXT_FORMAT).expect("it is ASCII"));
+        std::thread::spawn(move || {
+            for request in server.incoming_requests() {
+                let response = if request.url().split('?').next() == Some("/metrics") {
+                    Response::from_string(metrics.page().expect("all names are valid")).with_header(kind.clone())
+                } else {
+                    Response::from_string("The page is /metrics\n").with_status_code(404)
+                };
+                let _ = request.respond(response); // The reader may have left.
+            }
+        });
+        Ok(())
+    }
+}

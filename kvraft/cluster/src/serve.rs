@@ -1,0 +1,171 @@
+//! `serve`: one server, until its process is killed. Any way to end it is safe.
+//!
+//! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Meet` and `cluster.Change`.
+//!
+//! Boundary: joins a folder, a port and the service.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Args;
+use kvraft::KvServer;
+use labrpc::{Service, tcp};
+use labsim::note;
+use raft::ServerId;
+use raft_config::{Configuration, Latest};
+
+use crate::identity::{Identity, REPLACE, Stored, open_disk};
+use crate::metrics::Metrics;
+use crate::status::Status;
+use crate::survey::{self, ANSWER_TIME, Survey};
+use crate::trial;
+use crate::tuning::Tuning;
+
+#[derive(Args)]
+#[command(after_help = "A new cluster:  serve --id 0 --cluster A,B,C --dir D
+A new member:   serve --join ADDRESS --cluster A,B,C --dir D, and then: member add ADDRESS
+Any restart:    serve --dir D")]
+pub(crate) struct Serve {
+    /// The folder for this server's data
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+    /// Its place in --cluster, from 0 on
+    #[arg(long, value_name = "N", conflicts_with = "join")]
+    id: Option<u32>,
+    /// Its own address, if it is to be added to the running --cluster
+    #[arg(long, value_name = "ADDRESS", value_parser = survey::address)]
+    join: Option<String>,
+    /// Listen here, if the others reach its address through a proxy or NAT
+    #[arg(long, value_name = "ADDRESS", value_parser = survey::address)]
+    listen: Option<String>,
+    /// Serve a page for Prometheus here, at /metrics
+    #[arg(long, value_name = "ADDRESS", value_parser = survey::address)]
+    metrics: Option<String>,
+    /// End when standard input is closed: with the process that started it, however that ends
+    #[arg(long)]
+    attached: bool,
+    #[command(flatten)]
+    tuning: Tuning,
+}
+
+impl Serve {
+    pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
+        self.tuning.check()?;
+        if self.attached {
+            std::thread::spawn(|| {
+                let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+                std::process::exit(0)
+            });
+        }
+        let (metrics, folder) = (Metrics::collect(), self.dir.display());
+        let stored = Stored::open(&self.dir)?;
+        let identity = match &stored {
+            Some(stored) => self.check(stored.get(), cluster)?,
+            None => self.new_identity(cluster)?,
+        };
+        let address = self.listen.as_ref().unwrap_or(&identity.address);
+        let bind = || tcp::Server::bind(address).with_context(|| format!("cannot listen on {address}"));
+        // A wrong address fails before it is stored. While the data is read, callers are refused and do not wait.
+        drop(bind()?);
+        if let Some(address) = &self.metrics {
+            metrics.serve_page(address)?;
+        }
+        let disk = open_disk(&self.dir)?;
+        ensure!(stored.is_some() || disk.is_empty(), "{folder} has data, and has lost its identity. {REPLACE}");
+        let stored = Arc::new(stored.map_or_else(|| Stored::create(&self.dir, identity.clone()), Ok)?);
+        let identity = stored.get();
+
+        let named = |(id, address)| tcp::end(format!("{}@{address}", identity.name_of(id)));
+        let ends: Vec<_> = (0..).zip(&identity.first).map(named).collect();
+        let first = Latest { index: 0, configuration: Configuration::first(&ends) };
+        let mut met = BTreeSet::from([identity.id]);
+        let members = if self.join.is_some() { Survey::all(cluster).ok() } else { None };
+        introduce(&stored, members.as_ref().map_or(&first.configuration, Survey::configuration), &mut met)?;
+
+        let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
+        metrics.watch(Arc::clone(server.raft()), first);
+        metrics.watch_requests(bind()?.named(identity.name_of(identity.id)).serve(service(&server, &stored, &metrics)));
+        note!("start", "S{} listens on {address}, with its data in {folder}", identity.id);
+        loop {
+            introduce(&stored, &metrics.members().configuration, &mut met)?;
+            std::thread::sleep(Duration::from_millis(500));
+        }
+    }
+
+    /// The flags of a restart may be left out, and must not say anything else.
+    fn check(&self, identity: Identity, cluster: &[String]) -> Result<Identity> {
+        let (Identity { id, address, first, .. }, folder) = (&identity, self.dir.display());
+        let is_same = match &self.join {
+            Some(own) => own == address && *id as usize >= first.len(),
+            None => self.id.is_none_or(|own| own == *id) && (cluster.is_empty() || cluster == first),
+        };
+        let first = first.join(",");
+        ensure!(
+            is_same,
+            "{folder} belongs to S{id} at {address}, of the cluster that began as {first}; give only --dir, or another folder"
+        );
+        ensure!(self.dir.join("journal").exists(), "{folder} has lost its journal. {REPLACE}");
+        Ok(identity)
+    }
+
+    fn new_identity(&self, cluster: &[String]) -> Result<Identity> {
+        if let Some(address) = self.join.clone() {
+            trial::changes_members()?;
+            let survey = Survey::all(cluster)?;
+            let (id, first) = (survey.next_id()?, survey.answers[0].identity.first.clone());
+            let tokens = survey.answers.iter().flat_map(|status| status.identity.tokens.clone()).collect();
+            return Ok(Identity { id, address, first, tokens });
+        }
+        let Some(id) = self.id.filter(|_| !cluster.is_empty()) else {
+            bail!("{} has no server yet: give --id and --cluster, or --join; see `serve --help`", self.dir.display());
+        };
+        let last = cluster.len() - 1;
+        let address = cluster.get(id as usize).with_context(|| format!("--id is a place in --cluster: 0 to {last}"))?;
+        ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster has an address twice");
+        Ok(Identity { id, address: address.clone(), first: cluster.to_vec(), tokens: BTreeMap::new() })
+    }
+}
+
+fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>) -> Service {
+    let (raft, metrics) = (Arc::clone(server.raft()), Arc::clone(metrics));
+    let (described, meeting) = (Arc::clone(stored), Arc::clone(stored));
+    server
+        .service()
+        .method("cluster.Status", move |()| {
+            let status = Status { identity: described.get(), members: metrics.members(), figures: metrics.figures() };
+            serde_json::to_string(&status).expect("its keys are numbers and texts")
+        })
+        .method("cluster.Meet", move |(id, token): (u32, u32)| {
+            let own = meeting.get();
+            meeting.meet(id, token).then(|| own.tokens[&own.id])
+        })
+        .method("cluster.Change", move |change: Configuration| {
+            trial::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
+        })
+}
+
+/// Exchanges tokens with the members that it has not `met` in this life, as far as they answer.
+fn introduce(stored: &Stored, members: &Configuration, met: &mut BTreeSet<u32>) -> Result<()> {
+    let Identity { id, tokens, .. } = stored.get();
+    let (answer_tx, answer_rx) = mpsc::channel();
+    for (peer, address) in members.members().filter(|(peer, _)| !met.contains(peer)) {
+        let answer_tx = answer_tx.clone();
+        tcp::end(address).call_then("meet", "cluster.Meet", (id, tokens[&id]), move |_, token| {
+            let _ = token.map(|token: Option<u32>| answer_tx.send((peer, token)));
+        });
+    }
+    drop(answer_tx);
+    while let Ok((peer, token)) = answer_rx.recv_timeout(ANSWER_TIME) {
+        let Some(token) = token else {
+            bail!(
+                "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is lost: {REPLACE}"
+            );
+        };
+        stored.meet(peer, token);
+        met.insert(peer);
+    }
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! The shell of `up`: a client's requests, and commands for the processes.
+//!
+//! Boundary: lines to commands. It runs no other program, and expands nothing.
+
+use std::io::{BufRead, IsTerminal, Write, stdin, stdout};
+use std::ops::ControlFlow;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use clap::Parser;
+
+use crate::client::{Client, Request};
+use crate::member::{self, Member};
+use crate::up::Local;
+use crate::{complain, say, trial};
+
+#[derive(Parser)]
+#[command(multicall = true, about = None, help_template = "{subcommands}")]
+enum Line {
+    #[command(flatten)]
+    Request(Request),
+    /// Kill a server's process, as kill -9 does
+    Kill {
+        #[arg(value_parser = member::server)]
+        server: u32,
+    },
+    /// Start a server again, from its data
+    Start {
+        #[arg(value_parser = member::server)]
+        server: u32,
+    },
+    /// Stop all servers; their data stays
+    #[command(alias = "exit")]
+    Quit,
+}
+
+/// Reads commands to the end of the input. A script fails if one of its commands has.
+pub(crate) fn run(local: &mut Local, client: &mut Client) -> Result<()> {
+    let (is_typed, mut failed) = (stdin().is_terminal(), 0);
+    if is_typed {
+        say("try: put x 1, get x, status, kill S0, member add, member remove S0, help, quit")?;
+    }
+    let mut lines = stdin().lock().split(b'\n');
+    loop {
+        if is_typed {
+            write!(stdout(), "> ").and_then(|()| stdout().flush())?;
+        }
+        let Some(line) = lines.next().transpose()? else { break };
+        local.report_ended();
+        match obey(&line, local, client).inspect_err(complain) {
+            Ok(ControlFlow::Break(())) => break,
+            Ok(ControlFlow::Continue(())) => {}
+            Err(_) => failed += 1,
+        }
+    }
+    ensure!(is_typed || failed == 0, "{failed} of the commands failed");
+    Ok(())
+}
+
+/// None if there is nothing more to do.
+fn parse(line: &[u8]) -> Result<Option<Line>> {
+    let line = std::str::from_utf8(line)
+        .ok()
+        .filter(|line| !line.contains('\0'))
+        .context("a line is no text in UTF-8; save the script in that")?;
+    let words =
+        shlex::split(line.trim_start_matches('\u{feff}').trim_end_matches('\r')).context("a quote is not closed")?;
+    if words.is_empty() {
+        return Ok(None);
+    }
+    match Line::try_parse_from(words) {
+        Ok(line) => Ok(Some(line)),
+        Err(help) if !help.use_stderr() => say(help.to_string().trim_end()).map(|()| None),
+        Err(error) => Err(anyhow!("{}", error.to_string().trim_start_matches("error: ").trim_end())),
+    }
+}
+
+fn obey(line: &[u8], local: &mut Local, client: &mut Client) -> Result<ControlFlow<()>> {
+    match parse(line)? {
+        None => {}
+        Some(Line::Quit) => return Ok(ControlFlow::Break(())),
+        Some(Line::Kill { server }) => local.kill(server)?,
+        Some(Line::Start { server }) => local.start(server)?,
+        Some(Line::Request(Request::Member(member))) => {
+            let changed = change(member, local);
+            client.move_to(local.addresses());
+            changed?;
+        }
+        Some(Line::Request(request)) => client.run(request)?,
+    }
+    Ok(ControlFlow::Continue(()))
+}
+
+fn change(member: Member, local: &mut Local) -> Result<()> {
+    match member {
+        Member::Add { address: None } => {
+            trial::changes_members()?;
+            Member::Add { address: Some(local.start_new()?) }.run(&local.addresses())
+        }
+        Member::Add { .. } => member.run(&local.addresses()),
+        Member::Remove { server } => {
+            ensure!(!local.has_only(server), "S{server} is the last server of this folder; add another one first");
+            member.run(&local.addresses()).and_then(|()| local.retire(server))
+        }
+    }
+}

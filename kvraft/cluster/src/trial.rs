@@ -1,0 +1,73 @@
+//! What this workspace's Raft and service can do, found out in a simulation of some milliseconds.
+//!
+//! A service that does not know configurations panics at the first one in its log, on every server and after every
+//! restart. So none is offered to real servers before simulated ones have survived it.
+//!
+//! Boundary: simulations. Touches no file and no socket.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use kvraft::{Clerk, KvServer, Settings};
+use labrpc::Network;
+use labsim::node::Node;
+use labsim::{Config, environment, simulate, thread, watch};
+use parking_lot::Mutex;
+use raft::ServerId;
+use raft_config::{Configuration, Latest, Servers, Timeouts};
+
+/// Time for several elections.
+const PAUSE: Duration = Duration::from_secs(5);
+const FIRST: usize = 3;
+
+fn start(network: &Network, count: usize) -> (Vec<Node>, Vec<Arc<KvServer>>) {
+    let nodes: Vec<Node> = (0..count).map(|id| Node::new(format!("S{id}"))).collect();
+    let start = |(id, node): (u32, Node)| {
+        let ends = nodes[..FIRST].iter().map(|peer| network.end(node, *peer)).collect();
+        let server = node.spawn("start", move || KvServer::new(ends, ServerId(id), node.disk(), Settings::default()));
+        let server = server.join().expect("a panic ends the run");
+        network.serve(node, server.service());
+        server
+    };
+    let servers = (0..).zip(nodes.iter().copied()).map(start).collect();
+    thread::sleep(PAUSE);
+    (nodes, servers)
+}
+
+/// True if servers wait as long as [`Timeouts`] say.
+pub(crate) fn reads_timeouts() -> bool {
+    let outcome = simulate(Config::seed(1), || {
+        environment::set(Timeouts { election: 2 * PAUSE..4 * PAUSE, heartbeat: PAUSE });
+        start(&Network::new(), FIRST).1.iter().all(|server| server.raft().status().0 == 0)
+    });
+    outcome.result.unwrap_or(false)
+}
+
+/// Fails unless a cluster survives that all its servers are replaced.
+pub(crate) fn changes_members() -> Result<()> {
+    let outcome = simulate(Config::seed(1).time_limit(10 * PAUSE), || {
+        let (network, shown) = (Network::new(), Arc::new(Mutex::new(Vec::new())));
+        let noted = Arc::clone(&shown);
+        watch::subscribe(move |_, latest: &Latest| noted.lock().push(latest.configuration.clone()));
+        let (nodes, servers) = start(&network, 2 * FIRST);
+        let mut old: Servers = nodes.iter().map(|node| (node.id().0, node.name().to_string())).collect();
+        let new = old.split_off(&(FIRST as u32));
+        let command = Configuration::CatchingUp { old, new: new.clone() }.to_command();
+        servers
+            .iter()
+            .find(|server| server.raft().start(command.clone().into()).is_ok())
+            .expect("no server takes a change");
+        thread::sleep(PAUSE);
+        assert!(shown.lock().contains(&Configuration::Stable(new)), "no `Configurations` has the new members");
+        nodes[..FIRST].iter().for_each(|node| node.crash());
+        let client = Node::new("client");
+        let ends = nodes[FIRST..].iter().map(|node| network.end(client, *node)).collect();
+        let put = client.spawn("client", move || Clerk::new(ends).put("key", "value")).join();
+        assert!(matches!(put, Ok(Ok(()))), "the new members take no put");
+    });
+    outcome.result.map_err(|failure| {
+        let why = failure.message.lines().next().unwrap_or_default();
+        anyhow!("this workspace cannot change members yet, so nothing was changed: see raft/docs/2e.md (in a simulation: {why})")
+    })
+}

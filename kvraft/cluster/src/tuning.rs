@@ -1,0 +1,79 @@
+//! The flags for a server's timeouts and limits.
+//!
+//! Boundary: from flags to the settings that raft and kvraft read.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use clap::{Args, value_parser};
+use labsim::{environment, note};
+use raft_config::{Limits, Timeouts};
+
+use crate::trial;
+
+/// Each `put` from a command line opens a session. It is part of the replicated state, so it must never differ.
+const SESSIONS_MAX: usize = 10_000;
+/// A large store's log grows to this share of its snapshot.
+const LOG_PERCENT: usize = 25;
+
+#[derive(Args, Clone, Copy)]
+#[command(next_help_heading = "Tuning")]
+pub(crate) struct Tuning {
+    /// A server waits between this and twice as long for a leader
+    #[arg(long, value_name = "MS", default_value_t = 500, value_parser = value_parser!(u64).range(2..=600_000))]
+    election_ms: u64,
+    /// How often an idle leader sends; longer than a round trip and a sync
+    #[arg(long, value_name = "MS", default_value_t = 100, value_parser = value_parser!(u64).range(1..=300_000))]
+    heartbeat_ms: u64,
+    /// The most batches of entries on their way to one follower
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=32))]
+    window: u16,
+    /// Make a snapshot when the log has this size, or a quarter of the last snapshot if that is more
+    #[arg(long, value_name = "KIB", default_value_t = 16_384, value_parser = value_parser!(u32).range(1..))]
+    snapshot_kib: u32,
+}
+
+impl Tuning {
+    pub(crate) fn check(self) -> Result<()> {
+        let least = 2 * self.heartbeat_ms;
+        ensure!(
+            self.election_ms >= least,
+            "one late heartbeat would begin an election: give --election-ms {least} or more"
+        );
+        Ok(())
+    }
+
+    /// The same flags, for another process.
+    pub(crate) fn flags(self) -> [String; 4] {
+        let Self { election_ms, heartbeat_ms, window, snapshot_kib } = self;
+        [
+            format!("--election-ms={election_ms}"),
+            format!("--heartbeat-ms={heartbeat_ms}"),
+            format!("--window={window}"),
+            format!("--snapshot-kib={snapshot_kib}"),
+        ]
+    }
+
+    pub(crate) fn election(self) -> Duration {
+        Duration::from_millis(self.election_ms)
+    }
+
+    /// Sets timeouts and limits for this process, and returns the rest.
+    pub(crate) fn apply(self) -> kvraft::Settings {
+        let heartbeat = Duration::from_millis(self.heartbeat_ms);
+        environment::set(Timeouts { election: self.election()..2 * self.election(), heartbeat });
+        let mut limits = Limits::default();
+        (limits.window, limits.log_percent) = (self.window.into(), LOG_PERCENT);
+        environment::set(limits);
+        if !trial::reads_timeouts() {
+            note!("start", "this Raft keeps its own timeouts; kvraft/cluster/README.md says how it can read the flags");
+        }
+        let max_raft_state = Some((self.snapshot_kib as usize).saturating_mul(1024));
+        kvraft::Settings {
+            max_raft_state,
+            reads: kvraft::Reads::Index,
+            sessions_max: SESSIONS_MAX,
+            ..Default::default()
+        }
+    }
+}

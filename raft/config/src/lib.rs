@@ -1,0 +1,16 @@
+//! What a Raft is told besides its commands: which servers it has (§6), its timeouts and its limits.
+//!
+//! A Raft, its tests and the program that runs it as a process all need these types, so they are not in the crate that
+//! a student writes. Only part 2E needs them, and `raft/docs/2e.md` says how.
+//!
+//! Boundary: data and its bytes. The rules of §6 are Raft's.
+
+mod configuration;
+mod ends;
+mod history;
+mod tuning;
+
+pub use configuration::{Configuration, Servers};
+pub use ends::Ends;
+pub use history::{Configurations, Latest};
+pub use tuning::{Limits, Timeouts};

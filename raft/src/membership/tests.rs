@@ -1,0 +1,71 @@
+//! The rules of §6, one state at a time.
+//!
+//! Boundary: no threads. Part 2E tries whole clusters.
+
+use super::*;
+use crate::message::{EntryId, RequestVoteArgs};
+use crate::testing::{A, B, leader_of, server_named, servers, stored};
+
+fn change(old: &[u32], new: &[u32]) -> Configuration {
+    Configuration::CatchingUp { old: servers(old), new: servers(new) }
+}
+
+fn takes(leader: &mut State, configuration: &Configuration) -> bool {
+    leader.append_command(configuration.to_command().into()).is_ok()
+}
+
+/// The leader and these peers store its log. Returns its configuration then.
+fn after(leader: &mut State, peers: &[u32]) -> String {
+    let last = leader.log.last();
+    leader.last_saved = last;
+    peers.iter().for_each(|peer| _ = stored(leader, ServerId(*peer), last.index));
+    leader.advance_commit_by_majority();
+    leader.check_invariants();
+    leader.configuration().to_string()
+}
+
+#[test]
+fn a_change_takes_three_steps_2e() {
+    let mut leader = leader_of(3, &[]);
+    assert!(takes(&mut leader, &change(&[0, 1, 2], &[3, 4])));
+    assert_eq!((after(&mut leader, &[3]), leader.commit_index), ("CatchingUp(S0 S1 S2 -> S3 S4)".to_owned(), 0));
+    assert_eq!((after(&mut leader, &[1]), leader.commit_index), ("CatchingUp(S0 S1 S2 -> S3 S4)".to_owned(), 1));
+    assert_eq!(after(&mut leader, &[4]), "Joint(S0 S1 S2 -> S3 S4)");
+    assert!(!takes(&mut leader, &change(&[0, 1, 2], &[0])), "one change at a time");
+    assert_eq!(after(&mut leader, &[1, 2, 3]), "Joint(S0 S1 S2 -> S3 S4)", "four of five are not enough");
+    assert_eq!(after(&mut leader, &[4]), "Stable(S3 S4)");
+    after(&mut leader, &[3]);
+    assert!(leader.is_leader() && leader.may_campaign(), "it does not count itself");
+    after(&mut leader, &[4]);
+    assert!(!leader.is_leader() && !leader.may_campaign());
+}
+
+#[test]
+fn a_change_that_does_not_fit_is_not_taken_2e() {
+    let moved = Configuration::CatchingUp { old: servers(&[0, 1, 2]), new: [(1, "elsewhere".to_owned())].into() };
+    for offered in [change(&[0, 1], &[0]), change(&[0, 1, 2], &[]), Configuration::Stable(servers(&[0])), moved] {
+        assert!(!takes(&mut leader_of(3, &[]), &offered), "{offered}");
+    }
+}
+
+#[test]
+fn a_removal_waits_while_the_rest_would_have_no_majority_2e() {
+    let mut leader = leader_of(3, &[]);
+    assert!(takes(&mut leader, &change(&[0, 1, 2], &[0, 2])));
+    assert_eq!(after(&mut leader, &[1]), "CatchingUp(S0 S1 S2 -> S0 S2)");
+    assert!(takes(&mut leader, &change(&[0, 1, 2], &[0, 1])));
+    assert_eq!(after(&mut leader, &[1]), "Joint(S0 S1 S2 -> S0 S1)");
+}
+
+#[test]
+fn a_stranger_is_heard_only_without_a_leader_2e() {
+    let outcome = labsim::simulate(labsim::Config::seed(1), || {
+        let ask = RequestVoteArgs { term: 9, candidate: ServerId(7), last: EntryId::default() };
+        let mut servers = [leader_of(3, &[]), server_named(B.0, 3)];
+        servers[1].follow(A);
+        assert!(servers.iter_mut().all(|server| server.handle_request_vote(&ask).term < 9));
+        labsim::thread::sleep(crate::ELECTION_TIMEOUT.start);
+        assert!(servers.iter_mut().all(|server| server.handle_request_vote(&ask).granted));
+    });
+    outcome.result.unwrap();
+}
