@@ -168,6 +168,41 @@ fn adversary_2d() {
     cargo_test("adversary_2d");
 }
 
+#[test]
+fn add_servers_2e() {
+    cargo_test("add_servers_2e");
+}
+
+#[test]
+fn catch_up_2e() {
+    cargo_test("catch_up_2e");
+}
+
+#[test]
+fn both_majorities_2e() {
+    cargo_test("both_majorities_2e");
+}
+
+#[test]
+fn remove_leader_2e() {
+    cargo_test("remove_leader_2e");
+}
+
+#[test]
+fn removed_server_2e() {
+    cargo_test("removed_server_2e");
+}
+
+#[test]
+fn replace_all_2e() {
+    cargo_test("replace_all_2e");
+}
+
+#[test]
+fn adversary_2e() {
+    cargo_test("adversary_2e");
+}
+
 /// A test of the registry that is missing here would never run under cargo.
 #[test]
 fn every_lab_test_is_here() {

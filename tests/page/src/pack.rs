@@ -12,7 +12,7 @@ use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
 /// The kinds that the page shows or needs for the servers' states.
-const SHOWN: [&str; 36] = [
+const SHOWN: [&str; 37] = [
     "append",
     "applied",
     "apply",
@@ -28,6 +28,7 @@ const SHOWN: [&str; 36] = [
     "fail",
     "heal",
     "installed",
+    "members",
     "invoke",
     "link",
     "loss",

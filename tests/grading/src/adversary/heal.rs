@@ -36,6 +36,9 @@ const ASK_AGAIN_MS: u64 = 300;
 pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {
     repair_all(director);
     let lab = director.lab;
+    if lab.has_spare_servers() {
+        lab.change_members(&Vec::from_iter(0..lab.count()));
+    }
     let core = leave_core(lab);
     progress(director, allowed, &core, CORE_LIMIT_MS, "a bare majority");
     if !allowed.commands {

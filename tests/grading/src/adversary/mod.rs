@@ -37,7 +37,7 @@ mod weather;
 
 pub use self::plan::{Client, Episode, Plan};
 pub use self::play::run;
-pub use self::recipes::{Allowed, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_3A, RECIPE_3B, Recipe};
+pub use self::recipes::{Allowed, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
 #[expect(deprecated, reason = "programs may use it")]
 pub use self::scenarios::Kind;
 pub use self::scenarios::ScenarioKind;

@@ -108,6 +108,13 @@ pub const RECIPE_2D: Recipe = Recipe {
     ],
 };
 
+/// Changes of members: cuts, delays and crashes, with snapshots.
+pub const RECIPE_2E: Recipe = Recipe {
+    allowed: Allowed { commands: true, crashes: true, snapshots: true },
+    servers: &[5, 6, 7],
+    bag: &[(InterruptedChange, 5), (RivalChanges, 2), (AllCrash, 1), (Churn, 1), (Flap, 1)],
+};
+
 /// The key-value service: clients that call again, and leaders that cannot answer their calls.
 pub const RECIPE_3A: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },

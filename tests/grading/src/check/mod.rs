@@ -76,7 +76,7 @@ impl Kind {
 }
 
 /// The ids, with their places in the paper: sections of the extended version. Nothing if the paper does not cover it.
-const PLACES: [(&str, &str); 50] = [
+const PLACES: [(&str, &str); 57] = [
     ("AppendEntries.1", "Figure 2, sec. 5.1"),
     ("AppendEntries.2", "Figure 2, sec. 5.3"),
     ("AppendEntries.3", "Figure 2, sec. 5.3"),
@@ -106,6 +106,13 @@ const PLACES: [(&str, &str); 50] = [
     ("Leaders.4", "Figure 2, sec. 5.4.2, Figure 8"),
     ("Persistent", "Figure 2, persistent state"),
     ("StaleReply", "Figure 2 relies on it; sec. 5.1"),
+    ("Membership.1", "sec. 6"),
+    ("Membership.2", "sec. 6"),
+    ("Membership.3", "sec. 6"),
+    ("Membership.4", "sec. 6"),
+    ("Membership.5", "sec. 6"),
+    ("Membership.6", "sec. 6"),
+    ("Membership.7", "sec. 7"),
     // Promises.
     ("Figure3.ElectionSafety", "Figure 2, sec. 5.2"),
     ("Figure3.LeaderAppendOnly", "Figure 2, sec. 5.3"),
@@ -130,9 +137,9 @@ const PLACES: [(&str, &str); 50] = [
     ("ExactlyOnce", "sec. 8"),
 ];
 
-/// The rules of Figures 2 and 13, and two that the figures take for granted. raft
+/// The rules of Figures 2 and 13, two that the figures take for granted, and those of §6. raft
 /// cites each of them at the line that obeys it.
-pub const RULES: [&str; 29] = ids_from(0);
+pub const RULES: [&str; 36] = ids_from(0);
 
 /// Further promises: the five of Figure 3, and those that follow.
 pub const PROMISES: [&str; 21] = ids_from(RULES.len());

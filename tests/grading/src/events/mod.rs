@@ -27,6 +27,7 @@
 //! | `truncate` | `from`, `to` | entries were removed |
 //! | `append` | `from`, `terms`, `digests` | entries were added |
 //! | `snapshot` | `index`, `term` | its snapshot now ends there |
+//! | `members` | `index`, `configuration` | another configuration is the latest in its log |
 //! | `commit`, `applied` | `index` | it has risen |
 //! | `progress` | `peers`, `next`, `matched` | a leader's knowledge of its peers has changed |
 //! | `saved` | `index`, `term`, `vote` | its disk may have its log up to there, and these two, as far as the record shows |
@@ -65,6 +66,7 @@ pub use self::fold::{Fold, Life, node_of};
 pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_ndjson};
 pub use self::read::{Recorded, read_ndjson};
+pub(crate) use self::recorder::members;
 pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,
     violation,

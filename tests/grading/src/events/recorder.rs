@@ -283,6 +283,12 @@ pub fn installs(index: Index) {
     record::emit("installed", || vec![("index", index.into())]);
 }
 
+/// Another configuration is the latest in a server's log.
+pub(crate) fn members(server: ServerId, index: Index, configuration: &raft_config::Configuration) {
+    let fields = vec![("index", index.into()), ("configuration", configuration.to_string().into())];
+    shows(Class::Milestone, "members", server, fields);
+}
+
 /// A client offers a command. Returns the event, for [`returns`].
 pub fn calls(server: usize, command: &Bytes) -> u64 {
     record::emit("call", || vec![("server", server.into()), ("command", shown(command)), digested(command)])
@@ -355,6 +361,9 @@ fn digested(command: &Bytes) -> Field {
 
 /// The beginning of a command, as text if it is text.
 fn shown(command: &Bytes) -> Value {
+    if let Some(configuration) = raft_config::Configuration::from_command(command) {
+        return configuration.to_string().into();
+    }
     let begin = &command[..command.len().min(COMMAND_BYTES_SHOWN)];
     let more = if begin.len() < command.len() { format!(".. ({} bytes)", command.len()) } else { String::new() };
     match std::str::from_utf8(begin) {

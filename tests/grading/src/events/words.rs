@@ -47,6 +47,7 @@ pub fn words(record: &Record, event: &Event) -> String {
             progress(event).into_iter().map(one).collect::<Vec<_>>().join(", ")
         }
         "apply" => format!("applies `{}` at index {index}", text("command")),
+        "members" => format!("counts by {} of index {index}", event.text_of("configuration").unwrap_or_default()),
         "installed" => format!("installs a snapshot up to index {index}"),
         "call" => format!("a client offers `{}` to S{}", text("command"), number("server")),
         "return" => match event.number_of("index") {

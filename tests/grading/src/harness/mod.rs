@@ -35,6 +35,7 @@ use self::observer::Observer;
 mod agreement;
 mod clients;
 mod leaders;
+mod members;
 mod memory;
 mod observer;
 mod servers;
@@ -189,6 +190,8 @@ struct Shared {
     network: Network,
     /// Never locked during a call to a server.
     servers: Mutex<Vec<Server>>,
+    /// How many of them are the first configuration.
+    first_members: usize,
     settings: Settings,
     service: Service,
     only: Option<u64>,
@@ -220,6 +223,11 @@ struct Server {
 impl Lab {
     /// Makes the servers, starts them and connects them all. Must be called in a world.
     pub fn new(setup: &Setup, trail: Trail) -> Self {
+        Self::with_first_members(setup.servers, setup, trail)
+    }
+
+    /// The same, where only the first servers are members (§6). The others wait until they are added.
+    pub fn with_first_members(first_members: usize, setup: &Setup, trail: Trail) -> Self {
         let network = Network::new();
         network.set_reliable(setup.reliable);
         *trail.traffic.lock() = network.traffic();
@@ -241,6 +249,7 @@ impl Lab {
         let settings = Settings { batch_entries };
         let slack = labsim::is_simulated().then(|| Duration::from_micros(start_us));
         let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&trail.sights));
+        let watchers = watchers.with_first_members(first_members);
         let watchers = if setup.volatile { watchers.without_disks() } else { watchers };
         let watchers = if setup.watching == Watching::Promises { watchers.thorough() } else { watchers };
         let observer = Arc::new(Observer::default());
@@ -263,6 +272,7 @@ impl Lab {
                 observer,
                 applies: Mutex::new(Applies::new(servers.len())),
                 servers: Mutex::new(servers),
+                first_members,
                 settings,
                 service: setup.service,
                 only: setup.only,
@@ -388,6 +398,7 @@ impl Lab {
             return None;
         }
         let command = command.into();
+        self.shared.watchers.lock().offers(&command);
         let call = events::calls(server, &command);
         let taken = match self.ask(server, |raft| raft.start(command)) {
             Some(Ok(id)) => {

@@ -90,7 +90,7 @@ impl Lab {
 
     pub(super) fn start_server(&self, id: usize) {
         let node = self.node(id);
-        let ends = (0..self.count()).map(|peer| self.shared.network.end(node, self.node(peer))).collect();
+        let ends = (0..self.shared.first_members).map(|peer| self.shared.network.end(node, self.node(peer))).collect();
         let me = server_id(id);
         let start = Start { ends, me, disk: node.disk(), settings: self.shared.settings };
         self.shared.applies.lock().begin_life(me);

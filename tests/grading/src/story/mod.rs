@@ -43,6 +43,7 @@ mod failed;
 mod faults;
 mod indexes;
 mod logs;
+mod members;
 mod progress;
 mod requests;
 mod roles;

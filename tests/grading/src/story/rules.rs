@@ -5,8 +5,8 @@
 //! Boundary: a table.
 
 use super::{
-    Failed, Story, answers, applied, calls, causes, disks, elections, entries, indexes, logs, progress, requests,
-    roles, snapshots, terms, threads, timers, traffic, votes,
+    Failed, Story, answers, applied, calls, causes, disks, elections, entries, indexes, logs, members, progress,
+    requests, roles, snapshots, terms, threads, timers, traffic, votes,
 };
 
 type Way = fn(&Failed<'_>) -> Option<Story>;
@@ -31,6 +31,7 @@ fn ways(rule: &str) -> &'static [Way] {
         {
             &[requests::answered_wrongly, logs::changed]
         }
+        _ if rule.starts_with("Membership.") => &[members::acted],
         "AllServers.1" => &[applied::not_as_committed],
         "AllServers.2" | "Candidates.3" => &[terms::ignored, roles::changed],
         "Followers.2" | "Candidates.4" => &[timers::set, roles::changed],

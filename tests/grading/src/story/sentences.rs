@@ -63,6 +63,7 @@ pub(super) fn sentence(event: &Event) -> Option<String> {
             )
         }
         "snapshot" => format!("{server}'s snapshot covers its log up to entry {}", number("index")?),
+        "members" => format!("The latest configuration of {server} is now {}", event.text_of("configuration")?),
         "installed" => format!("{server}'s service takes over a snapshot up to entry {}", number("index")?),
         "commit" => format!("{server} commits up to entry {}", number("index")?),
         "applied" => format!("{server} sets its last applied index to {}", number("index")?),

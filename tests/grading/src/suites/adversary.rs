@@ -1,10 +1,12 @@
 //! The adversary's test of each part.
 //!
-//! Boundary: six entries of the registry. Their scenarios are in [`crate::adversary`].
+//! Boundary: seven entries of the registry. Their scenarios are in [`crate::adversary`].
 
 use super::part_3b::MAX_RAFT_STATE;
-use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_3A, PART_3B, Service, Setup, test};
-use crate::adversary::{Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_3A, RECIPE_3B, Recipe, run};
+use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};
+use crate::adversary::{
+    Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe, run,
+};
 use crate::watch::Goal;
 
 /// These tests, one for each part.
@@ -21,6 +23,9 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_2D, "adversary_2d", 7, drawn(|seed| setup(&RECIPE_2D, seed)), |lab| run(lab, &RECIPE_2D))
         .shows("snapshots against an adversary that crashes servers, too")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
+    test(PART_2E, "adversary_2e", 0, drawn(|seed| setup(&RECIPE_2E, seed)), |lab| run(lab, &RECIPE_2E))
+        .shows("changes of members against an adversary that interrupts them")
+        .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
     test(PART_3A, "adversary_3a", 5, drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run(lab, &RECIPE_3A))
         .shows("clients against an adversary that doubles and delays their requests")
         .must_see(&[Goal::LeaderDeposed]),
@@ -30,7 +35,7 @@ pub(super) const TESTS: &[LabTest] = &[
 ];
 
 /// The recipe of each of them.
-const RECIPES: [&Recipe; 6] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_3A, &RECIPE_3B];
+const RECIPES: [&Recipe; 7] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_2E, &RECIPE_3A, &RECIPE_3B];
 
 /// The recipe of a test, if it is one of these.
 pub(super) fn recipe(name: &str) -> Option<&'static Recipe> {

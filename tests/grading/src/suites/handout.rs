@@ -13,9 +13,10 @@
 //! | 1, or none | |
 //! | 2 | thrift: no figure above the usual one |
 //!
-//! Boundary: reads that number. `report` counts the points.
+//! Boundary: reads the workspace. `report` counts the points.
 
 use std::fs;
+use std::path::Path;
 use std::sync::LazyLock;
 
 use toml_edit::{DocumentMut, Item};
@@ -31,6 +32,24 @@ pub fn demands_thrift() -> bool {
         manifests.map(|text| handout_in(&text)).max().unwrap_or_default() >= THRIFT
     });
     *DEMANDS
+}
+
+/// True if the Raft of the workspace around the working folder uses configurations, as part 2E asks for.
+pub(super) fn has_begun_bonus() -> bool {
+    fn uses_them(path: &Path) -> bool {
+        match fs::read_dir(path) {
+            Ok(entries) => entries.flatten().any(|entry| uses_them(&entry.path())),
+            Err(_) if path.extension().is_none_or(|extension| extension != "rs") => false,
+            Err(_) => fs::read_to_string(path)
+                .is_ok_and(|text| text.contains("raft_config") && text.contains("Configuration")),
+        }
+    }
+    static HAS_BEGUN: LazyLock<bool> = LazyLock::new(|| {
+        let here = std::env::current_dir().unwrap_or_default();
+        let sources = here.ancestors().map(|folder| folder.join("raft/src")).find(|sources| sources.is_dir());
+        sources.is_some_and(|sources| uses_them(&sources))
+    });
+    *HAS_BEGUN
 }
 
 /// The number in a manifest; 0 if it has none.

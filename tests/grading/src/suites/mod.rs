@@ -13,12 +13,13 @@ mod part_2a;
 mod part_2b;
 mod part_2c;
 mod part_2d;
+mod part_2e;
 mod part_3a;
 mod part_3b;
 mod workload;
 
 pub use self::handout::demands_thrift;
-use crate::harness::Lab;
+use crate::harness::{Lab, Trail};
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
 
@@ -43,6 +44,9 @@ pub const PART_2C: Part = Part { name: "2c", title: "persistence" };
 /// Snapshots.
 pub const PART_2D: Part = Part { name: "2d", title: "log compaction" };
 
+/// Membership changes: a bonus, without points.
+pub const PART_2E: Part = Part { name: "2e", title: "membership changes" };
+
 /// A key-value service on Raft.
 pub const PART_3A: Part = Part { name: "3a", title: "key-value service" };
 
@@ -50,7 +54,7 @@ pub const PART_3A: Part = Part { name: "3a", title: "key-value service" };
 pub const PART_3B: Part = Part { name: "3b", title: "key-value service with snapshots" };
 
 /// The parts of this course, in the order in which they are solved.
-pub const PARTS: &[Part] = &[PART_2A, PART_2B, PART_2C, PART_2D, PART_3A, PART_3B];
+pub const PARTS: &[Part] = &[PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B];
 
 /// One graded test.
 #[derive(Clone, Copy, Debug)]
@@ -99,6 +103,25 @@ impl LabTest {
         Self { must_see, ..self }
     }
 
+    /// Starts its cluster, with its setup under the seed of this world.
+    pub fn lab(&self, setup: &Setup, trail: Trail) -> Lab {
+        if self.part != PART_2E {
+            return Lab::new(setup, trail);
+        }
+        // Under every other seed, a Raft that reads its limits sends snapshots in several pieces.
+        if labsim::seed().is_some_and(|seed| seed % 2 == 1) {
+            let mut limits = raft_config::Limits::default();
+            limits.piece_bytes = 200;
+            labsim::environment::set(limits);
+        }
+        Lab::with_first_members(part_2e::FIRST.len().min(setup.servers), setup, trail)
+    }
+
+    /// False for a test of the bonus if the student has not begun that: it runs only when it is asked for by name.
+    pub fn is_expected(&self) -> bool {
+        self.part != PART_2E || handout::has_begun_bonus()
+    }
+
     /// The number of seeds that this test has in a graded run.
     pub fn seeds(&self) -> u64 {
         if self.setup.drawn.is_some() { DRAWN_SEEDS } else { SEEDS }
@@ -107,7 +130,15 @@ impl LabTest {
 
 /// Every test of [`PARTS`], part by part, in the order of the course; the adversary's last.
 pub fn all() -> impl Iterator<Item = &'static LabTest> {
-    let lists = [part_2a::TESTS, part_2b::TESTS, part_2c::TESTS, part_2d::TESTS, part_3a::TESTS, part_3b::TESTS];
+    let lists = [
+        part_2a::TESTS,
+        part_2b::TESTS,
+        part_2c::TESTS,
+        part_2d::TESTS,
+        part_2e::TESTS,
+        part_3a::TESTS,
+        part_3b::TESTS,
+    ];
     let tests = move || lists.into_iter().chain([adversary::TESTS]).flatten();
     PARTS.iter().flat_map(move |part| tests().filter(|test| test.part == *part))
 }
@@ -161,7 +192,7 @@ mod tests {
         let points = |part: Part| all().filter(|test| test.part == part).map(|test| test.points).sum::<u32>();
         assert_eq!(
             PARTS.iter().map(|part| (part.name, points(*part))).collect::<Vec<_>>(),
-            [("2a", 20), ("2b", 30), ("2c", 30), ("2d", 20), ("3a", 60), ("3b", 40)]
+            [("2a", 20), ("2b", 30), ("2c", 30), ("2d", 20), ("2e", 0), ("3a", 60), ("3b", 40)]
         );
     }
 }

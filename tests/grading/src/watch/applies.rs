@@ -167,6 +167,9 @@ fn slot(server: ServerId) -> usize {
 pub fn show(command: &Bytes) -> String {
     const CHARS_MAX: usize = 24;
     const BYTES_MAX: usize = 8;
+    if let Some(configuration) = raft_config::Configuration::from_command(command) {
+        return configuration.to_string();
+    }
     match std::str::from_utf8(command) {
         Ok(text) if text.len() <= CHARS_MAX && !text.is_empty() => format!("`{text}`"),
         // The first few bytes, and the length: a command may have thousands.

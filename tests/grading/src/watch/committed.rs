@@ -14,6 +14,7 @@ use std::time::Duration;
 use raft::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
 use super::held::item_after;
+use super::members::InForce;
 use super::{Asked, Commit, Known, LastView, ViewDiff, Watcher, Wire, at, of_term};
 use crate::check::{Broken, Kind};
 
@@ -94,26 +95,42 @@ fn why_a_follower(known: &Known, view: &View) -> (&'static str, String) {
 
 /// Whether a server may be the first to commit the entries up to `index`.
 fn judge_right(moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Broken> {
+    let (before, now) = (known.in_force_before(me), known.in_force(me));
+    // In one critical section it may commit a configuration, append the next, and count again.
+    judge_by(before, moment, known, me, index).or_else(|broken| {
+        let may_go_on =
+            before.index <= known.highest_commit() || judge_by(before, moment, known, me, before.index).is_ok();
+        if before != now && may_go_on { judge_by(now, moment, known, me, index) } else { Err(broken) }
+    })
+}
+
+/// The same, by the majorities of one configuration.
+fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Broken> {
     let server = known.server(me);
     let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
     if !known.has_heard() && known.count() > 1 {
         return Ok(()); // Its messages are of its own types, and cannot be read.
     }
-    if role != RoleName::Leader {
+    // A leader steps down as it commits its own removal.
+    let has_left = server.was(RoleName::Leader, term) && !members.is_voter(me);
+    if role != RoleName::Leader && !has_left {
         let message =
             format!("{me} commits index {index} at {} as a follower, and no leader has committed it", at(moment));
         return Err(Broken::new(Kind::Safety, "AppendEntries.5", message).since([moment]));
     }
     let stored = |peer| server.confirmed(term, peer).max(known_otherwise(known, me, peer, index));
-    let mut confirmed: Vec<(Index, ServerId)> = known.peers(me).map(|peer| (stored(peer), peer)).collect();
-    confirmed.sort_unstable_by(|a, b| b.cmp(a));
     // With its own copy, a majority has the log up to here.
-    let others = known.majority() - 1;
-    let majority = if others == 0 { server.log.last().index } else { confirmed[others - 1].0 };
+    let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
     if majority < index {
+        if let Some((rule, how)) = known.miscount(me, members, |member| member == me || stored(member) >= index) {
+            let message = format!("{me} commits index {index} at {} {how}", at(moment));
+            return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+        }
+        let mut confirmed: Vec<(Index, ServerId)> = known.peers(me).map(|peer| (stored(peer), peer)).collect();
+        confirmed.sort_unstable_by(|a, b| b.cmp(a));
         let (rule, why) = why_no_majority(known, me, term, index);
         let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} {stored}")).collect();
-        let (now, majority, list) = (at(moment), known.majority(), list.join(", "));
+        let (now, majority, list) = (at(moment), members.configuration.old_and_new().0.len() / 2 + 1, list.join(", "));
         let message = format!(
             "{me} leads term {term} and commits index {index} at {now}; it takes {majority} servers, and in this term the \
              others have confirmed: {list}{why}"
@@ -132,8 +149,8 @@ fn judge_right(moment: Duration, known: &Known, me: ServerId, index: Index) -> R
     }
     // The leader's own copy counts only if it is on its disk, and is not needed if the others are enough.
     let own = EntryId { term: server.log.term_at(index).unwrap_or_default(), index };
-    let others = confirmed.iter().filter(|(stored, _)| *stored >= index).count();
-    if others < known.majority() && !server.has_on_disk(own) {
+    if !server.has_on_disk(own) && !members.by_majority(|member| member != me && stored(member) >= index) {
+        let others = known.peers(me).filter(|peer| stored(*peer) >= index).count();
         let message = format!(
             "{me} commits index {index} at {}: {others} of the others have confirmed it, so it counts itself; but its \
              own entry {index} is not on its disk: nothing was synced since it was appended",
@@ -163,7 +180,9 @@ fn why_no_majority(known: &Known, me: ServerId, term: Term, index: Index) -> (&'
     let server = known.server(me);
     let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {
         let counts = |of: &&PeerProgress| of.server != me && (server.confirmed(term, of.server) >= index || counts(of));
-        server.progress.iter().filter(counts).count() + 1 >= known.majority()
+        known
+            .in_force(me)
+            .by_majority(|member| member == me || server.progress.iter().filter(counts).any(|of| of.server == member))
     };
     let otherwise = |progress: &PeerProgress| {
         let other = server.confirmed_otherwise(term, progress.server);

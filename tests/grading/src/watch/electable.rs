@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use raft::{EntryId, Index, ServerId, View};
 
+use super::members::InForce;
 use super::{Known, Server, ViewDiff, Watcher, Wire, at};
 use crate::check::{Broken, Kind};
 
@@ -41,7 +42,8 @@ fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> 
         let (have, lack): (Vec<_>, Vec<_>) =
             known.servers().partition(|(_, server)| server.has_on_disk(EntryId { term, index }));
         let what = format!("{by} commits index {index}, an entry of term {term}, at {}", at(moment));
-        if have.len() < known.majority() {
+        let is_durable = |own: &InForce| own.by_majority(|server| is_among(&have, server));
+        if !is_durable(known.in_force_before(by)) && !is_durable(known.in_force(by)) {
             let colon = if have.is_empty() { "" } else { ": " };
             let (on, disks, names, majority) = (have.len(), known.count(), names(&have), known.majority());
             let message = format!("{what}; it is on {on} of {disks} disks{colon}{names}, and a majority is {majority}");
@@ -51,7 +53,9 @@ fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> 
         for (candidate, server) in lack {
             let last = server.last_on_disk();
             let voters: Vec<_> = known.servers().filter(|(_, voter)| voter.last_on_disk() <= last).collect();
-            if voters.len() >= known.majority() {
+            // The configuration on its disk is known only if that has its whole log.
+            let is_known = !known.has_changes() || last == server.log.last();
+            if is_known && known.in_force(candidate).by_majority(|voter| is_among(&voters, voter)) {
                 let (EntryId { term, index }, voters) = (last, names(&voters));
                 let message = format!(
                     "{what}; {candidate} does not have it, and its last entry ({index}, term {term}) is at least as up to \
@@ -62,6 +66,10 @@ fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> 
         }
     }
     Ok(())
+}
+
+fn is_among(servers: &[(ServerId, &Server)], server: ServerId) -> bool {
+    servers.iter().any(|(id, _)| *id == server)
 }
 
 fn names(of: &[(ServerId, &Server)]) -> String {

@@ -3,7 +3,7 @@
 //! A leader becomes a follower when it discovers a server with a higher term, and in no other way:
 //! not when a follower refuses its entries, and not by its own election timer. One exception is
 //! allowed, because real systems have it: a leader that has not heard from a majority for a while
-//! may step down.
+//! may step down. And one whose removal is committed has to (Membership.5).
 //!
 //! Followers and candidates are judged elsewhere: `campaigns.rs` judges when they start an
 //! election, and `quorum.rs` whether they may win it.
@@ -44,13 +44,12 @@ struct Heard {
 
 impl Heard {
     /// When the leader last had answers from a majority, itself included.
-    fn had_majority(&self, known: &Known, moment: Duration) -> Duration {
+    fn had_majority(&self, known: &Known, me: ServerId, moment: Duration) -> Duration {
         let noticed = |(last, before): &(Duration, Option<Duration>)| {
             if *last + UNNOTICED > moment { *before } else { Some(*last) }
         };
-        let mut answers: Vec<Duration> = self.answers.values().filter_map(noticed).collect();
-        answers.sort_unstable_by(|a, b| b.cmp(a));
-        let last = known.majority().checked_sub(2).and_then(|others| answers.get(others).copied());
+        let answered = |server| if server == me { Some(moment) } else { self.answers.get(&server).and_then(noticed) };
+        let last = known.in_force(me).by_majority(answered);
         last.unwrap_or(self.since).max(self.since)
     }
 }
@@ -75,10 +74,19 @@ impl Watcher for Figure4 {
             RoleName::Follower if term == led => "a follower in it".to_owned(),
             _ => return Ok(()),
         };
-        let last = heard.had_majority(known, moment);
+        let last = heard.had_majority(known, me, moment);
         // If it has discovered a higher term, it may show that in two steps.
         if heard.term > led || moment >= last + QUIET {
             return Ok(());
+        }
+        let own = known.in_force(me);
+        if !own.is_voter(me) {
+            let removal = known.configurations(me).take_while(|step| !step.is_voter(me)).last();
+            if removal.is_some_and(|removal| removal.index <= view.commit_index) {
+                return Ok(());
+            }
+            let message = format!("{me} steps down at {}; {} is not committed yet", at(moment), own.configuration);
+            return Err(Broken::new(Kind::Liveness, "Membership.5", message).since([moment]));
         }
         let (now, last) = (at(moment), at(last));
         let message = format!(

@@ -60,6 +60,11 @@ impl Watcher for Heartbeats {
         for (leader, Leads { term, sent }) in &self.leaders {
             for (peer, sent) in sent {
                 if moment >= *sent + limit {
+                    if known.has_changes() && known.server(*leader).progress.iter().all(|of| of.server != *peer) {
+                        let (rule, why) = known.other_configuration(*leader);
+                        let message = format!("{leader} leads, and sends {peer} nothing since {}; {why}", at(*sent));
+                        return Err(Broken::new(Kind::Liveness, rule, message).since([*sent]).by_omission());
+                    }
                     return Err(silent(*leader, *term, *peer, *sent, moment));
                 }
                 self.due = self.due.min(*sent + limit);
@@ -75,6 +80,8 @@ impl Watcher for Heartbeats {
         } else if self.leaders.get(&me).is_none_or(|leads| leads.term != term) {
             self.leaders.insert(me, Leads { term, sent: known.peers(me).map(|peer| (peer, moment)).collect() });
             self.due = self.due.min(moment + limit(known));
+        } else if let Some(Leads { sent, .. }) = self.leaders.get_mut(&me).filter(|_| known.has_changes()) {
+            *sent = known.peers(me).map(|peer| (peer, sent.get(&peer).copied().unwrap_or(moment))).collect();
         }
         self.check_due(known, moment)
     }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use labsim::time::Instant;
 use raft::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
+use super::members::Members;
 use super::{Asked, Log, OnDisk, Open, Said, Wire};
 
 /// How many AppendEntries that a server has refused are kept.
@@ -33,6 +34,9 @@ pub struct Known {
     pub(super) written: BTreeMap<EntryId, Shown>,
     /// The first commit of each entry, by index, from 1 on, before the event that is judged now.
     pub(super) commits: Vec<Commit>,
+    pub(super) members: Members,
+    /// When one server last made a call of another that is not in the paper.
+    pub(super) other_calls: BTreeMap<(ServerId, ServerId), Duration>,
 }
 
 /// One server, in its present life.
@@ -220,7 +224,12 @@ impl Server {
 impl Known {
     /// For a cluster of this number of servers that have published nothing yet.
     pub fn new(servers: usize) -> Self {
-        Self { servers: vec![Server::default(); servers], slack: Some(Duration::ZERO), ..Self::default() }
+        Self {
+            servers: vec![Server::default(); servers],
+            slack: Some(Duration::ZERO),
+            members: Members::new(servers),
+            ..Self::default()
+        }
     }
 
     /// Threads and disks may be this late from now on, if that is more than before.
@@ -243,9 +252,9 @@ impl Known {
         (0..).map(ServerId).zip(&self.servers)
     }
 
-    /// All servers except that one, in order.
+    /// The other members of that server's configuration.
     pub fn peers(&self, of: ServerId) -> impl Iterator<Item = ServerId> {
-        (0..).map(ServerId).take(self.count()).filter(move |peer| *peer != of)
+        self.in_force(of).configuration.members().map(|(id, _)| ServerId(id)).filter(move |peer| *peer != of)
     }
 
     /// The number of servers.
@@ -444,6 +453,7 @@ impl Known {
                 self.written.entry(EntryId { term: entry.term, index }).or_insert(*entry);
             }
         }
+        self.find_configuration(view.server);
         ViewDiff { before, base_before, removed, was_at_base, kept_to, progress_before }
     }
 
@@ -457,6 +467,9 @@ impl Known {
             let call = usize::try_from(wire.call).expect("calls can be counted");
             self.calls.resize(self.calls.len().max(call + 1), None);
             self.calls[call] = Some((asked, wire.at));
+            if let Said::AppendEntries(args) = wire.said {
+                args.entries.iter().for_each(|entry| self.read_command(&entry.command));
+            }
             return;
         }
         let known = &mut self.servers[wire.to.0 as usize];

@@ -270,9 +270,7 @@ impl Liveness {
             });
             moments.extend(catch_up.map(|catch_up| catch_up.until));
         }
-        let mut ends: Vec<Index> = known.servers().map(|(peer, _)| has(peer)).collect();
-        ends.sort_unstable();
-        let majority = ends[ends.len() - known.majority()];
+        let majority = known.in_force(leader).by_majority(has);
         if majority > commit_index {
             let of = server.log.term_at(majority).unwrap_or_default();
             facts.push(if of == term {

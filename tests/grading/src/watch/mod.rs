@@ -10,6 +10,7 @@
 //! | file | reports when | rules |
 //! |---|---|---|
 //! | `known.rs`, `held.rs`, `asked.rs` | | each server's views, the possible data on its disk, and its open requests |
+//! | `members.rs` | | the configuration by which each server has to count |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
@@ -22,6 +23,7 @@
 //! | `persisted.rs`, `shadow.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
 //! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
 //! | `quorum.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
+//! | `membership.rs` | a step of a change of members comes out of turn | Membership.2, Membership.4, Membership.5 |
 //! | `monotone.rs`, `terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
 //! | `refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
 //! | `figure4.rs` | a role changes in a way that is not allowed | Figure4 |
@@ -62,6 +64,8 @@ mod liveness;
 mod log_matching;
 mod log_rules;
 mod match_true;
+mod members;
+mod membership;
 mod monotone;
 mod one_vote_per_term;
 mod panics;
@@ -87,6 +91,7 @@ use labsim::disk::{self, Change};
 use labsim::node::Node;
 use parking_lot::Mutex;
 use raft::{EntryId, Index, ServerId, Settings, View};
+use raft_config::Configuration;
 
 pub use self::applies::{Applies, show};
 pub use self::asked::{Asked, Open};
@@ -99,6 +104,7 @@ pub use self::held::{Log, OnDisk};
 pub use self::known::{Commit, Known, LastView, Server, ViewDiff};
 pub use self::liveness::{Liveness, Reason};
 pub use self::log_matching::LogMatching;
+pub(crate) use self::members::servers_of;
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::persisted::{Persisted, Promise};
 pub use self::prompt::Prompt;
@@ -170,6 +176,22 @@ impl Watchers {
         }
     }
 
+    /// For a run whose first configuration has only the first `count` servers.
+    pub(crate) fn with_first_members(mut self, count: usize) -> Self {
+        self.known.members = members::Members::new(count);
+        self
+    }
+
+    /// A command is about to be offered to a server.
+    pub(crate) fn offers(&mut self, command: &[u8]) {
+        self.known.read_command(command);
+    }
+
+    /// The latest configuration in a server's log, if it shows that.
+    pub(crate) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
+        self.known.server(server).last_view.map(|_| Configuration::clone(&self.known.in_force(server).configuration))
+    }
+
     /// For a run without crashes: what is promised need not be on a disk.
     #[must_use]
     pub fn without_disks(mut self) -> Self {
@@ -230,6 +252,10 @@ impl Watchers {
             self.ask(|watcher, known| watcher.begins(known, view, moment))?;
         }
         let diff = self.known.take(moment, view);
+        let own = self.known.in_force(view.server);
+        if self.recorder.is_some() && own != self.known.in_force_before(view.server) {
+            events::members(view.server, own.index, &own.configuration);
+        }
         self.ask(|watcher, known| watcher.observe(known, &diff, view, moment))?;
         if self.known.commits_first(&diff, view) {
             self.known.commit(view.server, view.commit_index, moment);
@@ -347,6 +373,9 @@ pub fn install(
             let judged = messages.lock().hear(&wire);
             end_if(judged);
             then(&wire);
+        } else if passing.moment == Moment::RequestLeaves && (passing.caller.id().0 as usize) < servers {
+            let pair = (ServerId(passing.caller.id().0), ServerId(passing.server.id().0));
+            messages.lock().known.other_calls.insert(pair, labsim::elapsed());
         }
     });
 }

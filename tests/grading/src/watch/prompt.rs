@@ -74,6 +74,12 @@ impl Watcher for Prompt {
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
             let has_sent = |peer: &ServerId| {
+                // A call of its own may carry a piece of a snapshot. A member that it does not know is reported later.
+                let is_busy = known.other_calls.get(&(news.leader, *peer)).is_some_and(|since| *since + CALL > moment);
+                let is_unknown = || known.server(news.leader).progress.iter().all(|of| of.server != *peer);
+                if is_busy && news.entry.is_some() || known.has_changes() && is_unknown() {
+                    return true;
+                }
                 let Some(sent) = self.sent.get(&(news.leader, *peer)) else { return false };
                 let has_news = news.entry.is_none_or(|entry| sent.last >= entry || sent.at >= news.since);
                 let may_wait = news.entry.is_some() && (!sent.open.is_empty() || sent.heard + allowed >= moment);
@@ -89,6 +95,9 @@ impl Watcher for Prompt {
     }
 
     fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+        if known.in_force(view.server).index != known.in_force_before(view.server).index {
+            self.due.retain(|news| news.leader != view.server); // It was news for other peers.
+        }
         self.check_due(known, moment)?;
         self.note_view(view, known.server(view.server).is_down, moment);
         Ok(())

@@ -70,18 +70,24 @@ impl Quorum {
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         voters.insert(leader);
         let votes = voters.len();
-        if votes >= known.majority() {
+        let own = known.in_force_before(leader);
+        let is_hidden = known.has_changes() && known.server(leader).last_view.is_none();
+        if is_hidden || own.by_majority(|server| voters.contains(&server)) {
             return Ok(());
+        }
+        if let Some((rule, how)) = known.miscount(leader, own, |server| voters.contains(&server)) {
+            let message = format!("{leader} wins term {term} at {} {how}", at(moment));
+            return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
         }
         if let Some((_, late)) = self.late.get(&leader).filter(|(election, _)| *election == term) {
             voters.extend(late);
         }
-        let (rule, why) = if voters.len() >= known.majority() {
+        let (rule, why) = if own.by_majority(|server| voters.contains(&server)) {
             ("StaleReply", "; with votes of another term, which came while it was a candidate, it would be a majority")
         } else {
             ("Candidates.2", "")
         };
-        let (now, count) = (at(moment), known.count());
+        let (now, count) = (at(moment), own.configuration.members().count());
         let message = format!(
             "{leader} leads term {term} at {now}, and was given {votes} of {count} votes in it, its own included{why}"
         );
@@ -95,10 +101,17 @@ impl Quorum {
         if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 {
             return Ok(());
         }
-        let votes = self.received.get(&(term, me)).into_iter().flat_map(BTreeMap::values);
-        let in_time: Vec<Duration> = votes.copied().filter(|when| *when + LATELY <= moment).collect();
+        let mut in_time = self.received.get(&(term, me)).cloned().unwrap_or_default();
+        in_time.retain(|_, when| *when + LATELY <= moment);
         let count = in_time.len() + 1;
-        let Some(last) = in_time.into_iter().max().filter(|_| count >= known.majority()) else { return Ok(()) };
+        let has_won = known.in_force(me).by_majority(|server| server == me || in_time.contains_key(&server));
+        let Some(last) = in_time.into_values().max().filter(|_| has_won) else { return Ok(()) };
+        if known.has_changes() {
+            let (rule, why) = known.other_configuration(me);
+            let message =
+                format!("{me} begins another election at {}, and had a majority in term {term}; {why}", at(moment));
+            return Err(Broken::new(Kind::Liveness, rule, message).since([last, moment]));
+        }
         let (now, then, servers) = (at(moment), at(last), known.count());
         let message = format!(
             "{me} became a candidate in term {next} at {now}, and was given {count} of {servers} votes in term {term}, its own \

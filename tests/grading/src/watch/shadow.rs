@@ -101,7 +101,7 @@ impl Watcher for Shadows {
             return Ok(());
         }
         asked.extend(&new);
-        let knows = self.ask(server, wire.at)?;
+        let knows = self.ask(known, server, wire.at)?;
         for promise in new {
             let can_check = knows.is_shown || matches!(promise, Promise::Term(_));
             if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
@@ -116,7 +116,7 @@ impl Watcher for Shadows {
         if known.is_volatile || !labsim::is_simulated() || !self.is_sync_drawn(known.server(server)) {
             return Ok(());
         }
-        let (knows, live) = (self.ask(server, moment)?, known.server(server));
+        let (knows, live) = (self.ask(known, server, moment)?, known.server(server));
         if !can_compare(live) {
             return Ok(());
         }
@@ -199,7 +199,7 @@ impl Shadows {
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
     }
 
-    fn ask(&mut self, server: ServerId, moment: Duration) -> Result<Arc<Knows>, Broken> {
+    fn ask(&mut self, known: &Known, server: ServerId, moment: Duration) -> Result<Arc<Knows>, Broken> {
         let node = NodeId(server.0);
         let version = disk::version_of(node);
         if let Some((known, knows)) = self.cache.get(&server)
@@ -209,7 +209,7 @@ impl Shadows {
         }
         let image = disk::image_of(node);
         self.cost += 1 + image.files().map(|(_, bytes)| bytes.len() as u64).sum::<u64>() / BYTES_A_START;
-        let knows = start(self.servers, server, self.settings, image).map_err(|why| {
+        let knows = start(self.servers, known.members.first_count(), server, self.settings, image).map_err(|why| {
             let message = format!("{server} could not restart from its disk as it is at {}: {why}", at(moment));
             Broken::new(Kind::PromisedBeforePersisted, "Persistent", message).since([moment])
         })?;
@@ -225,7 +225,13 @@ fn can_compare(live: &Server) -> bool {
 }
 
 /// Starts server `me` of this number of servers from `image`, in a world of its own.
-fn start(servers: usize, me: ServerId, settings: Settings, image: Image) -> Result<Knows, String> {
+fn start(
+    servers: usize,
+    first_members: usize,
+    me: ServerId,
+    settings: Settings,
+    image: Image,
+) -> Result<Knows, String> {
     let shown = Arc::new(Mutex::new(None));
     let first = Arc::clone(&shown);
     let limits = Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) };
@@ -242,7 +248,7 @@ fn start(servers: usize, me: ServerId, settings: Settings, image: Image) -> Resu
                 labsim::fail("it has published a view", ()); // Nothing else is needed.
             }
         }));
-        let ends = nodes.iter().map(|peer| network.end(node, *peer)).collect();
+        let ends = nodes[..first_members].iter().map(|peer| network.end(node, *peer)).collect();
         let (unstarted, _applied) = student().raft(Start { ends, me, disk, settings }, true);
         let raft = node.spawn("start", unstarted).join();
         raft.map_or(0, |raft| raft.status().0)

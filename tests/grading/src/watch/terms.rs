@@ -113,7 +113,9 @@ impl Watcher for Terms {
         let me = if wire.leaves { wire.from } else { wire.to };
         let shows = known.server(me).last_view;
         let terms = self.servers.entry(me).or_default();
-        if wire.is_a_leaders() {
+        // A leader that is the only member sends nothing.
+        let leads_alone = shows.is_some_and(|view| view.role == RoleName::Leader) && known.peers(me).next().is_none();
+        if wire.is_a_leaders() || leads_alone {
             terms.has_leader(moment, late);
         }
         terms.heed(moment, late);

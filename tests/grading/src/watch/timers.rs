@@ -43,6 +43,11 @@ fn limit(known: &Known) -> Duration {
 }
 
 fn is_off(known: &Known, me: ServerId, last_view: LastView, since: Duration, why: &str, now: Duration) -> Broken {
+    if known.has_changes() && known.server(me).timer != Some(None) {
+        let (rule, own) = known.other_configuration(me);
+        let message = format!("{me} is a voter, and has begun no election since {why} at {}; {own}", at(since));
+        return Broken::new(Kind::Liveness, rule, message).since([since]).by_omission();
+    }
     let (role, rule, must) = match last_view.role {
         RoleName::Candidate => ("a candidate", "Candidates.4", "started another election"),
         _ => ("a follower", "Followers.2", "become a candidate"),
@@ -75,7 +80,9 @@ impl Watcher for Timers {
         self.due = moment + limit;
         for (me, (since, why)) in &self.waits {
             let server = known.server(*me);
-            let waits = |last_view: &LastView| last_view.role != RoleName::Leader && !server.is_down;
+            let waits = |last_view: &LastView| {
+                last_view.role != RoleName::Leader && !server.is_down && known.in_force(*me).is_voter(*me)
+            };
             let Some(last_view) = server.last_view.filter(waits) else { continue };
             // It is handling a request of a leader, or of a candidate that may get its vote.
             let is_asked = server.open.iter().any(|open| open.since > *since && open.asked.term() >= last_view.term);

@@ -15,7 +15,7 @@ use raft::{EntryId, ServerId, Settings, View};
 use super::{
     Applying, Campaigns, Committed, ElectionSafety, Heeded, Known, LogMatching, OneVotePerTerm, Persisted, Prompt,
     Quorum, Shadows, Terms, ViewDiff, Wire, claims, electable, figure4, heartbeats, leader_completeness, log_rules,
-    match_true, monotone, refusals, timers,
+    match_true, membership, monotone, refusals, timers,
 };
 use crate::check::Broken;
 
@@ -79,6 +79,7 @@ pub(super) fn all(known: &Known, settings: Settings) -> Vec<Box<dyn Watcher>> {
         Box::new(claims::Senders),
         Box::new(monotone::Monotone),
         Box::new(OneVotePerTerm::default()),
+        Box::new(membership::Membership::default()),
         Box::new(ElectionSafety::default()),
         Box::new(Quorum::default()),
         Box::new(log_rules::LogRules),

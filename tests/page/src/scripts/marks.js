@@ -1,7 +1,7 @@
 // What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
 // are only counted.
 
-const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed"]);
+const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members"]);
 
 const span = (from, count) => (count === 1 ? `${from}` : `${from}\u2013${from + count - 1}`);
 

@@ -18,12 +18,12 @@ pub(super) fn only(tests: Vec<&'static LabTest>, number: Option<u64>) -> Result<
     }
 }
 
-/// The tests that `words` name, in the order of the registry; all of them if there are no words. A
+/// The tests that `words` name, in the order of the registry; all that are expected if there are no words. A
 /// part or an exact name counts first; only a word that is neither is searched for inside the
 /// names.
 pub(super) fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>, String> {
     if words.is_empty() {
-        return Ok(registry.all().collect());
+        return Ok(registry.all().filter(|test| test.is_expected()).collect());
     }
     // A record may name a test with one scenario, which is in no list.
     if let [word] = words
@@ -47,6 +47,7 @@ fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String
     for found in [
         named(&|test| test.part.name == lower),
         named(&|test| test.name == lower),
+        named(&|test| !lower.is_empty() && test.name.contains(&lower) && test.is_expected()),
         named(&|test| !lower.is_empty() && test.name.contains(&lower)),
     ] {
         if !found.is_empty() {

@@ -65,6 +65,13 @@ pub fn cargo_test_of(test: &'static LabTest) {
     if let Some(missed) = &*MISSED {
         panic!("{}", missed.refusal_of_tests());
     }
+    let is_named = |word: String| test.name.contains(&word) && word.ends_with(test.part.name);
+    if !test.is_expected() && !std::env::args().any(is_named) {
+        let (name, part) = (test.name, test.part.name);
+        return report::to_stderr(&format!(
+            "{name} is not run: it is a bonus that you have not begun (raft/docs/{part}.md)\n"
+        ));
+    }
     let seeds = seeds::from_environment().unwrap_or_else(|error| panic!("{error}"));
     let only = seeds::only_from_environment().unwrap_or_else(|error| panic!("{error}"));
     let test = only.map_or(Ok(test), |number| test.only(number)).unwrap_or_else(|error| panic!("LAB_ONLY: {error}"));

@@ -20,7 +20,7 @@ use super::{lateness, seeds, twice};
 use crate::report;
 use grading::check::{Broken, Kind, Spent};
 pub(super) use grading::harness::TIME_LIMIT;
-use grading::harness::{Lab, Setup, Trail, Watching};
+use grading::harness::{Setup, Trail, Watching};
 use grading::story::Story;
 use grading::suites::{LabTest, Service};
 use grading::watch::Goal;
@@ -247,7 +247,7 @@ fn attempt(test: &'static LabTest, seed: u64, way: Way) -> (RunResult, Trace, Re
     let theirs = trail.clone();
     let body = move || {
         let setup = test.setup.under(seed);
-        let lab = Lab::new(&Setup { watching: way.watching, ..setup }, theirs);
+        let lab = test.lab(&Setup { watching: way.watching, ..setup }, theirs);
         (test.body)(&lab);
         lab.sum_up();
     };

@@ -10,8 +10,10 @@ use std::path::{Path, PathBuf};
 use super::course::{Course, Files, TEMPLATES};
 use super::{manifest, pages};
 
-/// The parts of the labs, in their order: 2A to 2D are about Raft, and the others about the service on it.
-pub const PARTS: [&str; 6] = ["2a", "2b", "2c", "2d", "3a", "3b"];
+/// The parts of the labs, in their order: 2A to 2E are about Raft, and the others about the service on it.
+pub const PARTS: [&str; 7] = ["2a", "2b", "2c", "2d", "2e", "3a", "3b"];
+/// The part that no other one needs.
+const BONUS: &str = "2e";
 
 /// The list of the parts that have tests.
 const PARTS_FILE: &str = "tests/grading/src/suites/mod.rs";
@@ -183,11 +185,12 @@ fn is_of_raft(part: &&str) -> bool {
     part.starts_with('2')
 }
 
-/// The parts in their order, if they begin with 2A or 3A and leave none out.
+/// The parts in their order, if they begin with 2A or 3A and leave none out but the bonus.
 fn in_a_row(parts: &[&str]) -> Result<Vec<&'static str>, String> {
     let chosen: Vec<_> = PARTS.into_iter().filter(|part| parts.contains(part)).collect();
     let Some(first) = chosen.first() else { return Err("name at least one part".to_owned()) };
-    let row: Vec<_> = PARTS.into_iter().skip_while(|part| part != first).take(chosen.len()).collect();
+    let all = PARTS.into_iter().filter(|part| *part != BONUS || parts.contains(part));
+    let row: Vec<_> = all.skip_while(|part| part != first).take(chosen.len()).collect();
     if !first.ends_with('a') || row != chosen {
         return Err(format!(
             "{} is no row of parts: name 2a and what follows it, up to where you like, or 3a (Raft is given then) and \

@@ -7,6 +7,7 @@
 mod crashes;
 mod elections;
 mod logs;
+mod members;
 mod snapshots;
 
 use labsim::time::Duration;
@@ -40,6 +41,8 @@ pub enum ScenarioKind {
     RefusedSnapshot,
     Snapshot,
     StaleReply,
+    InterruptedChange,
+    RivalChanges,
 }
 
 /// The former name of [`ScenarioKind`].
@@ -69,6 +72,8 @@ impl ScenarioKind {
             Self::RefusedSnapshot => ("refused snapshot", snapshots::refused_snapshot),
             Self::Snapshot => ("snapshot", snapshots::snapshot),
             Self::StaleReply => ("stale reply", logs::stale_reply),
+            Self::InterruptedChange => ("interrupted change", members::interrupted_change),
+            Self::RivalChanges => ("rival changes", members::rival_changes),
         }
     }
 

@@ -1,0 +1,89 @@
+//! Scenarios about changes of members (§6).
+//!
+//! Boundary: as `mod.rs`.
+
+use raft_config::Configuration;
+
+use super::{DEAF_LIMIT_MS, Dice, Director, Ground, NEXT_LIMIT_MS, Scenario};
+
+/// The steps of a change, as a report names them.
+const STEPS: [&str; 3] = ["CatchingUp", "Joint", "Stable"];
+
+/// At least one of the servers, in order.
+fn some_servers(dice: &mut Dice, ground: &Ground) -> Vec<usize> {
+    let mut servers: Vec<usize> = (0..ground.servers).collect();
+    dice.shuffle(&mut servers);
+    servers.truncate(dice.one_of(&[1, 2, 3, 3, 3, 4, 5]));
+    servers.sort_unstable();
+    servers
+}
+
+/// Waits until that step of a change is the latest in a server's log, or not for long.
+fn reach(director: &mut Director<'_>, server: usize, step: usize) {
+    director.wait(DEAF_LIMIT_MS, |director| match (director.lab.configuration_of(server), step) {
+        (Configuration::CatchingUp { .. }, 0) | (Configuration::Joint { .. }, 1) | (Configuration::Stable(_), 2) => {
+            Some(())
+        }
+        _ => None,
+    });
+}
+
+/// A change is interrupted at one of its steps, and the next leader is asked for another one.
+pub(super) fn interrupted_change(dice: &mut Dice, ground: &Ground) -> Scenario {
+    let [first, group, second] = [(); 3].map(|()| some_servers(dice, ground));
+    let (step, down, apart_ms) = (dice.count(0, 2), ground.down(dice), dice.one_of(&[0, 20, 700]));
+    let commands = ground.commands(dice, 1, ground.snapshot_every + 1);
+    let text = format!(
+        "L1 changes to {first:?}; at {} {group:?} are cut off, {apart_ms} ms later L1 is {down}; L2 changes to {second:?}",
+        STEPS[step]
+    );
+    Scenario::new(text, move |director, l1| {
+        director.lab.slow_links();
+        director.lab.offer_members(l1.server, &first);
+        reach(director, l1.server, step);
+        director.lab.split(&group);
+        director.give(l1.server, commands);
+        director.pass(apart_ms);
+        director.take_down(l1.server, down);
+        let l2 = director.leader_after(l1.term, DEAF_LIMIT_MS).or_else(|| {
+            (0..director.lab.count()).for_each(|server| director.bring_back(server));
+            director.leader_after(0, NEXT_LIMIT_MS)
+        })?;
+        director.lab.offer_members(l2.server, &second);
+        director.give_slowly(l2.server, commands);
+        director.bring_back(l1.server);
+        director.pass(DEAF_LIMIT_MS);
+        Some(())
+    })
+}
+
+/// Leaders in a row are each cut off with a change of one server that no other has. If such changes skip the joint
+/// configuration, two of them have majorities that share no server (Ongaro, "bug in single-server membership changes",
+/// 2015). Else the entries are replaced, and their servers have to forget them.
+pub(super) fn rival_changes(dice: &mut Dice, ground: &Ground) -> Scenario {
+    let changed = [(); 3].map(|()| dice.count(0, ground.servers - 1));
+    let (step, gives) = (dice.count(0, 1), dice.chance(0.7));
+    let text = format!("three leaders add or remove one of {changed:?} each, and are isolated at {}", STEPS[step]);
+    Scenario::new(text, move |director, mut leader| {
+        director.lab.slow_links();
+        for server in changed {
+            let own = director.lab.configuration_of(leader.server);
+            let stays = |other: &usize| own.is_voter(*other as u32) != (*other == server);
+            let members: Vec<usize> = (0..director.lab.count()).filter(stays).collect();
+            if step == 0 {
+                director.isolate(leader.server);
+            }
+            if !members.is_empty() {
+                director.lab.offer_members(leader.server, &members);
+                reach(director, leader.server, step);
+            }
+            director.isolate(leader.server);
+            let next = director.leader_after(leader.term, NEXT_LIMIT_MS)?;
+            director.give(next.server, usize::from(gives));
+            director.bring_back(leader.server);
+            director.pass(if gives { 200 } else { 0 });
+            leader = director.leader_after(0, NEXT_LIMIT_MS)?;
+        }
+        Some(())
+    })
+}

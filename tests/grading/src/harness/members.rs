@@ -1,0 +1,84 @@
+//! Changes of members (§6), as an operator asks for them.
+//!
+//! Boundary: offers configurations, and reads those that were applied. Needs the recording service.
+
+use labsim::time::Duration;
+use raft::{Index, Term};
+use raft_config::Configuration;
+
+use super::Lab;
+use super::servers::server_id;
+use crate::events;
+use crate::watch::servers_of;
+
+/// The time that [`Lab::change_members`] has.
+const CHANGE_BUDGET: Duration = Duration::from_secs(15);
+/// How often it looks, and asks again.
+const CHANGE_POLL: Duration = Duration::from_millis(200);
+
+impl Lab {
+    /// The last configuration that any service has received, or else the first one.
+    pub fn configuration(&self) -> Configuration {
+        let applied =
+            self.shared.applies.lock().agreed().filter_map(|command| Configuration::from_command(command)).last();
+        applied.unwrap_or_else(|| Configuration::Stable(servers_of(0..self.shared.first_members)))
+    }
+
+    /// The latest configuration in a server's log. If it does not show its log, [`configuration`](Self::configuration).
+    pub fn configuration_of(&self, server: usize) -> Configuration {
+        let shown = self.shared.watchers.lock().configuration_of(server_id(server));
+        shown.unwrap_or_else(|| self.configuration())
+    }
+
+    /// Asks one server to change the members to these. Returns what [`start`](Self::start) does.
+    pub fn offer_members(&self, server: usize, members: &[usize]) -> Option<(Index, Term)> {
+        self.disturb();
+        let old = self.configuration_of(server).old_and_new().0.clone();
+        self.start(server, Configuration::CatchingUp { old, new: servers_of(members.iter().copied()) }.to_command())
+    }
+
+    /// Changes the members to these, and waits until that is committed. Fails after 15 seconds.
+    pub fn change_members(&self, members: &[usize]) {
+        let (since, new) = (labsim::elapsed(), servers_of(members.iter().copied()));
+        let wanted = Configuration::Stable(new.clone());
+        let mut known = self.shared.applies.lock().highest();
+        while labsim::elapsed() < since + CHANGE_BUDGET {
+            let leaders = self.connected_leaders();
+            for (_, leader) in &leaders {
+                if *self.configuration_of(*leader).old_and_new().1 != new {
+                    self.offer_members(*leader, members);
+                }
+                // A new leader commits nothing without a command.
+                known = known.max(self.start(*leader, self.any_command()).map_or(0, |(index, _)| index - 1));
+            }
+            self.run_for(CHANGE_POLL);
+            // Only a new commit shows that no other change is left in some log.
+            let highest = self.shared.applies.lock().highest();
+            if self.configuration() == wanted && highest > known {
+                return events::checks(|| format!("{wanted} is committed"));
+            }
+            known = highest;
+        }
+        let message = format!(
+            "{wanted} is not committed {} s after it was asked for; the last committed configuration is {} (raft/docs/2e.md)",
+            CHANGE_BUDGET.as_secs(),
+            self.configuration()
+        );
+        self.fail_waiting("NoProgress", since, &self.connected(), &message)
+    }
+
+    /// True if the first configuration leaves servers out.
+    pub(crate) fn has_spare_servers(&self) -> bool {
+        self.shared.first_members < self.count()
+    }
+
+    /// Lets each message take some milliseconds, so that a test can act between the steps of a change.
+    pub(crate) fn slow_links(&self) {
+        let delay = Duration::from_millis(3)..Duration::from_millis(6);
+        for (from, to) in (0..self.count()).flat_map(|from| (0..self.count()).map(move |to| (from, to))) {
+            if from != to {
+                self.change_link(from, to, |link| link.delay = delay.clone());
+            }
+        }
+    }
+}

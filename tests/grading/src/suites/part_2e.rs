@@ -1,0 +1,188 @@
+//! Part 2E, a bonus: membership changes (§6).
+//!
+//! S0, S1 and S2 are the first configuration. The other servers run from the start, and wait until they are added.
+//!
+//! Boundary: six tests. Their functions are in `harness`.
+
+use labsim::time::Duration;
+use raft_config::Configuration;
+
+use super::{LabTest, PART_2E, Setup, test};
+use crate::check::{Broken, Kind};
+use crate::harness::{ELECTION_TIME, Lab, Retry};
+use crate::watch::Goal;
+
+pub(super) const FIRST: [usize; 3] = [0, 1, 2];
+const SPARE: [usize; 3] = [3, 4, 5];
+const SNAPSHOT_EVERY: u64 = 10;
+
+/// The tests of this part.
+pub(super) const TESTS: &[LabTest] = &[
+    test(PART_2E, "add_servers_2e", 0, Setup::reliable(5), add_servers)
+        .shows("three servers become five, which survive two crashes"),
+    test(PART_2E, "catch_up_2e", 0, Setup::reliable(6), catch_up)
+        .shows("new servers neither count nor hinder until they have caught up"),
+    test(PART_2E, "both_majorities_2e", 0, Setup::reliable(6), both_majorities)
+        .shows("in the joint configuration neither the old servers nor the new decide alone"),
+    test(PART_2E, "remove_leader_2e", 0, Setup::reliable(4), remove_leader)
+        .shows("a leader removes itself, until one server is left"),
+    test(PART_2E, "removed_server_2e", 0, Setup::reliable(3), removed_server)
+        .shows("a removed server does not depose the leader"),
+    test(PART_2E, "replace_all_2e", 0, Setup::unreliable(6).snapshot_every(SNAPSHOT_EVERY), replace_all)
+        .shows("all servers are replaced, and snapshots remember it")
+        .must_see(&[Goal::SnapshotInstalled]),
+];
+
+fn agree(lab: &Lab, servers: usize) {
+    lab.one(lab.any_command(), servers, Retry::Yes);
+}
+
+fn without(servers: &[usize], server: usize) -> Vec<usize> {
+    servers.iter().copied().filter(|other| *other != server).collect()
+}
+
+/// Waits until a server's log has such a configuration, for an election's time at most.
+fn reaches(lab: &Lab, server: usize, is_it: impl Fn(&Configuration) -> bool) {
+    let deadline = labsim::elapsed() + ELECTION_TIME;
+    while !is_it(&lab.configuration_of(server)) && labsim::elapsed() < deadline {
+        lab.run_for(Duration::from_millis(1));
+    }
+}
+
+fn is_joint(configuration: &Configuration) -> bool {
+    matches!(configuration, Configuration::Joint { .. })
+}
+
+/// Offers each server a command, and lets time pass. The watchers judge what is committed.
+fn tempt(lab: &Lab) {
+    (0..lab.count()).for_each(|server| _ = lab.start(server, lab.any_command()));
+    lab.run_for(ELECTION_TIME);
+}
+
+/// 2E. Added servers get the whole log, count, and are remembered after a crash.
+fn add_servers(lab: &Lab) {
+    agree(lab, 3);
+    lab.change_members(&[0, 1, 2, 3]);
+    lab.change_members(&[0, 1, 2, 3, 4]);
+    agree(lab, 5);
+    lab.crash(0);
+    lab.crash(1);
+    agree(lab, 3);
+    lab.restart_all();
+    agree(lab, 5);
+}
+
+/// 2E. A leader that reaches only the new servers commits nothing. One that reaches only the old ones goes on.
+fn catch_up(lab: &Lab) {
+    let all = [FIRST, SPARE].concat();
+    agree(lab, 3);
+    let leader = lab.check_one_leader();
+    lab.split(&without(&FIRST, leader));
+    lab.offer_members(leader, &all);
+    tempt(lab);
+
+    lab.split(&FIRST);
+    agree(lab, 3);
+    lab.offer_members(lab.check_one_leader(), &all);
+    lab.run_for(ELECTION_TIME);
+    agree(lab, 3);
+    // A change that does not end is replaced by another.
+    lab.split(&[4, 5]);
+    lab.change_members(&[0, 1, 2, 3]);
+    agree(lab, 4);
+}
+
+/// 2E. The cluster is split while the joint configuration is on its way, and then its leader restarts.
+fn both_majorities(lab: &Lab) {
+    let (mut old, mut new) = (FIRST, SPARE);
+    for round in 0..4 {
+        lab.slow_links();
+        agree(lab, 3);
+        let leader = lab.check_one_leader();
+        lab.offer_members(leader, &new);
+        reaches(lab, leader, is_joint);
+        // The leader keeps one set, and now and then a minority of the other.
+        lab.split(&match round {
+            0 | 3 => new.to_vec(),
+            1 => without(&old, leader),
+            _ => new[1..].to_vec(),
+        });
+        lab.offer_members(leader, &old); // It has to refuse that.
+        tempt(lab);
+        lab.crash(leader);
+        lab.restart(leader);
+        tempt(lab);
+        lab.heal();
+        lab.change_members(&new);
+        std::mem::swap(&mut old, &mut new);
+    }
+    agree(lab, 3);
+}
+
+/// 2E. A leader goes on until its removal is committed, by the others alone.
+fn remove_leader(lab: &Lab) {
+    let mut members = vec![0, 1, 2, 3];
+    lab.change_members(&members);
+    while members.len() > 1 {
+        lab.slow_links();
+        agree(lab, members.len());
+        let leader = lab.check_one_leader();
+        members = without(&members, leader);
+        lab.offer_members(leader, &members);
+        reaches(lab, leader, |latest| !latest.is_voter(leader as u32));
+        if lab.chance(0.5) {
+            // With itself it would have a majority.
+            lab.split(&members[members.len() / 2..]);
+            tempt(lab);
+            lab.heal();
+        }
+        lab.change_members(&members);
+        lab.run_for(ELECTION_TIME);
+        lab.disconnect(leader);
+    }
+    agree(lab, 1);
+    lab.heal();
+    lab.change_members(&FIRST);
+    agree(lab, 3);
+}
+
+/// 2E. A server that has missed its removal asks for votes for ever.
+fn removed_server(lab: &Lab) {
+    agree(lab, 3);
+    let removed = (lab.check_one_leader() + 1) % 3;
+    lab.disconnect(removed);
+    lab.change_members(&without(&FIRST, removed));
+    lab.run_for(ELECTION_TIME);
+    let leader = lab.check_one_leader();
+    let before = lab.status(leader);
+    lab.connect(removed);
+    for _ in 0..300 {
+        lab.run_for(Duration::from_millis(10));
+        if lab.status(leader) != before {
+            let message =
+                format!("S{leader} is deposed when S{removed} is back; S{removed} is not in {}", lab.configuration());
+            lab.fail(Broken::new(Kind::Liveness, "Membership.6", message));
+        }
+    }
+    agree(lab, 2);
+}
+
+/// 2E. Servers know the members from their own snapshots, and from those that they are sent.
+fn replace_all(lab: &Lab) {
+    let make_snapshot = |servers| (0..=SNAPSHOT_EVERY).for_each(|_| agree(lab, servers));
+    make_snapshot(3);
+    lab.change_members(&[0, 1, 5]);
+    lab.crash(5);
+    lab.change_members(&SPARE);
+    FIRST.into_iter().for_each(|server| lab.crash(server));
+    make_snapshot(2);
+    lab.restart(5);
+    agree(lab, 3);
+    for server in SPARE {
+        lab.crash(server);
+        agree(lab, 2);
+        lab.restart(server);
+    }
+    lab.restart_all();
+    agree(lab, 3);
+}

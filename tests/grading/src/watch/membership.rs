@@ -1,0 +1,132 @@
+//! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5, Membership.6.
+//!
+//! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
+//! no voter begins no election.
+//!
+//! Boundary: when servers act. The watchers of votes and commits count the majorities, with `members.rs`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raft::{EntryId, RoleName, ServerId, View};
+use raft_config::Configuration;
+
+use super::members::InForce;
+use super::{Known, ViewDiff, Watcher, Wire, at};
+use crate::check::{Broken, Kind};
+
+/// A leader that is removed may stay this long, to tell the others of the commit.
+const FAREWELL: Duration = Duration::from_millis(250);
+
+#[derive(Debug, Default)]
+pub(super) struct Membership {
+    /// The last configuration of each leader that was judged.
+    judged: BTreeMap<ServerId, EntryId>,
+    /// The leaders that know their removal to be committed, and since when.
+    removed: BTreeMap<ServerId, Duration>,
+}
+
+impl Watcher for Membership {
+    fn crashes(&mut self, server: ServerId) {
+        self.removed.remove(&server);
+    }
+
+    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Broken> {
+        let is_late =
+            |(_, since): &(_, &Duration)| known.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
+        let Some((me, since)) = self.removed.iter().find(is_late) else { return Ok(()) };
+        let (now, own, then) = (at(moment), &known.in_force(*me).configuration, at(*since));
+        let message = format!("{me} still leads at {now}; it is not in {own}, which it committed at {then}");
+        Err(Broken::new(Kind::Liveness, "Membership.5", message).since([*since]).by_omission())
+    }
+
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+        let (me, own) = (view.server, known.in_force(view.server));
+        if view.role == RoleName::Leader && !own.is_voter(me) && own.index <= view.commit_index {
+            self.removed.entry(me).or_insert(moment);
+        } else {
+            self.removed.remove(&me);
+        }
+        if view.role == RoleName::Candidate && diff.before.is_none_or(|before| before.term < view.term) {
+            may_campaign(known, view, moment)?;
+        }
+        self.judge_steps(known, me, moment)?;
+        self.check_due(known, moment)
+    }
+
+    /// A configuration that no test has asked for is known only when it is sent.
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+        self.judge_steps(known, wire.from, wire.at)
+    }
+}
+
+impl Membership {
+    /// Judges the configurations that a leader has appended since this was last called.
+    fn judge_steps(&mut self, known: &Known, me: ServerId, moment: Duration) -> Result<(), Broken> {
+        let server = known.server(me);
+        let Some(view) = server.last_view.filter(|view| known.has_changes() && view.role == RoleName::Leader) else {
+            return Ok(());
+        };
+        let id = |step: &InForce| EntryId {
+            term: server.log.at(step.index).map_or(0, |entry| entry.term),
+            index: step.index,
+        };
+        let judged = self.judged.insert(me, id(known.in_force(me))).unwrap_or_default();
+        let steps = known.configurations(me).take_while(|step| id(step).term == view.term && id(step) > judged);
+        for (step, before) in steps.zip(known.configurations(me).skip(1)) {
+            if let Some((rule, why)) =
+                wrong_step(known, me, &before, &step.configuration, before.index <= view.commit_index)
+            {
+                let message = format!("{me} appends {} at {}; {why}", step.configuration, at(moment));
+                return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The rule that forbids `step` after `before`, and why.
+fn wrong_step(
+    known: &Known,
+    me: ServerId,
+    before: &InForce,
+    step: &Configuration,
+    is_committed: bool,
+) -> Option<(&'static str, String)> {
+    let InForce { index, configuration: last } = before;
+    match step {
+        _ if *step == **last => None, // A new leader may repeat one, to have an entry of its term.
+        Configuration::CatchingUp { old, .. } if last.voters().eq([old]) => None,
+        _ if last.next().as_ref() != Some(step) => {
+            Some(("Membership.4", format!("that is no step after {last}, the latest in its log")))
+        }
+        _ if !is_committed => Some(("Membership.4", format!("{last} at index {index} is not committed"))),
+        Configuration::Joint { old, new } => {
+            let term = known.server(me).log.term_at(*index);
+            let lacks = |added: &ServerId| {
+                let log = &known.server(*added).log;
+                term.map_or(log.last().index < *index, |term| !log.contains(EntryId { term, index: *index }))
+            };
+            let behind = new.keys().filter(|id| !old.contains_key(id)).map(|id| ServerId(*id)).find(lacks)?;
+            Some((
+                "Membership.2",
+                format!("{behind} has not caught up: it lacks entry {index}, which began the change"),
+            ))
+        }
+        _ => None,
+    }
+}
+
+/// A candidate is a voter in the last configuration that it knows to be committed, or in a later one.
+fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
+    let View { server: me, term, commit_index, .. } = *view;
+    let decides = known.configurations(me).find(|step| step.is_voter(me) || step.index <= commit_index);
+    if decides.is_none_or(|step| step.is_voter(me)) {
+        return Ok(());
+    }
+    let (of_its_place, why) = known.other_configuration(me);
+    let was_voter = known.configurations(me).any(|step| step.is_voter(me));
+    let rule = if was_voter { of_its_place } else { "Membership.2" };
+    let message = format!("{me} becomes a candidate in term {term} at {}, and is no voter; {why}", at(moment));
+    Err(Broken::new(Kind::Safety, rule, message).since([moment]))
+}
