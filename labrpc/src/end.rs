@@ -6,7 +6,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use labsim::node::Node;
-use labsim::{channel, thread};
+use labsim::thread;
+use parking_lot::{Condvar, Mutex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -125,10 +126,18 @@ impl ClientEnd {
     }
 }
 
+/// Not with a channel, whose receiver spins first: under load that takes the CPU from the threads that bring the reply.
 fn call_and_wait(caller: &Caller, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError> {
-    let (reply_tx, reply_rx) = channel::bounded(1);
-    caller.call(method, args, Box::new(move |reply| _ = reply_tx.send(reply.map(<[u8]>::to_vec))));
-    reply_rx.recv().unwrap_or(Err(CallError::Lost))
+    let slot = Arc::new((Mutex::new(None), Condvar::new()));
+    let filled = Arc::clone(&slot);
+    let fill = move |reply: Result<&[u8], _>| {
+        *filled.0.lock() = Some(reply.map(<[u8]>::to_vec));
+        filled.1.notify_one();
+    };
+    caller.call(method, args, Box::new(fill));
+    let mut reply = slot.0.lock();
+    slot.1.wait_while(&mut reply, |reply| reply.is_none());
+    reply.take().expect("it has come")
 }
 
 pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R {

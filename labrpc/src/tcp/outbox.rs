@@ -7,8 +7,9 @@
 
 use std::io::Write;
 use std::net::{Shutdown, TcpStream};
+use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use super::frame::{BUFFER_BYTES_MAX, BYTES_MAX, Frame, GREETING};
 
@@ -47,14 +48,14 @@ impl Outbox {
     /// Writes until it is closed or the connection breaks, and ends the connection. Calls `progresses` during a long
     /// write, which no sign of life can overtake.
     pub(super) fn run(&self, mut stream: &TcpStream, progresses: impl Fn()) {
-        let mut bytes = Vec::new();
+        let (mut bytes, mut gives_way_from) = (Vec::new(), Instant::now());
         let mut write = |step: &[u8]| {
             if step.len() == STEP_BYTES {
                 progresses();
             }
             stream.write_all(step)
         };
-        while self.take(&mut bytes) && bytes.chunks(STEP_BYTES).try_for_each(&mut write).is_ok() {
+        while self.take(&mut bytes, &mut gives_way_from) && bytes.chunks(STEP_BYTES).try_for_each(&mut write).is_ok() {
             bytes.clear();
             bytes.shrink_to(BUFFER_BYTES_MAX);
         }
@@ -62,9 +63,24 @@ impl Outbox {
     }
 
     /// Waits for bytes, and exchanges them for an empty buffer. False if it is closed.
-    fn take(&self, empty: &mut Vec<u8>) -> bool {
+    fn take(&self, empty: &mut Vec<u8>, gives_way_from: &mut Instant) -> bool {
         let mut waiting = self.waiting.lock();
         self.changed.wait_while(&mut waiting, |waiting| waiting.as_ref().is_some_and(Vec::is_empty));
+        MutexGuard::unlocked(&mut waiting, || give_way(gives_way_from));
         waiting.as_mut().map(|bytes| std::mem::swap(bytes, empty)).is_some()
+    }
+}
+
+/// The writer has mostly interrupted the thread that woke it, which has more frames: it lets that one go on. But beside
+/// programs that keep the CPU this costs a whole time slice, and is then left out for a while.
+fn give_way(from: &mut Instant) {
+    const SLICE: Duration = Duration::from_millis(2);
+    const PAUSE: Duration = Duration::from_millis(100);
+    let now = Instant::now();
+    if now >= *from {
+        std::thread::yield_now();
+        if now.elapsed() > SLICE {
+            *from = now + PAUSE;
+        }
     }
 }
