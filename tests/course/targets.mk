@@ -1,9 +1,10 @@
-.PHONY: thorough bugs hashes pictures bench package
+.PHONY: thorough cluster bugs hashes pictures bench package
 
 help: help-course
 .PHONY: help-course
 help-course:
 	@echo "make thorough what takes longer: unit tests of the framework, hostile programs, the project itself"
+	@echo "make cluster  real processes, which are killed, stopped and cut off; CLUSTER_ROUNDS=100 for more"
 	@echo "make bugs     known bugs in a copy of the solution, and what finds them"
 	@echo "make hashes   whether a release build makes the same runs as a debug build"
 	@echo "make pictures the pictures of runs in the handouts, drawn anew"
@@ -21,6 +22,9 @@ thorough: $(UNITS:%=unit-%)
 
 $(UNITS:%=unit-%):
 	cargo test --package $(@:unit-%=%) --lib --config profile.dev.package.$(@:unit-%=%).opt-level=0
+
+cluster:
+	cargo test --package cluster --test real
 
 bugs:
 	cargo lab bugs

@@ -1,1 +1,60 @@
-//! x
+//! The program as real processes on 127.0.0.1: `cargo test -p cluster --test real`. It needs Linux and `cc`.
+//!
+//! Boundary: uses the command line, signals and files. A limit of time only ends a wait that would be endless.
+
+#![cfg(target_os = "linux")]
+
+mod faults;
+mod files;
+mod machines;
+mod proxy;
+mod uses;
+
+use std::io::Write;
+use std::net::TcpListener;
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::{Duration, Instant};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_cluster");
+
+/// Runs the program with this input. Returns all that it prints, as an error unless its exit code is 0.
+fn run(words: &[&str], input: &str) -> Result<String, String> {
+    let mut command = Command::new("timeout");
+    command.args(["120", PROGRAM]).args(words).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut process = command.spawn().unwrap();
+    process.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+    let output = process.wait_with_output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(matches!(output.status.code(), Some(0..=2)), "{words:?}: {}: {text}", output.status);
+    if output.status.success() { Ok(text) } else { Err(text) }
+}
+
+#[track_caller]
+fn eventually<T>(what: &str, mut check: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(90);
+    loop {
+        if let Some(found) = check() {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "waited in vain for {what}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+#[track_caller]
+fn has(text: &str, part: &str) {
+    assert!(text.contains(part), "`{part}` is not in:\n{text}");
+}
+
+/// The first of 20 free ports, below those that the system hands out.
+fn ports() -> u16 {
+    static BLOCKS: AtomicU16 = AtomicU16::new(0);
+    eventually("free ports", || {
+        let first = 10_000 + BLOCKS.fetch_add(1, Ordering::Relaxed) % 500 * 21;
+        let mut taken: Vec<_> =
+            (first..=first + 20).map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).collect::<Option<_>>()?;
+        std::mem::forget(taken.pop()); // One more stays taken, so that no other process of tests uses these.
+        Some(first)
+    })
+}

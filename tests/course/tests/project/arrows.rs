@@ -14,11 +14,13 @@ use super::root;
 pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("labsim", &[]),
     ("labrpc", &["labsim"]),
-    ("raft", &["labsim", "labrpc"]),
-    ("kvraft", &["labsim", "labrpc", "raft"]),
+    ("raft/config", &["labsim", "labrpc"]),
+    ("raft", &["labsim", "labrpc", "raft-config"]),
+    ("kvraft", &["labsim", "labrpc", "raft-config", "raft"]),
+    ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
     ("tests/linear", &[]),
     ("tests/raft-interface", &["labsim"]),
-    ("tests/grading", &["labsim", "labrpc", "linear", "raft-interface"]),
+    ("tests/grading", &["labsim", "labrpc", "linear", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim", "grading"]),
     ("tests/runner", &["labsim", "linear", "grading", "page"]),
     ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "grading", "runner"]),
@@ -44,6 +46,11 @@ const UNSAFE_FILES: [&str; 5] = [
     "labsim/src/thread/scope.rs",
     "tests/course/src/bin/hostile/programs/endings.rs",
 ];
+
+/// The name of the package in one of those folders.
+pub(crate) fn package(folder: &str) -> &str {
+    if folder == "raft/config" { "raft-config" } else { folder.rsplit('/').next().unwrap_or(folder) }
+}
 
 fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
@@ -87,7 +94,7 @@ fn crates_know_only_those_to_their_left() {
         // Tests may need more: those of the tests run the solution.
         let known = dependencies(manifest.split("[dev-dependencies]").next().unwrap_or_default());
         for (other, _) in CRATES {
-            let other = other.rsplit('/').next().unwrap_or(other);
+            let other = package(other);
             let knows = known.contains(&other);
             assert!(!knows || may_know.contains(&other), "{name} depends on {other}");
         }

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use tests::run::sources;
 
-use super::arrows::CRATES;
+use super::arrows::{CRATES, package};
 use super::root;
 
 /// Packages with their features, as a build of these crates and their tests needs them.
@@ -28,7 +28,7 @@ fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
     // The checker of histories uses none of the others, and its tests build two small packages again.
     for (name, _) in CRATES.iter().filter(|(name, _)| *name != "tests/linear") {
-        let own = packages(&["--package", name.rsplit('/').next().unwrap_or(name)]);
+        let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         let others: Vec<_> = own.difference(&whole).collect();
         assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see labsim/Cargo.toml");

@@ -106,7 +106,7 @@ fn the_list_has_every_test_with_its_points() {
     assert_eq!(names, registry);
     let points: u64 = listed.iter().map(|line| line["points"].as_u64().expect("points")).sum();
     assert_eq!(points, 200, "100 for Raft, 100 for the service");
-    let parts = ["2a", "2b", "2c", "2d", "3a", "3b"];
+    let parts = ["2a", "2b", "2c", "2d", "2e", "3a", "3b"];
     assert!(listed.iter().all(|line| parts.iter().any(|part| line["part"] == *part) && line["title"].is_string()));
 }
 

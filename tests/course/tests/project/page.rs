@@ -58,7 +58,7 @@ fn generated_runs_are_written_for_the_browser() {
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).expect("the folder can be made");
     let wanted = std::env::var("LAB_PAGES").map_or(40, |count| count.parse().expect("LAB_PAGES is a number"));
-    let tests: Vec<_> = suites::all().filter(|test| ["2a", "2b", "2c", "2d"].contains(&test.part.name)).collect();
+    let tests: Vec<_> = suites::all().filter(|test| ["2a", "2b", "2c", "2d", "2e"].contains(&test.part.name)).collect();
     for number in 0..wanted {
         let (test, seed) = (tests[number % tests.len()], number as u64);
         let (result, record) = run_recorded(test, seed);

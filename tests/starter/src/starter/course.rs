@@ -29,7 +29,8 @@ pub(crate) const COPIED: [&str; 12] = [
     "tests",
 ];
 /// Those among them that have parts of the solution, or that test the repository itself.
-const LEFT_OUT: [&str; 10] = [
+const LEFT_OUT: [&str; 11] = [
+    "kvraft/cluster/tests",
     "kvraft/tests/reads.rs",
     "labrpc/tests",
     "labsim/tests",

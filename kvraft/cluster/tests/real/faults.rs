@@ -1,0 +1,146 @@
+//! Rounds of faults under 16 clients, each with a history that must be linearizable.
+//!
+//! At the end all servers are killed at once, and the keys of all rounds are read into their histories: so a write that
+//! was acknowledged and is lost shows. `CLUSTER_ROUNDS` sets the number of rounds; each fault has one otherwise.
+//!
+//! Boundary: the faults. The seed fixes them, and the machine decides the rest.
+
+use std::thread;
+use std::time::Duration;
+
+use labsim::rand::Stream;
+use linear::{Limits, Model, Verdict};
+
+use crate::machines::{MACHINES, Machines};
+use crate::{eventually, run};
+
+/// Lets a fault strike a machine, and repairs it.
+type Fault = fn(&mut Machines, usize);
+
+const FAULTS: [(&str, Fault); 9] = [
+    ("kill -9", kill),
+    ("SIGSTOP", stop),
+    ("links cut", |machines, victim| cut(machines, |from, to| from == victim || to == victim)),
+    ("links cut one way", |machines, victim| cut(machines, |from, _| from == victim)),
+    ("clocks apart", clocks_apart),
+    ("full disks", full_disks),
+    ("member replaced", replace),
+    ("all killed", |machines, _| kill_all(machines)),
+    ("slow disks lose power", lose_power),
+];
+const KEYS: &str = "48";
+
+/// Lets an election's time pass, and some more.
+fn pause() {
+    thread::sleep(Duration::from_millis(1300));
+}
+
+fn kill(machines: &mut Machines, victim: usize) {
+    machines.kill(&[victim]);
+    pause();
+    machines.start(victim, &[]);
+}
+
+fn stop(machines: &mut Machines, victim: usize) {
+    machines.signal(victim, "STOP");
+    (0..2).for_each(|_| pause());
+    machines.signal(victim, "CONT");
+}
+
+fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
+    let terms =
+        |machines: &Machines| machines.status().iter().filter_map(|line| line["figures"]["term"].as_u64()).max();
+    let before = terms(machines);
+    for (from, links) in machines.links.iter().enumerate() {
+        links.iter().enumerate().for_each(|(to, link)| link.set_cut(is_cut(from, to)));
+    }
+    pause();
+    if (0..MACHINES).any(|victim| (0..MACHINES).all(|from| is_cut(from, victim))) {
+        eventually("an election that shows the cut", || (terms(machines) > before).then_some(()));
+    }
+    machines.links.iter().flatten().for_each(|link| link.set_cut(false));
+}
+
+/// The victim's clock is slow, and the others are quick: a lease would outlast their election. They stay so.
+fn clocks_apart(machines: &mut Machines, victim: usize) {
+    for machine in machines.running() {
+        machines.rates[machine] = if machine == victim { 70 } else { 115 + 5 * machine as u64 };
+        machines.kill(&[machine]);
+        machines.start(machine, &[]);
+    }
+    cut(machines, |from, to| from == victim || to == victim);
+}
+
+/// First a minority, then all. The victim is killed in the middle of its write.
+fn full_disks(machines: &mut Machines, victim: usize) {
+    machines.set_disk(victim, "full", true);
+    pause();
+    machines.running().into_iter().for_each(|machine| machines.set_disk(machine, "full", true));
+    pause();
+    machines.kill(&[victim]);
+    machines.start(victim, &[]);
+    machines.running().into_iter().for_each(|machine| machines.set_disk(machine, "full", false));
+}
+
+fn replace(machines: &mut Machines, victim: usize) {
+    let spare = (0..MACHINES).find(|machine| !machines.running().contains(machine)).unwrap();
+    machines.kill(&[victim]);
+    machines.replace(victim, spare);
+}
+
+fn kill_all(machines: &mut Machines) {
+    let all = machines.running();
+    machines.kill(&all);
+    all.iter().for_each(|machine| machines.start(*machine, &[]));
+}
+
+fn lose_power(machines: &mut Machines, _victim: usize) {
+    let all = machines.running();
+    all.iter().for_each(|machine| machines.set_disk(*machine, "slow", true));
+    pause();
+    machines.kill(&all);
+    for machine in all {
+        machines.lose_power(machine);
+        machines.set_disk(machine, "slow", false);
+        machines.start(machine, &[]);
+    }
+}
+
+#[test]
+fn every_history_is_linearizable_and_nothing_is_lost() {
+    let rounds = std::env::var("CLUSTER_ROUNDS").map_or(FAULTS.len(), |rounds| rounds.parse().unwrap());
+    let (mut machines, mut draws) = (Machines::new(), Stream::new(1, "faults", 0, 0));
+    let (cluster, folder) = (machines.cluster(MACHINES), machines.folder.path().to_owned());
+    let history = |round: usize| folder.join(format!("{round}.json"));
+    let load = |round: usize, flags: &str| {
+        let (prefix, history) = (format!("--prefix={round}/"), history(round));
+        let common =
+            ["load", "--clients=16", "--keys", KEYS, &prefix, &cluster, "--history", history.to_str().unwrap()];
+        run(&common.into_iter().chain(flags.split(' ')).collect::<Vec<_>>(), "")
+    };
+    for (round, (name, fault)) in (0..rounds).zip(FAULTS.iter().cycle()) {
+        machines.ask("put round begins").unwrap();
+        let leader = machines.leader();
+        let victim = if draws.chance(0.5) { leader } else { machines.running()[draws.below(3) as usize] };
+        // Without puts, the last get of a key shows each of its writes.
+        let appends = if round % 4 == 3 { 30 } else { 60 };
+        let flags = format!("--seconds=4 --timeout=2 --pause-ms=5 --value-bytes=0 --gets=40 --appends={appends}");
+        let (Ok(said) | Err(said)) = thread::scope(|scope| {
+            let clients = scope.spawn(|| load(round, &flags));
+            eventually("the first calls", || {
+                std::fs::read_to_string(history(round)).ok().filter(|text| text.matches("\"ok\"").count() > 100)
+            });
+            thread::sleep(Duration::from_millis(draws.below(300)));
+            fault(&mut machines, victim);
+            clients.join().unwrap()
+        });
+        print!("round {round}, {name} of {victim} under leader {leader}: {said}");
+    }
+    kill_all(&mut machines);
+    for round in 0..rounds {
+        load(round, &format!("--gets=100 --calls={KEYS} --timeout=60")).unwrap();
+        let calls = linear::parse(&std::fs::read_to_string(history(round)).unwrap()).unwrap();
+        let verdict = linear::check(Model::KeyValue, &calls, &Limits::default()).verdict;
+        assert!(matches!(verdict, Verdict::Linearizable), "cargo lab history --model kv {}", history(round).display());
+    }
+}

@@ -1,0 +1,99 @@
+//! What a server says and does about its files and its disk.
+//!
+//! Boundary: one fault at a time.
+
+use std::fs;
+use std::process::Command;
+
+use crate::machines::Machines;
+use crate::{PROGRAM, eventually, has, ports, run};
+
+#[test]
+fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
+    let mut machines = Machines::new();
+    machines.ask("put key precious").unwrap();
+    machines.leader();
+    machines.kill(&[0]);
+    let path = machines.path(0, "data/journal");
+    let mut journal = fs::read(&path).unwrap();
+    journal.truncate(journal.iter().rposition(|byte| *byte != 0).unwrap() + 1);
+    fs::write(&path, [&journal[..], b"\xA5torn"].concat()).unwrap();
+    has(&machines.try_start(0, &[]).unwrap(), "ends with 5 bytes of a sync that was not finished");
+
+    machines.kill(&[0]);
+    let at = journal.windows(8).position(|bytes| bytes == b"precious").unwrap();
+    journal[at] ^= 4;
+    fs::write(&path, &journal).unwrap();
+    let said = machines.try_start(0, &[]).unwrap_err();
+    ["exit status: 1:", "journal is damaged at byte", "member remove"].iter().for_each(|part| has(&said, part));
+    assert!(fs::read(&path).unwrap() == journal);
+
+    fs::remove_file(&path).unwrap();
+    has(&machines.try_start(0, &[]).unwrap_err(), "has lost its journal");
+    fs::remove_dir_all(machines.path(0, "data")).unwrap();
+    has(&machines.try_start(0, &["--id=0", &machines.cluster(3)]).unwrap_err(), "knows an S0 with another folder");
+
+    // The new one gets a snapshot of several pieces, and is left alone with it.
+    machines.ask("load --calls=40 --clients=2 --value-bytes=100000").unwrap();
+    machines.replace(0, 0);
+    machines.ask("member remove S1").unwrap();
+    has(&machines.ask("member remove S2").unwrap(), "the members are S3\n");
+    machines.kill(&[0, 1, 2]);
+    machines.start(0, &[]);
+    assert_eq!(machines.ask("get key").unwrap(), "precious\n");
+}
+
+#[test]
+fn a_folder_is_for_one_process_and_one_server() {
+    let mut machines = Machines::new();
+    has(&machines.try_start(0, &[]).unwrap_err(), "is locked by process");
+    machines.kill(&[0]);
+    has(&machines.try_start(0, &["--id=1"]).unwrap_err(), "belongs to S0");
+    fs::write(machines.path(0, "data/lock"), b"\xFFof another machine").unwrap();
+    machines.start(0, &[]);
+}
+
+#[test]
+fn a_full_disk_stops_promises_and_not_the_process() {
+    let machines = Machines::new();
+    let leader = machines.leader();
+    machines.set_disk(leader, "full", true);
+    machines.ask("put key first").unwrap();
+    let second = (leader + 1) % 3;
+    machines.set_disk(second, "full", true);
+    has(&machines.ask("put other second --timeout=1").unwrap_err(), "no server has answered in time");
+    eventually("the status", || (machines.status()[leader]["figures"]["is_disk_full"] == true).then_some(()));
+    has(&machines.log(leader), "is full: No space left on device");
+    [leader, second].into_iter().for_each(|machine| machines.set_disk(machine, "full", false));
+    machines.ask("append key +third").unwrap();
+    assert_eq!(machines.ask("get key").unwrap(), "first+third\n");
+    eventually("the log", || machines.log(leader).contains("has room again").then_some(()));
+}
+
+/// `stored/1` has a snapshot in a blob, entries after it, and a configuration in each. It is never written anew.
+#[test]
+fn a_folder_of_the_first_format_opens() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(
+        Command::new("tar")
+            .args(["-xzf", "tests/stored/1.tar.gz", "-C"])
+            .arg(folder.path())
+            .status()
+            .unwrap()
+            .success()
+    );
+    let address = format!("127.0.0.1:{}", ports());
+    let mut serve = Command::new(PROGRAM);
+    serve.args(["serve", "--attached", "--listen", &address, "--dir"]).arg(folder.path().join("S2"));
+    let mut server = serve.stdin(std::process::Stdio::piped()).spawn().unwrap();
+    let mut clerk =
+        kvraft::Clerk::new(vec![labrpc::tcp::end(address)]).with_patience(std::time::Duration::from_secs(60));
+    assert_eq!(clerk.get("grüße").unwrap(), "in the snapshot, and in the log");
+    assert_eq!(clerk.get("load/00000000").unwrap().len(), 300_000);
+    clerk.put("new", "value").unwrap();
+    assert!(server.wait().unwrap().success(), "it ends when its input is closed");
+    has(
+        &run(&["serve", "--id=0", "--dir", folder.path().join("S2").to_str().unwrap()], "").unwrap_err(),
+        "belongs to S2",
+    );
+}

@@ -1,0 +1,175 @@
+//! Four machines with faults to switch on, and a cluster on three of them.
+//!
+//! Boundary: processes and their surroundings. Judges only that no server ends by itself.
+
+use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::proxy::Proxy;
+use crate::{PROGRAM, eventually, ports, run};
+
+pub(crate) const MACHINES: usize = 4;
+
+pub(crate) struct Machines {
+    pub(crate) folder: TempDir,
+    pub(crate) port: u16,
+    /// From each machine to each.
+    pub(crate) links: [[Proxy; MACHINES]; MACHINES],
+    /// How fast each one's clock runs from its next start, in percent.
+    pub(crate) rates: [u64; MACHINES],
+    processes: [Option<Child>; MACHINES],
+}
+
+impl Machines {
+    pub(crate) fn new() -> Self {
+        let (folder, port) = (tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap(), ports());
+        let mut cc = Command::new("cc");
+        cc.args(["-shared", "-fPIC", "tests/real/machine.c", "-ldl", "-o"]).arg(folder.path().join("machine.so"));
+        assert!(cc.status().unwrap().success());
+        let links = [(); MACHINES].map(|()| std::array::from_fn(|to| Proxy::to(port + to as u16)));
+        let mut machines = Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() };
+        (0..3).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));
+        machines.leader();
+        machines
+    }
+
+    pub(crate) fn address(&self, machine: usize) -> String {
+        format!("127.0.0.1:{}", self.port + machine as u16)
+    }
+
+    /// The flag that names the first machines.
+    pub(crate) fn cluster(&self, count: usize) -> String {
+        format!("--cluster={}", (0..count).map(|machine| self.address(machine)).collect::<Vec<_>>().join(","))
+    }
+
+    pub(crate) fn path(&self, machine: usize, name: &str) -> PathBuf {
+        self.folder.path().join(machine.to_string()).join(name)
+    }
+
+    pub(crate) fn log(&self, machine: usize) -> String {
+        fs::read_to_string(self.path(machine, "log")).unwrap_or_default()
+    }
+
+    /// Starts a server, and waits until it listens.
+    pub(crate) fn start(&mut self, machine: usize, flags: &[&str]) {
+        self.try_start(machine, flags).unwrap();
+    }
+
+    /// The same; returns what it has printed, as an error if it has ended instead.
+    pub(crate) fn try_start(&mut self, machine: usize, flags: &[&str]) -> Result<String, String> {
+        fs::create_dir_all(self.path(machine, "")).unwrap();
+        let before = self.log(machine).len();
+        let proxies: String =
+            (self.port..).zip(&self.links[machine]).map(|(port, proxy)| format!(" {port}:{}", proxy.port)).collect();
+        let mut serve = Command::new(PROGRAM);
+        serve.args([
+            "serve",
+            "--attached",
+            "--election-ms=400",
+            "--snapshot-kib=32",
+            "--metrics",
+            &self.address(machine + 10),
+        ]);
+        serve.args(flags).arg("--dir").arg(self.path(machine, "data")).stdin(Stdio::piped());
+        serve.env("LD_PRELOAD", self.folder.path().join("machine.so")).env("MACHINE", self.path(machine, ""));
+        serve.env("MACHINE_RATE", self.rates[machine].to_string()).env("MACHINE_PROXIES", proxies);
+        let log = File::options().append(true).create(true).open(self.path(machine, "log")).unwrap();
+        let mut process = serve.stderr(log).spawn().unwrap();
+        let said =
+            eventually("a start", || match (process.try_wait().unwrap(), self.log(machine).split_off(before)) {
+                (Some(status), said) => Some(Err(format!("{status}: {said}"))),
+                (None, said) => said.contains("listens on").then_some(Ok(said)),
+            })?;
+        self.processes[machine] = Some(process);
+        Ok(said)
+    }
+
+    pub(crate) fn running(&self) -> Vec<usize> {
+        (0..MACHINES).filter(|machine| self.processes[*machine].is_some()).collect()
+    }
+
+    pub(crate) fn signal(&self, machine: usize, signal: &str) {
+        let id = self.processes[machine].as_ref().unwrap().id();
+        assert!(Command::new("sh").args(["-c", &format!("kill -{signal} {id}")]).status().unwrap().success());
+    }
+
+    /// kill -9, for all of these at once.
+    pub(crate) fn kill(&mut self, machines: &[usize]) {
+        machines.iter().for_each(|machine| self.processes[*machine].as_mut().unwrap().kill().unwrap());
+        for machine in machines {
+            let status = self.processes[*machine].take().unwrap().wait().unwrap();
+            assert!(status.to_string().contains("SIGKILL"), "machine {machine} had ended: {status}");
+        }
+    }
+
+    /// Takes from the journal of a killed server what it has not synced.
+    pub(crate) fn lose_power(&self, machine: usize) {
+        let synced = fs::read_to_string(self.path(machine, "synced")).unwrap();
+        let synced: Vec<u64> = synced.split_whitespace().map(|number| number.parse().unwrap()).collect();
+        assert!(!synced.is_empty(), "machine {machine} has never synced");
+        let journal = File::options().write(true).open(self.path(machine, "data/journal")).unwrap();
+        if journal.metadata().unwrap().ino() == synced[0] {
+            journal.set_len(synced[1]).unwrap();
+        }
+    }
+
+    /// Makes a disk `full` or `slow`, or ends that.
+    pub(crate) fn set_disk(&self, machine: usize, fault: &str, is_on: bool) {
+        let path = self.path(machine, fault);
+        if is_on { fs::write(path, "") } else { fs::remove_file(path) }.unwrap();
+    }
+
+    /// Runs a client. Its words have no spaces.
+    pub(crate) fn ask(&self, words: &str) -> Result<String, String> {
+        let cluster = self.cluster(MACHINES);
+        let patience = (!words.contains("--timeout")).then_some("--timeout=60");
+        run(&words.split(' ').chain([&*cluster]).chain(patience).collect::<Vec<_>>(), "")
+    }
+
+    /// The line of `status` for each machine; null if there is none.
+    pub(crate) fn status(&self) -> [Value; MACHINES] {
+        let (Ok(text) | Err(text)) = self.ask("status --json");
+        let lines: Vec<Value> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+        std::array::from_fn(|machine| {
+            lines.iter().rfind(|line| line["address"] == self.address(machine)).cloned().unwrap_or_default()
+        })
+    }
+
+    /// Waits until one machine leads, and all others that run have its log.
+    pub(crate) fn leader(&self) -> usize {
+        eventually("a leader that all follow", || {
+            let status = self.status();
+            let [leader] =
+                Vec::from_iter(self.running().into_iter().filter(|machine| status[*machine]["lag"] != 0))[..]
+            else {
+                return None;
+            };
+            (status[leader]["role"] == "leader").then_some(leader)
+        })
+    }
+
+    /// Removes the killed server of a machine, and adds a new one on another machine, or on the same.
+    pub(crate) fn replace(&mut self, old: usize, new: usize) {
+        let id = eventually("its number", || self.status()[old]["id"].as_u64());
+        eventually("a removal", || self.ask(&format!("member remove S{id}")).ok());
+        fs::remove_dir_all(self.path(old, "data")).unwrap();
+        let flags = ["--join", &self.address(new), &self.cluster(MACHINES)];
+        eventually("a new server", || self.try_start(new, &flags).ok());
+        eventually("an addition", || self.ask(&format!("member add {}", self.address(new))).ok());
+    }
+}
+
+impl Drop for Machines {
+    fn drop(&mut self) {
+        self.processes.iter_mut().flatten().for_each(|process| _ = process.kill().and_then(|()| process.wait()));
+        if std::thread::panicking() {
+            self.folder.disable_cleanup(true);
+            eprintln!("logs, data and histories are in {}", self.folder.path().display());
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The commands of the manual, right and wrong.
+//!
+//! Boundary: what a user types and reads.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use crate::machines::Machines;
+use crate::{eventually, has, ports, run};
+
+#[test]
+fn the_session_of_the_manual_works_and_its_data_stays() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
+    let up =
+        |input: &str| run(&["up", "--timeout=60", "--port", &port, "--dir", folder.path().to_str().unwrap()], input);
+    let typed = include_str!("../../README.md").lines().filter_map(|line| line.strip_prefix("> "));
+    let said = up(&typed.filter(|line| *line != "status").map(|line| format!("{line}\n")).collect::<String>()).unwrap();
+    has(&said, "ok\nS0 is killed\nhello\n");
+    has(&said, "S3 is added; the members are S1, S2, S3\n");
+
+    let said = up("\u{feff}append greeting ' $wörld'\r\nkill S9\r\nmember remove S9\r\nget greeting\r\n").unwrap_err();
+    ["ok\nhello $wörld\n", "there is no S9", "2 of the commands failed"].iter().for_each(|part| has(&said, part));
+    assert!(!said.contains("S0 runs"));
+}
+
+#[test]
+fn wrong_input_is_refused_with_the_next_step() {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, port) = (folder.path().to_str().unwrap(), ports().to_string());
+    std::fs::write(folder.path().join("notes"), "mine").unwrap();
+    for (words, said) in [
+        ("get x --cluster=127.0.0.1:PORT", "start a cluster with `up`"),
+        ("get x --cluster=PORT", "HOST:PORT"),
+        ("get x --cluster=127.0.0.1:PORT --history=DIR/notes", "name another file"),
+        ("up --port=PORT --dir=DIR", "it has other files"),
+        ("serve --dir=DIR/new", "give --id and --cluster"),
+        ("serve --dir=DIR/new --id=1 --cluster=127.0.0.1:PORT", "0 to 0"),
+        ("serve --dir=DIR/new --id=0 --cluster=127.0.0.1:PORT,127.0.0.1:PORT", "twice"),
+        ("serve --dir=DIR/new --heartbeat-ms=400", "--election-ms 800"),
+    ] {
+        let words: Vec<String> =
+            words.split(' ').map(|word| word.replace("PORT", &port).replace("DIR", path)).collect();
+        has(&run(&Vec::from_iter(words.iter().map(String::as_str)), "").unwrap_err(), said);
+    }
+    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1, "nothing was made");
+    assert_eq!(std::fs::read(folder.path().join("notes")).unwrap(), b"mine");
+}
+
+#[test]
+fn metrics_show_what_has_happened() {
+    let mut machines = Machines::new();
+    assert!(!machines.log(0).contains("its own timeouts"));
+    let away = (machines.leader() + 1) % 3;
+    machines.kill(&[away]);
+    let lag = format!("raft_follower_lag_entries{{follower=\"S{away}\"}}");
+    let least =
+        [(&*lag, 20), ("raft_commit_seconds_count", 20), ("raft_sync_seconds_count", 20), ("raft_elections_total", 1)];
+    eventually("a leader's metrics", || {
+        machines.ask("load --calls=20 --clients=1").unwrap();
+        let (mut stream, mut page) =
+            (TcpStream::connect(machines.address(machines.leader() + 10)).unwrap(), String::new());
+        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+        stream.read_to_string(&mut page).unwrap();
+        let value = |name: &str| page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok());
+        least.iter().all(|(name, least)| value(name) >= Some(*least)).then_some(())
+    });
+}

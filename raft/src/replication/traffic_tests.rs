@@ -1,0 +1,125 @@
+//! What three simulated servers send, and when: on slow links, with a slow disk, with a large snapshot.
+//!
+//! Boundary: the public interface, in virtual time. The labs judge the rules.
+
+use std::sync::Arc;
+
+use labrpc::Network;
+use labsim::channel::{self, Receiver};
+use labsim::node::Node;
+use labsim::time::Duration;
+use labsim::{Config, elapsed, environment, links, simulate, thread};
+use raft_config::{Limits, Timeouts};
+
+use crate::{ApplyMsg, Raft, ServerId, Settings};
+
+const MS: Duration = Duration::from_millis(1);
+
+struct Server {
+    node: Node,
+    raft: Arc<Raft>,
+    applied: Receiver<ApplyMsg>,
+}
+
+fn start(network: &Network, node: Node) -> Server {
+    let ends = ["S0", "S1", "S2"].map(|name| network.end(node, node).to(name)).to_vec();
+    let (apply, applied) = channel::unbounded();
+    let raft =
+        node.spawn("start", move || Raft::new(ends, ServerId(node.id().0), node.disk(), apply, Settings::default()));
+    let raft = raft.join().expect("it starts");
+    network.serve(node, raft.service());
+    Server { node, raft, applied }
+}
+
+/// Runs `body` with servers that are 40 ms apart, and have applied one command. The leader is the first, and stays.
+fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
+    let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
+        let mut limits = Limits::default();
+        (limits.window, limits.batch_bytes, limits.piece_bytes) = (window, 10_000, 10_000);
+        environment::set(limits);
+        environment::set(Timeouts { election: 1000 * MS..2000 * MS, heartbeat: 100 * MS });
+        let (network, nodes) = (Network::new(), ["S0", "S1", "S2"].map(Node::new));
+        for (from, to) in nodes.into_iter().flat_map(|from| nodes.map(|to| (from, to))).filter(|(from, to)| from != to)
+        {
+            links::change(from, to, |link| link.delay = 40 * MS..40 * MS + MS / 1000);
+        }
+        let mut servers = nodes.map(|node| start(&network, node));
+        thread::sleep(990 * MS);
+        assert!(servers.iter().all(|server| server.raft.status().0 == 0), "the timeouts that were set hold");
+        thread::sleep(5000 * MS);
+        servers.sort_by_key(|server| !server.raft.status().1);
+        let term = servers[0].raft.start("first".into()).expect("it leads").term;
+        servers.iter().for_each(|server| _ = server.applied.recv());
+        let result = body(&network, &servers);
+        assert_eq!(servers[0].raft.status(), (term, true));
+        result
+    });
+    outcome.result.unwrap()
+}
+
+#[test]
+fn a_command_does_not_wait_for_the_answer_to_the_one_before_2b() {
+    let wait_ms = |window| {
+        in_cluster(window, |_, [leader, ..]| {
+            leader.raft.start("one".into()).expect("it leads");
+            thread::sleep(20 * MS);
+            let begun = elapsed();
+            leader.raft.start("two".into()).expect("it leads");
+            leader.applied.iter().nth(1);
+            (elapsed() - begun).as_millis()
+        })
+    };
+    assert_eq!((wait_ms(8), wait_ms(1)), (80, 140));
+}
+
+#[test]
+fn a_window_of_batches_is_in_flight_and_no_more_2b() {
+    in_cluster(4, |network, [leader, ..]| {
+        let before = network.traffic().bytes();
+        (0..100).for_each(|_| _ = leader.raft.start(vec![0; 5000].into()));
+        thread::sleep(70 * MS);
+        let commands = (network.traffic().bytes() - before) / 5000;
+        assert!(
+            (2 * 7..=2 * 8).contains(&commands),
+            "four batches of two to each, but the first may have one: {commands}"
+        );
+    });
+}
+
+#[test]
+fn one_slow_disk_holds_up_nothing_2c() {
+    for slow in 0..2 {
+        in_cluster(8, move |_, servers| {
+            servers[slow].node.disk().set_sync_delay(5000 * MS..5001 * MS);
+            let begun = elapsed();
+            for _ in 0..100 {
+                servers[0].raft.start("more".into()).expect("it leads");
+                servers[0].applied.recv().expect("it lives");
+            }
+            assert!(elapsed() - begun < 100 * 85 * MS);
+        });
+    }
+}
+
+#[test]
+fn a_snapshot_is_sent_once_and_again_only_after_a_restart_2d() {
+    in_cluster(8, |network, [leader, away, _]| {
+        away.node.crash();
+        leader.raft.start("missed".into()).expect("it leads");
+        let data: Vec<u8> = (0..500_000_u32).map(|at| (at % 251) as u8).collect();
+        leader.raft.snapshot(leader.applied.recv().expect("it lives").index(), data.clone().into());
+        let before = network.traffic().bytes();
+        let pieces = || (network.traffic().bytes() - before) / 10_000;
+        thread::sleep(3000 * MS);
+        assert_eq!(pieces(), 1, "while it is down");
+
+        away.node.restart();
+        let _first_life = start(network, away.node);
+        thread::sleep(1000 * MS);
+        away.node.crash();
+        away.node.restart();
+        let (lost, back) = (pieces(), start(network, away.node));
+        assert!(back.applied.iter().any(|told| matches!(told, ApplyMsg::Snapshot { data: told, .. } if told == data)));
+        assert!(lost > 5 && (50..=52).contains(&(pieces() - lost)), "{lost} pieces, and {} in all", pieces());
+    });
+}
