@@ -87,8 +87,8 @@ impl State {
     /// A leader takes the next step of a change, if it is due.
     pub(crate) fn advance_membership(&mut self) {
         let (index, configuration) = self.configurations.latest();
-        let (is_voter, next) = (configuration.is_voter(self.me.0), configuration.next());
-        if is_voter && next.is_none() {
+        let (is_member, next) = (configuration.is_member(self.me.0), configuration.next());
+        if is_member && next.is_none() {
             return;
         }
         // Membership.4: each step waits until the one before is committed.
@@ -97,7 +97,7 @@ impl State {
             if self.log.last().term < self.current_term {
                 self.append_own(configuration.to_command().into());
             }
-        } else if !is_voter {
+        } else if !is_member {
             note!("members", "{} steps down: it is not in {configuration}", self.me);
             self.become_follower(); // Membership.5
         } else if let Some(next) = next.filter(|_| self.have_caught_up()) {
@@ -114,10 +114,10 @@ impl State {
         new.keys().all(|id| old.contains_key(id) || is_close(ServerId(*id))) && by_majority_of(new, is_close)
     }
 
-    /// Membership.2, Membership.6: only a voter becomes a candidate. So does one whose removal may not be committed: it
-    /// may be the only server with that entry, which then refuses its vote to all others.
+    /// Membership.2: only a member becomes a candidate. That includes one which is no voter yet, and one whose removal
+    /// may not be committed: it may have the newest log, and then refuses its vote to a candidate that needs it.
     pub(crate) fn may_campaign(&self) -> bool {
-        self.configurations.since(self.commit_index).any(|configuration| configuration.is_voter(self.me.0))
+        self.configurations.since(self.commit_index).any(|configuration| configuration.is_member(self.me.0))
     }
 
     /// Membership.6: a removed server gets no heartbeats, and asks for votes in ever higher terms. It is ignored while

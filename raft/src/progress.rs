@@ -3,6 +3,7 @@
 //! An entry leaves at once if nothing is on its way. Else it waits for the answer, and goes with all that came
 //! meanwhile: so batches grow with the load. If answers take long, further requests follow without one, spread evenly
 //! over a round trip, and at most a *window* of them. What has no answer after a heartbeat interval is sent again.
+//! If that is much, it may only be slow: then an empty heartbeat goes first, whose answer shows that it is lost.
 //!
 //! Boundary: indexes and moments. The messages are made in `replication.rs`.
 
@@ -17,6 +18,11 @@ use crate::view::PeerProgress;
 
 /// A request that is not full follows another one no sooner: to wait for so quick an answer costs less than a message.
 const GAP_MIN: Duration = Duration::from_millis(3);
+
+/// More bytes than these are not sent again on suspicion: on a slow link the copies would crowd out all else.
+const RESENT_BYTES_MAX: usize = 32 << 10;
+/// A follower or a disk is taken to be away after this many election timeouts without an answer.
+const AWAY_TIMEOUTS: u32 = 10;
 
 /// A leader's view of one follower's log. Invariant: `matched < next`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,6 +53,7 @@ pub(crate) struct Progress {
 pub(crate) struct Batch {
     pub(crate) prev: Index,
     pub(crate) last: Index,
+    pub(crate) bytes: usize,
     pub(crate) sent_at: Instant,
     /// More entries were waiting than it could take.
     pub(crate) is_full: bool,
@@ -55,6 +62,11 @@ pub(crate) struct Batch {
 }
 
 impl State {
+    /// True if that has been silent for long.
+    pub(crate) fn is_away(&self, since: Instant, now: Instant) -> bool {
+        now > since + AWAY_TIMEOUTS * self.timeouts.election.end
+    }
+
     /// What a new leader knows of its followers: nothing. It guesses that they have all that it has, and is told
     /// otherwise (Figure 2, "Volatile state on leaders").
     pub(crate) fn new_progress(&self) -> Progress {
@@ -109,6 +121,10 @@ impl Progress {
         self.asked_round < round && self.asked_round == self.heard_round
     }
 
+    pub(crate) fn has_much_in_flight(&self) -> bool {
+        self.in_flight.iter().map(|batch| batch.bytes).sum::<usize>() > RESENT_BYTES_MAX
+    }
+
     /// Takes all that is on its way for lost.
     pub(crate) fn give_up(&mut self) {
         self.is_flowing &= self.in_flight.is_empty();
@@ -118,8 +134,10 @@ impl Progress {
     /// A request that left at `sent_at` was answered, and the answer was judged.
     pub(crate) fn hear(&mut self, sent_at: Instant, now: Instant, heartbeat: Duration) {
         (self.heard_at, self.round_trip) = (now, now - sent_at);
-        if let Some(oldest) = self.in_flight.front() {
-            self.heartbeat_due = oldest.sent_at + heartbeat;
+        match self.in_flight.front().map(|oldest| oldest.sent_at + heartbeat) {
+            Some(overdue) if overdue <= sent_at => self.give_up(),
+            Some(overdue) => self.heartbeat_due = self.heartbeat_due.max(overdue),
+            None => {}
         }
         if let Some(transfer) = &mut self.transfer {
             transfer.hear(sent_at);

@@ -131,6 +131,7 @@ impl Raft {
             if let Some(progress) = state.progress_if_current(sent.to, sent.term) {
                 progress.hear(sent.at, Instant::now(), heartbeat);
             }
+            state.step_down_without_disk(sent.at);
             state.hear_round(sent.to, sent.term, sent.round)
         });
         if is_heard {
@@ -180,11 +181,13 @@ impl State {
     pub(crate) fn next_request(&mut self, peer: ServerId, now: Instant) -> Option<Request> {
         let Role::Leader { progress } = &self.role else { return None };
         let mut progress = progress.get(&peer).filter(|progress| progress.due(self) <= now)?.clone();
+        let was_idle = progress.in_flight.is_empty();
         let request = self.request_for(&mut progress, now);
         if !matches!(request, Request::Piece(_)) {
             progress.asked_round = self.read_round;
-            let oldest = progress.in_flight.front().map_or(now, |batch| batch.sent_at);
-            progress.heartbeat_due = oldest + self.timeouts.heartbeat; // Leaders.1: repeated when idle.
+            if was_idle || now >= progress.heartbeat_due || progress.transfer.is_some() {
+                progress.heartbeat_due = now + self.timeouts.heartbeat; // Leaders.1: repeated when idle.
+            }
         }
         *self.progress_if_current(peer, self.current_term)? = progress;
         Some(request)
@@ -193,7 +196,7 @@ impl State {
     /// The entries that a follower lacks, or the snapshot if the first of them are only in there (§7), or else a
     /// heartbeat.
     fn request_for(&self, progress: &mut Progress, now: Instant) -> Request {
-        if now >= progress.heartbeat_due {
+        if now >= progress.heartbeat_due && !progress.has_much_in_flight() {
             progress.give_up();
         }
         let (base, end) = (self.log.base(), self.log.last().index);
@@ -210,7 +213,8 @@ impl State {
         let entries = self.log.batch_from(next, self.settings.batch_entries, self.limits.batch_bytes);
         let last = prev.index + entries.len() as Index;
         let (is_full, is_pipelined) = (last < end, next > progress.next);
-        progress.in_flight.push_back(Batch { prev: prev.index, last, sent_at: now, is_full, is_pipelined });
+        let bytes = entries.iter().map(|entry| entry.command.len()).sum();
+        progress.in_flight.push_back(Batch { prev: prev.index, last, bytes, sent_at: now, is_full, is_pipelined });
         self.append_request(prev, entries)
     }
 

@@ -6,7 +6,8 @@
 //!
 //! Boundary: order. The files are in `persist.rs`.
 
-use labsim::channel;
+use labsim::time::Instant;
+use labsim::{channel, note};
 
 use crate::message::EntryId;
 use crate::peer::Raft;
@@ -20,7 +21,7 @@ pub(crate) type Promise = Box<dyn FnOnce() + Send>;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Saver {
     Idle,
-    Syncing,
+    Syncing { since: Instant },
     Ended,
 }
 
@@ -41,7 +42,7 @@ impl Raft {
             if state.saver == Saver::Ended {
                 state.write_unsaved(&self.disk); // A server that was killed still answers.
                 self.disk.sync();
-            } else if state.saver == Saver::Syncing || state.unsaved != Unsaved::default() {
+            } else if state.saver != Saver::Idle || state.unsaved != Unsaved::default() {
                 state.promised.push(Box::new(promise));
                 return None;
             }
@@ -86,13 +87,21 @@ impl Raft {
             state.saver = Saver::Ended;
             return None;
         }
-        state.saver = Saver::Syncing;
+        state.saver = Saver::Syncing { since: Instant::now() };
         state.write_unsaved(&self.disk);
         Some((state.log.last(), std::mem::take(&mut state.promised)))
     }
 }
 
 impl State {
+    /// A leader can commit without its disk, and not make snapshots: in the end its log would fill the memory.
+    pub(crate) fn step_down_without_disk(&mut self, now: Instant) {
+        if self.is_leader() && matches!(self.saver, Saver::Syncing { since } if self.is_away(since, now)) {
+            note!("election", "{} gives up term {}: its disk does not sync", self.me, self.current_term);
+            self.become_follower();
+        }
+    }
+
     /// True if the saver is free, and a promise or a leader's new entry waits for it.
     pub(crate) fn is_saving_due(&self) -> bool {
         self.saver == Saver::Idle && (!self.promised.is_empty() || self.is_leader() && self.unsaved.log_from.is_some())

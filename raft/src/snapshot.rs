@@ -20,11 +20,8 @@ use crate::message::{Entry, EntryId, Index, InstallSnapshotArgs, InstallSnapshot
 use crate::peer::Raft;
 use crate::progress::Progress;
 use crate::replication::Request;
-use crate::state::State;
+use crate::state::{Role, State};
 use crate::transfer::Piece;
-
-/// A follower is away if it has not answered for this many election timeouts.
-const AWAY_TIMEOUTS: u32 = 10;
 
 /// What a service wrote of itself.
 #[derive(Debug)]
@@ -48,12 +45,16 @@ impl Raft {
     /// effect of that entry included. Entries up to there are forgotten. When this
     /// returns, it is on disk.
     ///
-    /// An older snapshot than one that is known is ignored.
+    /// An older snapshot than one that is known is ignored, and so are
+    /// [a few](raft_config::Limits::snapshots_skipped) while a follower catches up.
     ///
     /// # Panics
     ///
     /// If the entry at `index` was not handed out to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
+        if self.with_state(|state| state.skips_snapshot(index)) {
+            return;
+        }
         let snapshot = self.stage(data);
         self.promise(|state| state.take_snapshot(index, snapshot));
     }
@@ -85,6 +86,16 @@ impl Raft {
 }
 
 impl State {
+    /// True if the entries up to `index` stay for a follower that still needs them. Else it could get one snapshot
+    /// after the other, each outdated when it has arrived.
+    fn skips_snapshot(&mut self, index: Index) -> bool {
+        let needs = |peer: &Progress| peer.first_unsent() <= index && !self.is_away(peer.heard_at, Instant::now());
+        let skips = self.snapshots_skipped < self.limits.snapshots_skipped
+            && matches!(&self.role, Role::Leader { progress } if progress.values().any(needs));
+        self.snapshots_skipped = if skips { self.snapshots_skipped + 1 } else { 0 };
+        skips
+    }
+
     /// Replaces the log up to `index` by what the service made of it.
     pub(crate) fn take_snapshot(&mut self, index: Index, snapshot: Snapshot) -> Option<Replaced> {
         let Self { me, last_applied, .. } = self;
@@ -100,7 +111,7 @@ impl State {
     /// installed.
     pub(crate) fn request_of_transfer(&self, progress: &mut Progress, now: Instant) -> Request {
         progress.give_up();
-        let is_away = now > progress.heard_at + AWAY_TIMEOUTS * self.timeouts.election.end;
+        let is_away = self.is_away(progress.heard_at, now);
         let transfer = progress.transfer.get_or_insert_with(|| self.new_transfer());
         transfer.renew(self.new_transfer(), is_away);
         if transfer.is_due() {
@@ -212,6 +223,15 @@ mod tests {
             let is_news = commit_after > 1;
             assert_eq!(told, if is_news { vec![commit_after] } else { vec![] }, "{last:?}");
         }
+    }
+
+    #[test]
+    fn a_few_snapshots_wait_for_a_follower_2d() {
+        let mut leader = leader_of(3, &[1, 1, 1, 1]);
+        leader.timeouts.election.end *= 1000;
+        leader.limits.snapshots_skipped = 2;
+        stored(&mut leader, A, 2);
+        assert_eq!([2, 3, 4, 4].map(|index| leader.skips_snapshot(index)), [false, true, true, false]);
     }
 
     #[test]

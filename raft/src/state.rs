@@ -78,6 +78,8 @@ pub(crate) struct State {
     pub(crate) promised: Vec<Promise>,
     /// The log's last entry as of the last sync in this life.
     pub(crate) last_saved: EntryId,
+    /// How many snapshots in a row were not taken.
+    pub(crate) snapshots_skipped: usize,
     /// Where on disk the entries lie that are saved.
     pub(crate) journal: Journal,
     /// How many reads have asked whether this server leads still, in this life.
@@ -119,6 +121,7 @@ impl State {
             saver: Saver::Idle,
             promised: Vec::new(),
             last_saved: EntryId::default(),
+            snapshots_skipped: 0,
             journal: kept.journal,
             role: Role::Follower,
             election_deadline: None,

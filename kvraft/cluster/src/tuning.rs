@@ -15,6 +15,8 @@ use crate::trial;
 const SESSIONS_MAX: usize = 10_000;
 /// A large store's log grows to this share of its snapshot.
 const LOG_PERCENT: usize = 25;
+/// And to the whole size of its snapshot while a follower catches up.
+const SNAPSHOTS_SKIPPED: usize = 3;
 
 #[derive(Args, Clone, Copy)]
 #[command(next_help_heading = "Tuning")]
@@ -63,7 +65,8 @@ impl Tuning {
         let heartbeat = Duration::from_millis(self.heartbeat_ms);
         environment::set(Timeouts { election: self.election()..2 * self.election(), heartbeat });
         let mut limits = Limits::default();
-        (limits.window, limits.log_percent) = (self.window.into(), LOG_PERCENT);
+        (limits.window, limits.log_percent, limits.snapshots_skipped) =
+            (self.window.into(), LOG_PERCENT, SNAPSHOTS_SKIPPED);
         environment::set(limits);
         if !trial::reads_timeouts() {
             note!("start", "this Raft keeps its own timeouts; kvraft/cluster/README.md says how it can read the flags");

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 /// 0xFF, and no encoded enum, string or list does.
 const PREFIX: &[u8] = b"\xFFconfiguration\x01";
 
-/// Servers by their numbers, each with its [address](ClientEnd::address).
+/// Servers by their numbers, each with its [address](ClientEnd::address). A number is never given to another server.
 pub type Servers = BTreeMap<u32, String>;
 
 /// The servers of a cluster. A change takes three entries: `CatchingUp`, `Joint` and `Stable`.
@@ -97,6 +97,11 @@ impl Configuration {
         let (old, new) = self.old_and_new();
         let added = new.iter().filter(|(id, _)| !old.contains_key(id));
         old.iter().chain(added).map(|(id, address)| (*id, address.as_str()))
+    }
+
+    /// True if that server gets entries.
+    pub fn is_member(&self, server: u32) -> bool {
+        self.address(server).is_some()
     }
 
     /// The address of a member.

@@ -30,10 +30,12 @@ pub struct Limits {
     /// A service lets its log grow to this share of its last snapshot, also beyond its usual limit. Then snapshots
     /// cost the same for each command, however large the state is (§5.1.2 of Ongaro's thesis).
     pub log_percent: usize,
+    /// A leader ignores up to so many snapshots in a row, if a follower that answers still needs their entries.
+    pub snapshots_skipped: usize,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { window: 8, batch_bytes: 1 << 20, piece_bytes: 1 << 20, log_percent: 0 }
+        Self { window: 8, batch_bytes: 256 << 10, piece_bytes: 256 << 10, log_percent: 0, snapshots_skipped: 0 }
     }
 }

@@ -69,3 +69,20 @@ fn a_stranger_is_heard_only_without_a_leader_2e() {
     });
     outcome.result.unwrap();
 }
+
+/// A candidate with the joint configuration needs its vote, and may have an older log.
+#[test]
+fn a_new_server_can_be_elected_once_it_has_its_change_2e() {
+    let mut added = server_named(3, 3);
+    assert!(!added.may_campaign());
+    added.append_own(change(&[0, 1, 2], &[0, 1, 2, 3]).to_command().into());
+    added.advance_commit(1);
+    assert!(added.may_campaign());
+    added.begin_election();
+    let asked = added.request_vote_args();
+    for voter in [added.me, A, B] {
+        assert!(!added.is_leader());
+        added.handle_vote_reply(voter, &asked, &crate::RequestVoteReply { term: asked.term, granted: true });
+    }
+    assert_eq!(after(&mut added, &[1, 2]), "Joint(S0 S1 S2 -> S0 S1 S2 S3)");
+}

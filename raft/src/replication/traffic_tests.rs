@@ -31,7 +31,7 @@ fn start(network: &Network, node: Node) -> Server {
     Server { node, raft, applied }
 }
 
-/// Runs `body` with servers that are 40 ms apart, and have applied one command. The leader is the first, and stays.
+/// Runs `body` with servers that are 40 ms apart, and have applied one command. The leader is the first, and no election follows.
 fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
     let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
         let mut limits = Limits::default();
@@ -51,7 +51,7 @@ fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Se
         let term = servers[0].raft.start("first".into()).expect("it leads").term;
         servers.iter().for_each(|server| _ = server.applied.recv());
         let result = body(&network, &servers);
-        assert_eq!(servers[0].raft.status(), (term, true));
+        assert_eq!(servers[0].raft.status().0, term);
         result
     });
     outcome.result.unwrap()
@@ -121,5 +121,29 @@ fn a_snapshot_is_sent_once_and_again_only_after_a_restart_2d() {
         let (lost, back) = (pieces(), start(network, away.node));
         assert!(back.applied.iter().any(|told| matches!(told, ApplyMsg::Snapshot { data: told, .. } if told == data)));
         assert!(lost > 5 && (50..=52).contains(&(pieces() - lost)), "{lost} pieces, and {} in all", pieces());
+    });
+}
+
+#[test]
+fn a_leader_steps_down_if_its_disk_hangs_2c() {
+    in_cluster(8, |_, [leader, ..]| {
+        leader.node.disk().set_sync_delay(50_000 * MS..50_001 * MS);
+        leader.raft.start("more".into()).expect("it leads");
+        thread::sleep(20_400 * MS);
+        assert!(!leader.raft.status().1);
+    });
+}
+
+#[test]
+fn much_is_sent_again_only_if_it_is_lost_2b() {
+    in_cluster(8, |network, [leader, slow, cut]| {
+        links::change(leader.node, slow.node, |link| link.delay = 500 * MS..501 * MS);
+        links::change(leader.node, cut.node, |link| link.up = false);
+        let before = network.traffic().bytes();
+        leader.raft.start(vec![0; 100_000].into()).expect("it leads");
+        thread::sleep(500 * MS);
+        links::change(leader.node, cut.node, |link| link.up = true);
+        assert_eq!(slow.applied.recv(), cut.applied.recv());
+        assert_eq!((network.traffic().bytes() - before) / 100_000, 3);
     });
 }

@@ -78,8 +78,8 @@ fn full_disks(machines: &mut Machines, victim: usize) {
     machines.running().into_iter().for_each(|machine| machines.set_disk(machine, "full", true));
     pause();
     machines.kill(&[victim]);
+    machines.running().into_iter().chain([victim]).for_each(|machine| machines.set_disk(machine, "full", false));
     machines.start(victim, &[]);
-    machines.running().into_iter().for_each(|machine| machines.set_disk(machine, "full", false));
 }
 
 fn replace(machines: &mut Machines, victim: usize) {

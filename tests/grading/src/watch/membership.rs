@@ -1,7 +1,7 @@
-//! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5, Membership.6.
+//! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5.
 //!
 //! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
-//! no voter begins no election.
+//! no member begins no election.
 //!
 //! Boundary: when servers act. The watchers of votes and commits count the majorities, with `members.rs`.
 
@@ -42,7 +42,7 @@ impl Watcher for Membership {
 
     fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
         let (me, own) = (view.server, known.in_force(view.server));
-        if view.role == RoleName::Leader && !own.is_voter(me) && own.index <= view.commit_index {
+        if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
             self.removed.entry(me).or_insert(moment);
         } else {
             self.removed.remove(&me);
@@ -117,16 +117,17 @@ fn wrong_step(
     }
 }
 
-/// A candidate is a voter in the last configuration that it knows to be committed, or in a later one.
+/// A candidate is a member in the last configuration that it knows to be committed, or in a later one.
 fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
     let View { server: me, term, commit_index, .. } = *view;
-    let decides = known.configurations(me).find(|step| step.is_voter(me) || step.index <= commit_index);
-    if decides.is_none_or(|step| step.is_voter(me)) {
+    let decides =
+        known.configurations(me).find(|step| step.configuration.is_member(me.0) || step.index <= commit_index);
+    if decides.is_none_or(|step| step.configuration.is_member(me.0)) {
         return Ok(());
     }
     let (of_its_place, why) = known.other_configuration(me);
-    let was_voter = known.configurations(me).any(|step| step.is_voter(me));
-    let rule = if was_voter { of_its_place } else { "Membership.2" };
-    let message = format!("{me} becomes a candidate in term {term} at {}, and is no voter; {why}", at(moment));
+    let was_member = known.configurations(me).any(|step| step.configuration.is_member(me.0));
+    let rule = if was_member { of_its_place } else { "Membership.2" };
+    let message = format!("{me} becomes a candidate in term {term} at {}, and is no member; {why}", at(moment));
     Err(Broken::new(Kind::Safety, rule, message).since([moment]))
 }
