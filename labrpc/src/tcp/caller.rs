@@ -9,7 +9,7 @@ use std::net::{Shutdown, TcpStream, ToSocketAddrs};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
@@ -118,7 +118,7 @@ impl Shared {
             std::mem::take(&mut state.open)
         };
         outbox.close();
-        open.into_values().for_each(|then| then(Err(CallError::Lost)));
+        open.into_values().for_each(|then| _ = catch_unwind(AssertUnwindSafe(|| then(Err(CallError::Lost)))));
     }
 
     fn dial(&self) -> Option<TcpStream> {
@@ -133,7 +133,13 @@ impl Shared {
         let (written, requests, counted) = (Arc::clone(stream), Arc::clone(outbox), Arc::clone(&silences));
         super::spawn("requests", move || requests.run(&written, || counted.store(0, Ordering::Relaxed)))?;
         let mut frames = Frames::new(Watched { stream, outbox, silences: &silences })?;
+        let mut pinged = Instant::now();
         loop {
+            // The server needs signs of life too, while it only answers.
+            if pinged.elapsed() > SILENCES_MAX * PING_INTERVAL {
+                pinged = Instant::now();
+                outbox.push(&Frame::empty(Kind::Ping, 0));
+            }
             let Frame { kind, call, body, .. } = frames.read()?;
             match kind {
                 Kind::Reply => self.finish(call, Ok(body)),

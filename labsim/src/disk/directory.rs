@@ -10,6 +10,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use parking_lot::Mutex;
@@ -39,6 +40,8 @@ pub(super) struct Directory {
     files: Mutex<Files>,
     /// Held during a sync, and taken before `files`. With it, the blobs that the journal names.
     journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
+    /// Set during a sync, and for good if that panics: it has taken the writes of other threads along.
+    is_unfinished: AtomicBool,
     /// The operating system releases its lock when this process ends, in whatever way.
     _lock: File,
 }
@@ -87,7 +90,13 @@ impl Directory {
             let _ = fs::remove_file(left); // A crash has left it. It only takes room.
         }
         let journal = Mutex::new((writer, blobs));
-        Ok(Self { folder: folder.to_owned(), files: Mutex::new(files), journal, _lock: lock })
+        Ok(Self {
+            folder: folder.to_owned(),
+            files: Mutex::new(files),
+            journal,
+            is_unfinished: AtomicBool::new(false),
+            _lock: lock,
+        })
     }
 
     pub(super) fn read(&self, file: &str) -> Vec<u8> {
@@ -126,6 +135,7 @@ impl Directory {
 
     pub(super) fn sync(&self) {
         let (writer, named) = &mut *self.journal.lock();
+        assert!(!self.is_unfinished.load(Ordering::Relaxed), "an earlier sync of {self:?} has failed");
         let (begun, mut files) = (Instant::now(), self.files.lock());
         if files.kept.is_empty() {
             return; // Nothing was written, or the sync that this one has waited for took it along.
@@ -134,6 +144,7 @@ impl Directory {
         let (changes, blobs) = (files.take_changes(is_outdated), files.blobs());
         drop(files);
 
+        self.is_unfinished.store(true, Ordering::Relaxed);
         blobs.iter().for_each(|blob| blob.set_named(true));
         if is_outdated {
             let former = std::mem::replace(writer, with_room(&self.folder, || Writer::create(&self.folder, &changes)));
@@ -142,12 +153,16 @@ impl Directory {
         } else {
             with_room(&self.folder, || writer.append(&changes));
         }
+        self.is_unfinished.store(false, Ordering::Relaxed);
         for former in std::mem::replace(named, blobs) {
             former.set_named(named.iter().any(|blob| blob.id == former.id));
         }
         watch::publish(|| Activity::Synced { bytes: changes.len(), took: begun.elapsed() });
     }
 }
+
+// After a panic in a sync, each further one panics too.
+impl std::panic::RefUnwindSafe for Directory {}
 
 impl std::fmt::Debug for Directory {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -254,6 +269,6 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
             last + 1
         );
     }
-    let writer = Writer::resume(folder, end).map_err(refused(&file))?;
+    let writer = Writer::resume(folder, &bytes, end).map_err(refused(&file))?;
     Ok((Files { contents: files.contents, ..Files::default() }, writer))
 }

@@ -53,6 +53,8 @@ pub(super) enum Unreadable {
 pub(super) struct End {
     salt: u32,
     number: u64,
+    /// Where the last record begins.
+    pub(super) last_at: usize,
     pub(super) at: usize,
 }
 
@@ -66,7 +68,7 @@ struct Frame {
 pub(super) fn head(salt: u32) -> (Vec<u8>, End) {
     let mut head = [&MAGIC[..], &VERSION.to_le_bytes(), &salt.to_le_bytes()].concat();
     head.extend(crc32fast::hash(&head).to_le_bytes());
-    (head, End { salt, number: 0, at: HEAD_BYTES })
+    (head, End { salt, number: 0, last_at: 0, at: HEAD_BYTES })
 }
 
 /// Adds a change to those of a record.
@@ -104,6 +106,7 @@ impl End {
 
     fn pass(&mut self, changes: &[u8]) {
         self.number += 1;
+        self.last_at = self.at;
         self.at += changes.len() + 2 * FRAME_BYTES;
     }
 
@@ -151,7 +154,7 @@ pub(super) fn read<'a>(journal: &'a [u8], mut apply: impl FnMut(&'a str, Edit<'a
     if version > VERSION {
         return Err(Unreadable::Newer(version));
     }
-    let mut end = End { salt, number: 0, at: HEAD_BYTES };
+    let mut end = End { salt, number: 0, last_at: 0, at: HEAD_BYTES };
     while let Some(changes) = end.changes(journal) {
         let mut fields = Fields(changes);
         while !fields.0.is_empty() {

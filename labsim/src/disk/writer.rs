@@ -29,9 +29,13 @@ pub(super) struct Writer {
 
 impl Writer {
     /// Goes on after `end`, and cuts off what follows. A process that was killed may not have synced the rest.
-    pub(super) fn resume(folder: &Path, end: End) -> io::Result<Self> {
-        let file = File::options().write(true).open(folder.join(JOURNAL))?;
+    pub(super) fn resume(folder: &Path, journal: &[u8], end: End) -> io::Result<Self> {
+        let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
         file.set_len(end.at as u64)?;
+        // After a failed sync the last record may be only in the cache, which takes it for written.
+        with_room(folder, || {
+            file.seek(SeekFrom::Start(end.last_at as u64)).and_then(|_| file.write_all(&journal[end.last_at..end.at]))
+        });
         file.sync_all()?;
         sync_folder(folder)?;
         Ok(Self { file, end, len: end.at })

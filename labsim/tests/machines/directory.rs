@@ -60,7 +60,7 @@ fn a_folder_does_what_the_disk_of_a_node_does() {
 fn outdated_data_is_removed() {
     let folder = tempfile::tempdir().unwrap();
     let disk = Disk::open(&folder).unwrap();
-    disk.append("old", b"stays");
+    std::panic::catch_unwind(|| disk.append("old", b"stays")).unwrap(); // A disk is unwind-safe.
     for round in 0..40 {
         disk.replace("state", vec![round; 1 << 20]);
         disk.replace_staged("snapshot", disk.stage(&[&vec![round; LARGE]]));
