@@ -20,7 +20,7 @@ use std::path::Path;
 
 use super::FOLDER;
 use super::edit::Edit;
-use ::tests::check::{PROMISES, RULES};
+use ::tests::check::IDS;
 
 /// A mistake, and its description.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -70,7 +70,7 @@ impl Bug {
             format!("the header lacks `{missing}`")
         })?;
         let named_by: Vec<String> = named_by.split(',').map(|id| id.trim().to_owned()).collect();
-        let is_known = |id: &&String| !RULES.contains(&id.as_str()) && !PROMISES.contains(&id.as_str());
+        let is_known = |id: &&String| !IDS.contains(&id.as_str());
         if let Some(id) = named_by.iter().find(is_known) {
             return Err(format!("`{id}` is no id of a rule or a promise"));
         }

@@ -26,8 +26,8 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 #[test]
 fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
-    // The checker of histories uses none of the others, and its tests build two small packages again.
-    for (name, _) in CRATES.iter().filter(|(name, _)| *name != "tests/linear") {
+    // The tests of these two build a few small packages again, which no crate of ours depends on.
+    for (name, _) in CRATES.iter().filter(|(name, _)| !["tests/linear", "kvraft/cluster"].contains(name)) {
         let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         let others: Vec<_> = own.difference(&whole).collect();

@@ -4,7 +4,7 @@
 
 use std::fs;
 
-use tests::check::RULES;
+use tests::check::{MEMBERSHIP, RULES};
 
 use super::root;
 
@@ -30,7 +30,8 @@ fn lines() -> Vec<(String, usize, String)> {
 fn cited(line: &str) -> Vec<&str> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '.';
     let ids = line.split(|c| !is_part(c)).map(|word| word.trim_end_matches('.'));
-    let families: Vec<&str> = RULES.iter().filter_map(|rule| rule.split_once('.')).map(|(family, _)| family).collect();
+    let families: Vec<&str> =
+        RULES.iter().chain(&MEMBERSHIP).filter_map(|rule| rule.split_once('.')).map(|(family, _)| family).collect();
     ids.filter(|word| word.split_once('.').is_some_and(|(family, _)| families.contains(&family))).collect()
 }
 
@@ -38,7 +39,7 @@ fn cited(line: &str) -> Vec<&str> {
 fn every_rule_is_cited_at_a_line_that_obeys_it() {
     let lines = lines();
     let comments: Vec<_> = lines.iter().filter(|(.., line)| line.contains("//")).collect();
-    for rule in RULES {
+    for rule in RULES.into_iter().chain(MEMBERSHIP) {
         let is_cited = |line: &str| match rule.contains('.') {
             true => cited(line).contains(&rule),
             false => line.contains(&format!("({rule})")) || line.contains(&format!("{rule}:")),
@@ -54,7 +55,7 @@ fn every_rule_is_cited_at_a_line_that_obeys_it() {
 fn no_rule_is_cited_that_the_paper_does_not_have() {
     for (file, number, line) in lines() {
         for id in cited(&line) {
-            assert!(RULES.contains(&id), "raft/src/{file}:{number} cites {id}");
+            assert!(RULES.contains(&id) || MEMBERSHIP.contains(&id), "raft/src/{file}:{number} cites {id}");
         }
     }
 }

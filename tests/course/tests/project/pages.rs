@@ -128,7 +128,9 @@ fn lossy(bytes: Vec<u8>) -> String {
 #[test]
 fn links_of_a_starter_lead_somewhere() {
     let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
-    for parts in [PARTS, &PARTS[..1], &PARTS[..2], &PARTS[..5], &PARTS[4..], &PARTS[4..5]] {
+    for parts in
+        [PARTS, &PARTS[..1], &PARTS[..2], &PARTS[..6], &[&PARTS[..4], &PARTS[5..]].concat(), &PARTS[5..], &PARTS[5..6]]
+    {
         let names: Vec<&str> = parts.iter().map(|part| part.name).collect();
         let starter = Starter::new(&course, &names).unwrap_or_else(|error| panic!("{error}"));
         let read = |path: &Path| match starter.files().get(path) {
@@ -153,6 +155,9 @@ fn each_part_has_a_page_that_the_skeleton_names() {
         let package = if part.name.starts_with('2') { "raft" } else { "kvraft" };
         let page = format!("{package}/docs/{}.md", part.name);
         assert!(pages().contains_key(Path::new(&page)), "there is no {page}");
+        if part.name == "2e" {
+            continue; // The bonus has no function of its own.
+        }
         let panics = format!("{}: not implemented yet: {page}\"", part.name.to_uppercase());
         let sources = fs::read_dir(root().join(package).join("skeleton/src")).expect("it is there");
         let sources = sources.filter_map(|file| fs::read_to_string(file.ok()?.path()).ok());
@@ -258,7 +263,7 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
         }
         ["cargo", "run" | "test" | "bench" | "build" | "clippy" | "doc", ..] => {
             let package = after("-p").or(after("--package"))?;
-            let folders = ["", "tests"].map(|folder| root().join(folder).join(package));
+            let folders = ["", "tests", "kvraft"].map(|folder| root().join(folder).join(package));
             let folder = folders.iter().find(|folder| folder.join("Cargo.toml").is_file());
             let Some(folder) = folder else {
                 return (!package.contains('{')).then(|| format!("there is no package {package}"));
@@ -311,7 +316,7 @@ fn wrong_commands_are_noticed() {
     for (command, why) in [
         ("cargo lab rum 2a", "lab has no rum"),
         ("cargo lab run 2a --sed 1", "lab run takes no --sed"),
-        ("cargo lab run 2e", "no test is called 2e"),
+        ("cargo lab run 2f", "no test is called 2f"),
         ("cargo run -p labsim --example lost", "labsim has no lost in examples"),
         ("make everything", "the Makefile has no everything"),
         ("cargo clippy -p rafft", "there is no package rafft"),

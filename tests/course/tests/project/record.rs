@@ -61,7 +61,7 @@ fn events_add_up_to_the_state_of_each_server() {
                     theirs_synced.lock().insert(ServerId(written.node.0));
                 }
             });
-            let lab = test.lab(&setup, Trail::default());
+            let lab = Lab::new(&setup, Trail::default());
             // After everybody else: it has been written down.
             watch::subscribe(move |_, view: &View| {
                 let log = logs.lock()[&view.server].1.clone();

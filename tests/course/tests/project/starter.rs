@@ -74,10 +74,27 @@ const EXCEPTIONS: &[&str] = &[
     "pub(crate) current_term: Term,",
     "pub(crate) voted_for: Option<ServerId>,",
     "term: self.current_term,",
+    "ApplyMsg::Snapshot { index, data, .. } => {",
+    "const MS: Duration = Duration::from_millis(1);",
+    "environment::set(limits);",
+    "fn eq(&self, other: &Self) -> bool {",
+    "fn len(&self) -> usize {",
+    "let mut limits = Limits::default();",
+    "let outcome = labsim::simulate(labsim::Config::seed(1), || {",
+    "match message {",
+    "mod membership;",
+    "pub(crate) enum Request {",
+    "pub(crate) fn configuration(&self) -> &Configuration {",
+    "pub(crate) index: Index,",
+    "pub(crate) struct Log {",
+    "pub(crate) term: u64,",
+    "self.disk.sync();",
+    "struct Server {",
     // The watchers know a log when they see one, and a majority.
     "id.index < self.base.index || self.term_at(id.index) == Some(id.term)",
     "let slot = index.checked_sub(self.base.index + 1)?;",
-    "self.servers.len() / 2 + 1",
+    "let mut values: Vec<T> = voters.keys().map(|id| value(ServerId(*id))).collect();",
+    "values.sort_unstable();",
 ];
 
 /// How many lines the skeletons share with the solution, all of them declarations.
@@ -275,7 +292,7 @@ fn a_wrong_folder_is_said() {
         (vec!["starter", inside.to_str().expect("a name")], "name a folder outside of it"),
         (vec!["starter", taken.to_str().expect("a name")], "Not a directory"),
         (vec!["starter", "/proc/nothing/here"], "/proc/nothing"),
-        (vec!["starter", "x", "--parts", "2e"], "there are 2a, 2b, 2c, 2d, 3a, 3b"),
+        (vec!["starter", "x", "--parts", "2f"], "there are 2a, 2b, 2c, 2d, 2e, 3a, 3b"),
         (vec!["starter", "x", "--parts", "2b"], "2b is no row of parts"),
     ] {
         let refused = lab_in(root(), &arguments);

@@ -106,7 +106,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     let manifest = workspace.read("Cargo.toml");
     assert!(manifest.contains("\"mine\"") && !manifest.contains("handout"), "{manifest}");
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
-    assert_eq!(workspace.read(".gitignore"), "/target\n*.swp\n");
+    assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n*.swp\n");
     let course = Course::read(root()).expect("it can be read");
     let starter = Starter::new(&course, &PARTS).expect("there is one");
     for file in ["tests/grading/src/suites/part_2a.rs", "raft/docs/working.md"] {

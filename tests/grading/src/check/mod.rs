@@ -106,13 +106,6 @@ const PLACES: [(&str, &str); 57] = [
     ("Leaders.4", "Figure 2, sec. 5.4.2, Figure 8"),
     ("Persistent", "Figure 2, persistent state"),
     ("StaleReply", "Figure 2 relies on it; sec. 5.1"),
-    ("Membership.1", "sec. 6"),
-    ("Membership.2", "sec. 6"),
-    ("Membership.3", "sec. 6"),
-    ("Membership.4", "sec. 6"),
-    ("Membership.5", "sec. 6"),
-    ("Membership.6", "sec. 6"),
-    ("Membership.7", "sec. 7"),
     // Promises.
     ("Figure3.ElectionSafety", "Figure 2, sec. 5.2"),
     ("Figure3.LeaderAppendOnly", "Figure 2, sec. 5.3"),
@@ -135,15 +128,29 @@ const PLACES: [(&str, &str); 57] = [
     ("Economy", ""),
     ("Linearizable", "sec. 8"),
     ("ExactlyOnce", "sec. 8"),
+    ("Membership.1", "sec. 6"),
+    ("Membership.2", "sec. 6"),
+    ("Membership.3", "sec. 6"),
+    ("Membership.4", "sec. 6"),
+    ("Membership.5", "sec. 6"),
+    ("Membership.6", "sec. 6"),
+    ("Membership.7", "sec. 7"),
 ];
 
-/// The rules of Figures 2 and 13, two that the figures take for granted, and those of §6. raft
+/// The rules of Figures 2 and 13, and two that the figures take for granted. raft
 /// cites each of them at the line that obeys it.
-pub const RULES: [&str; 36] = ids_from(0);
+pub const RULES: [&str; 29] = ids_from(0);
 
 /// Further promises: the five of Figure 3, and those that follow.
 pub const PROMISES: [&str; 21] = ids_from(RULES.len());
-const _: () = assert!(RULES.len() + PROMISES.len() == PLACES.len(), "each id is a rule or a promise");
+
+/// The rules of membership changes (§6), which raft cites too.
+pub const MEMBERSHIP: [&str; 7] = ids_from(RULES.len() + PROMISES.len());
+
+/// All of them.
+pub const IDS: [&str; PLACES.len()] = ids_from(0);
+const _: () =
+    assert!(RULES.len() + PROMISES.len() + MEMBERSHIP.len() == PLACES.len(), "each id is a rule or a promise");
 
 const fn ids_from<const COUNT: usize>(first: usize) -> [&'static str; COUNT] {
     let mut ids = [""; COUNT];
@@ -238,7 +245,7 @@ pub struct Broken {
 /// An id that comes from another process of this program.
 fn known_id<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Id>, D::Error> {
     let id = Option::<String>::deserialize(from)?;
-    Ok(id.and_then(|id| RULES.iter().chain(&PROMISES).find(|known| **known == id).copied()))
+    Ok(id.and_then(|id| IDS.iter().find(|known| **known == id).copied()))
 }
 
 impl Broken {
@@ -246,9 +253,9 @@ impl Broken {
     ///
     /// # Panics
     ///
-    /// If `rule` is no id of [`RULES`] or [`PROMISES`].
+    /// If `rule` is none of [`IDS`].
     pub fn new(kind: Kind, rule: &'static str, message: impl Into<String>) -> Self {
-        assert!(RULES.contains(&rule) || PROMISES.contains(&rule), "{rule} is no id of a rule or a promise");
+        assert!(IDS.contains(&rule), "{rule} is no id of a rule or a promise");
         Self { rule: Some(rule), ..Self::unnamed(kind, message) }
     }
 

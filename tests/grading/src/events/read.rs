@@ -15,7 +15,7 @@ use serde_json::Value as Json;
 
 use super::words::{from_micros, is, numbers, time_of};
 use super::{VERSION, complete};
-use crate::check::{Broken, Kind, PROMISES, RULES};
+use crate::check::{Broken, IDS, Kind};
 
 /// A recorded run from a file.
 #[derive(Debug)]
@@ -188,7 +188,7 @@ impl Recorded {
             waited_since: since("waited_since_us"),
             sent_since: since("sent_since_us"),
             is_omission: violation.is_some_and(|event| is(event, "is_omission")),
-            rule: text("rule").and_then(|rule| RULES.into_iter().chain(PROMISES).find(|known| *known == rule)),
+            rule: text("rule").and_then(|rule| IDS.into_iter().find(|known| *known == rule)),
             moments: evidence.iter().filter_map(|number| Some(self.record.event(*number)?.at)).collect(),
             ..Broken::unnamed(kind, text("message").unwrap_or_default())
         })

@@ -67,9 +67,9 @@ impl Lab {
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
 
-    /// True if the first configuration leaves servers out.
+    /// True if some server may be no member.
     pub(crate) fn has_spare_servers(&self) -> bool {
-        self.shared.first_members < self.count()
+        self.shared.first_members < self.count() || self.shared.watchers.lock().has_changes()
     }
 
     /// Lets each message take some milliseconds, so that a test can act between the steps of a change.

@@ -66,11 +66,11 @@ fn ways(rule: &str) -> &'static [Way] {
 
 #[cfg(test)]
 mod tests {
-    use crate::check::{PROMISES, RULES};
+    use crate::check::IDS;
 
     #[test]
     fn every_rule_has_steps_of_its_own() {
-        let without: Vec<_> = RULES.iter().chain(&PROMISES).filter(|rule| super::ways(rule).is_empty()).collect();
+        let without: Vec<_> = IDS.iter().filter(|rule| super::ways(rule).is_empty()).collect();
         assert!(without.is_empty(), "add these to `ways`: {without:?}");
     }
 }

@@ -33,6 +33,13 @@ pub(super) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::SnapshotInstalled]),
 ];
 
+/// A lab of [`Lab::new`] begins with all its servers as members.
+fn begin(lab: &Lab) {
+    if lab.configuration().members().count() > FIRST.len() {
+        lab.change_members(&FIRST);
+    }
+}
+
 fn agree(lab: &Lab, servers: usize) {
     lab.one(lab.any_command(), servers, Retry::Yes);
 }
@@ -61,6 +68,7 @@ fn tempt(lab: &Lab) {
 
 /// 2E. Added servers get the whole log, count, and are remembered after a crash.
 fn add_servers(lab: &Lab) {
+    begin(lab);
     agree(lab, 3);
     lab.change_members(&[0, 1, 2, 3]);
     lab.change_members(&[0, 1, 2, 3, 4]);
@@ -74,6 +82,7 @@ fn add_servers(lab: &Lab) {
 
 /// 2E. A leader that reaches only the new servers commits nothing. One that reaches only the old ones goes on.
 fn catch_up(lab: &Lab) {
+    begin(lab);
     let all = [FIRST, SPARE].concat();
     agree(lab, 3);
     let leader = lab.check_one_leader();
@@ -94,6 +103,7 @@ fn catch_up(lab: &Lab) {
 
 /// 2E. The cluster is split while the joint configuration is on its way, and then its leader restarts.
 fn both_majorities(lab: &Lab) {
+    begin(lab);
     let (mut old, mut new) = (FIRST, SPARE);
     for round in 0..4 {
         lab.slow_links();

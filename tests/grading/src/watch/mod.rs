@@ -187,6 +187,10 @@ impl Watchers {
         self.known.read_command(command);
     }
 
+    pub(crate) fn has_changes(&self) -> bool {
+        self.known.has_changes()
+    }
+
     /// The latest configuration in a server's log, if it shows that.
     pub(crate) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
         self.known.server(server).last_view.map(|_| Configuration::clone(&self.known.in_force(server).configuration))

@@ -54,7 +54,7 @@ fn unknown(word: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use grading::check::{PROMISES, RULES, says};
+    use grading::check::{IDS, says};
 
     fn explain(word: &str) -> Result<String, String> {
         explained(&[word.to_owned()])
@@ -64,7 +64,7 @@ mod tests {
     #[test]
     fn the_page_has_each_rule() {
         let rules: Vec<&str> = sections().map(|(rule, _)| rule).collect();
-        assert_eq!(rules, [&RULES[..], &PROMISES[..]].concat());
+        assert_eq!(rules, IDS);
         for (rule, text) in sections() {
             let text = text.replace('\n', " ");
             let said = says(rule);
@@ -79,7 +79,7 @@ mod tests {
         let whole = explain("leaders.4").expect("there is one");
         assert!(whole.starts_with("Leaders.4\n\nA leader commits") && !whole.contains("Leaders.3\n"), "{whole}");
         assert_eq!(explain("Candidates").expect("there are four").matches("\nCandidates.").count(), 3);
-        assert!(list().lines().all(|line| line.len() > 40) && list().lines().count() == RULES.len() + PROMISES.len());
+        assert!(list().lines().all(|line| line.len() > 40) && list().lines().count() == IDS.len());
     }
 
     #[test]
