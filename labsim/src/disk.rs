@@ -174,6 +174,14 @@ impl Disk {
         Ok(Self { backing: Backing::Directory(Arc::new(Directory::open(folder.as_ref())?)) })
     }
 
+    /// A number that tells it from other disks: that of its node, or a random one that a folder keeps for good.
+    pub fn id(&self) -> u32 {
+        match &self.backing {
+            Backing::Node(life) => life.node.0,
+            Backing::Directory(directory) => directory.id,
+        }
+    }
+
     /// The file's bytes, unsynced ones included; empty if there is none.
     #[track_caller]
     pub fn read(&self, file: &str) -> Vec<u8> {

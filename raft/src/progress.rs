@@ -9,9 +9,10 @@
 
 use std::collections::VecDeque;
 
+use labsim::note;
 use labsim::time::{Duration, Instant};
 
-use crate::message::{Index, ServerId};
+use crate::message::{Index, ServerId, Term};
 use crate::state::State;
 use crate::transfer::Transfer;
 use crate::view::PeerProgress;
@@ -23,13 +24,15 @@ const GAP_MIN: Duration = Duration::from_millis(3);
 const RESENT_BYTES_MAX: usize = 32 << 10;
 /// A follower or a disk is taken to be away after this many election timeouts without an answer.
 const AWAY_TIMEOUTS: u32 = 10;
+/// After this many, a follower is believed that it has lost entries.
+const DENIALS_MAX: u32 = 5;
 
 /// A leader's view of one follower's log. Invariant: `matched < next`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Progress {
     /// Figure 2's `nextIndex`: the first entry that it lacks. A guess; may move back.
     pub(crate) next: Index,
-    /// Figure 2's `matchIndex`: the last entry known to be stored. Never moves back.
+    /// Figure 2's `matchIndex`: the last entry known to be stored. Never moves back while disks keep it.
     pub(crate) matched: Index,
     /// The requests that are on their way with the entries from `next` on, in order.
     pub(crate) in_flight: VecDeque<Batch>,
@@ -42,6 +45,8 @@ pub(crate) struct Progress {
     /// When its last answer came, and how long that took.
     pub(crate) heard_at: Instant,
     round_trip: Duration,
+    /// How often in a row it has refused what it had stored before.
+    denials: u32,
     /// The round of reads in which it was last sent something; see `read.rs`.
     pub(crate) asked_round: u64,
     /// The last round in which it has answered.
@@ -67,6 +72,19 @@ impl State {
         now > since + AWAY_TIMEOUTS * self.timeouts.election.end
     }
 
+    /// Not in the paper, whose disks lose nothing: a follower that has lost the end of its log gets it again.
+    /// `refused` is the entry that it lacked, by its answer to a request of `term` that left at `sent_at`.
+    pub(crate) fn notice_loss(&mut self, peer: ServerId, term: Term, sent_at: Instant, refused: Option<Index>) {
+        // An older request may have come before the entries.
+        let Some(progress) = self.progress_if_current(peer, term).filter(|own| sent_at > own.heard_at) else { return };
+        progress.denials =
+            if refused.is_some_and(|index| index <= progress.matched) { progress.denials + 1 } else { 0 };
+        if progress.denials == DENIALS_MAX {
+            note!("log", "{peer} had stored entry {}, and has lost it: check its disk", progress.matched);
+            progress.matched = 0;
+        }
+    }
+
     /// What a new leader knows of its followers: nothing. It guesses that they have all that it has, and is told
     /// otherwise (Figure 2, "Volatile state on leaders").
     pub(crate) fn new_progress(&self) -> Progress {
@@ -80,6 +98,7 @@ impl State {
             heartbeat_due: now, // Leaders.1: the first one is due upon election.
             heard_at: now,
             round_trip: Duration::ZERO,
+            denials: 0,
             asked_round: 0,
             heard_round: 0,
         }

@@ -102,8 +102,11 @@ impl Raft {
         match request {
             Request::Append(args) => {
                 end.call_then(format_args!("append to {peer}"), "AppendEntries", args, move |args, reply| {
-                    let Ok(reply) = reply else { return };
-                    raft.judge(sent, |state| state.handle_append_reply(peer, args, &reply));
+                    let Ok(reply @ AppendEntriesReply { success, .. }) = reply else { return };
+                    raft.judge(sent, |state| {
+                        state.notice_loss(peer, sent.term, sent.at, (!success).then_some(args.prev.index));
+                        state.handle_append_reply(peer, args, &reply)
+                    });
                 });
             }
             Request::Install(args) => {

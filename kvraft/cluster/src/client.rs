@@ -15,12 +15,12 @@ use parking_lot::Mutex;
 use crate::history::{Call, History};
 use crate::load::Load;
 use crate::member::Member;
-use crate::survey::{self, Survey};
+use crate::survey::{self, Silent, Survey};
 use crate::{say, status};
 
 /// The most bytes of a key and a value in one call. A larger entry would hold up heartbeats.
 pub(crate) const BYTES_MAX: usize = 4 << 20;
-/// After a failed call the members are looked up again, unless they are known for less than this.
+/// The members are not looked up again sooner than this.
 const FRESH: Duration = Duration::from_millis(500);
 
 #[derive(Args)]
@@ -124,9 +124,15 @@ impl Client {
     /// Fails only if no server has ever answered.
     pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
         let mut known = self.shared.known.lock();
-        if known.since.is_none_or(|since| since.elapsed() > FRESH) {
+        let begun = Instant::now();
+        while known.since.is_none_or(|since| since.elapsed() > FRESH) {
             match Survey::until(&known.addresses(), |status| status.figures.is_leader) {
                 Ok(survey) => known.ends = survey.ends(),
+                Err(error)
+                    if known.ends.is_empty() && error.is::<Silent>() && begun.elapsed() < self.shared.timeout =>
+                {
+                    continue;
+                }
                 Err(error) if known.ends.is_empty() => return Err(error),
                 Err(_) => {}
             }

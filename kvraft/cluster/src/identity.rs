@@ -1,7 +1,7 @@
 //! Which server a folder belongs to, and which servers it has met.
 //!
 //! A server that has lost its data must not come back under its number: it has forgotten its votes and entries, and the
-//! others count on them. So each folder has a random token, and servers remember each other's.
+//! others count on them. So the id of its disk is its token, and servers remember each other's.
 //!
 //! Boundary: one file, on a disk of its own: that of a new Raft has to be empty.
 
@@ -37,7 +37,7 @@ impl Identity {
     /// The name under which a server answers. So a call for a removed server never reaches a new one at its port.
     pub(crate) fn name_of(&self, id: u32) -> String {
         let cluster = format!("S{id} of {}", self.first.join(","));
-        // Two servers that join at once may choose the same number.
+        // Without a member in common, two servers that join could choose the same number.
         let token = self.tokens.get(&id).filter(|_| id as usize >= self.first.len());
         token.map_or(cluster, |token| format!("S{id} {token:08x}"))
     }
@@ -65,7 +65,7 @@ pub(crate) fn open_disk(folder: &Path) -> Result<Disk> {
 impl Stored {
     /// That of a server's folder, if it has one.
     pub(crate) fn open(folder: &Path) -> Result<Option<Self>> {
-        if !folder.join(FOLDER).exists() {
+        if !folder.join(FOLDER).join("journal").exists() {
             return Ok(None);
         }
         let (disk, shown) = (open_disk(&folder.join(FOLDER))?, folder.display());
@@ -82,11 +82,11 @@ impl Stored {
         Ok(Some(Self { disk, identity: Mutex::new(serde_json::from_value(identity).with_context(unreadable)?) }))
     }
 
-    /// Gives a folder an identity, with a new token.
-    pub(crate) fn create(folder: &Path, identity: Identity) -> Result<Self> {
+    /// Gives a folder an identity.
+    pub(crate) fn create(folder: &Path, identity: Identity, token: u32) -> Result<Self> {
         let id = identity.id;
         let stored = Self { disk: open_disk(&folder.join(FOLDER))?, identity: Mutex::new(identity) };
-        stored.meet(id, rand::random());
+        stored.meet(id, token);
         Ok(stored)
     }
 

@@ -87,6 +87,14 @@ impl Load {
                 scope.spawn(move || self.work(client, prefix, count, begun))
             };
             let threads: Vec<_> = (0..self.clients).map(start).collect();
+            // The members may all be replaced before a call fails.
+            let mut looked = Instant::now();
+            while !threads.iter().all(|thread| thread.is_finished()) {
+                std::thread::sleep(Duration::from_millis(5));
+                if looked.elapsed() > Duration::from_secs(1) {
+                    looked = client.ends().map(|_| Instant::now())?;
+                }
+            }
             threads.into_iter().map(|thread| thread.join().expect("a panic ends the process")).collect()
         });
         let (seconds, mut all) = (begun.elapsed().as_secs_f64(), Tally::default());

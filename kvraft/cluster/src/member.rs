@@ -119,8 +119,8 @@ impl Change {
         let mut new = old.clone();
         new.remove(id);
         new.extend(address.clone().map(|address| (*id, address)));
-        ensure!(survey.has_majority_of(old), "no majority of the members answers");
-        ensure!(survey.has_majority_of(&new), "no majority of the remaining members answers");
+        ensure!(survey.has_majority_of(old), "no majority of the members answers and can write");
+        ensure!(survey.has_majority_of(&new), "no majority of the remaining members answers and can write");
         ensure!(
             address.is_none() || survey.of(*id).is_some(),
             "S{id} does not answer; `member remove S{id}` takes it back"

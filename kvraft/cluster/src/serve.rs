@@ -62,11 +62,13 @@ impl Serve {
         }
         let (metrics, folder) = (Metrics::collect(), self.dir.display());
         let stored = Stored::open(&self.dir)?;
-        let identity = match &stored {
+        let is_orphan = stored.is_none() && self.dir.join("journal").exists() && !open_disk(&self.dir)?.is_empty();
+        ensure!(!is_orphan, "{folder} has data, and has lost its identity/journal. {REPLACE}");
+        let mut identity = match &stored {
             Some(stored) => self.check(stored.get(), cluster)?,
             None => self.new_identity(cluster)?,
         };
-        let address = self.listen.as_ref().unwrap_or(&identity.address);
+        let address = &self.listen.clone().unwrap_or(identity.address.clone());
         let bind = || tcp::Server::bind(address).with_context(|| format!("cannot listen on {address}"));
         // A wrong address fails before it is stored. While the data is read, callers are refused and do not wait.
         drop(bind()?);
@@ -74,16 +76,26 @@ impl Serve {
             metrics.serve_page(address)?;
         }
         let disk = open_disk(&self.dir)?;
-        ensure!(stored.is_some() || disk.is_empty(), "{folder} has data, and has lost its identity. {REPLACE}");
-        let stored = Arc::new(stored.map_or_else(|| Stored::create(&self.dir, identity.clone()), Ok)?);
+        if stored.is_none() && self.join.is_some() {
+            identity.id = reserve(identity.id, disk.id(), cluster)?;
+        }
+        let stored = Arc::new(stored.map_or_else(|| Stored::create(&self.dir, identity, disk.id()), Ok)?);
         let identity = stored.get();
+        ensure!(identity.tokens[&identity.id] == disk.id(), "{folder} has the journal of another server. {REPLACE}");
 
         let named = |(id, address)| tcp::end(format!("{}@{address}", identity.name_of(id)));
         let ends: Vec<_> = (0..).zip(&identity.first).map(named).collect();
         let first = Latest { index: 0, configuration: Configuration::first(&ends) };
         let mut met = BTreeSet::from([identity.id]);
         let members = if self.join.is_some() { Survey::all(cluster).ok() } else { None };
-        introduce(&stored, members.as_ref().map_or(&first.configuration, Survey::configuration), &mut met)?;
+        if let Some(peer) =
+            introduce(&stored, members.as_ref().map_or(&first.configuration, Survey::configuration), &mut met)?
+        {
+            bail!(
+                "S{peer} runs with another folder than when this server met it. If S{peer} has lost its data, stop it and \
+                 start this server again; if the cluster was begun anew, give this server a new folder too"
+            );
+        }
 
         let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
         metrics.watch(Arc::clone(server.raft()), first);
@@ -138,24 +150,51 @@ fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>)
             let status = Status { identity: described.get(), members: metrics.members(), figures: metrics.figures() };
             serde_json::to_string(&status).expect("its keys are numbers and texts")
         })
-        .method("cluster.Meet", move |(id, token): (u32, u32)| {
+        .method("cluster.Meet", move |(id, token, expected): (u32, u32, Option<u32>)| {
             let own = meeting.get();
-            meeting.meet(id, token).then(|| own.tokens[&own.id])
+            let own = own.tokens[&own.id];
+            // A caller that expects another token learns of that, and is not remembered.
+            (expected.is_some_and(|expected| expected != own) || meeting.meet(id, token)).then_some(own)
         })
         .method("cluster.Change", move |change: Configuration| {
             trial::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
         })
 }
 
-/// Exchanges tokens with the members that it has not `met` in this life, as far as they answer.
-fn introduce(stored: &Stored, members: &Configuration, met: &mut BTreeSet<u32>) -> Result<()> {
+/// The first number from `least` on that is still free: servers that join at once ask the same member.
+fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
+    let survey = Survey::all(cluster)?;
+    let mut members = survey.configuration().members();
+    let (_, address) = members
+        .find(|(id, _)| survey.of(*id).is_some_and(|status| !status.figures.is_disk_full))
+        .context("no member answers")?;
+    let (end, mut id) = (tcp::end(address), least);
+    while end
+        .call::<_, Option<u32>>("cluster.Meet", &(id, token, None::<u32>))
+        .ok()
+        .context("a member has stopped; try again")?
+        .is_none()
+    {
+        id += 1;
+    }
+    Ok(id)
+}
+
+/// Exchanges tokens with the members that it has not `met` in this life, as far as they answer. Returns one that has
+/// another token than before, if there is one.
+fn introduce(stored: &Stored, members: &Configuration, met: &mut BTreeSet<u32>) -> Result<Option<u32>> {
     let Identity { id, tokens, .. } = stored.get();
     let (answer_tx, answer_rx) = mpsc::channel();
     for (peer, address) in members.members().filter(|(peer, _)| !met.contains(peer)) {
         let answer_tx = answer_tx.clone();
-        tcp::end(address).call_then("meet", "cluster.Meet", (id, tokens[&id]), move |_, token| {
-            let _ = token.map(|token: Option<u32>| answer_tx.send((peer, token)));
-        });
+        tcp::end(address).call_then(
+            "meet",
+            "cluster.Meet",
+            (id, tokens[&id], tokens.get(&peer).copied()),
+            move |_, token| {
+                let _ = token.map(|token: Option<u32>| answer_tx.send((peer, token)));
+            },
+        );
     }
     drop(answer_tx);
     while let Ok((peer, token)) = answer_rx.recv_timeout(ANSWER_TIME) {
@@ -164,8 +203,10 @@ fn introduce(stored: &Stored, members: &Configuration, met: &mut BTreeSet<u32>) 
                 "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is lost: {REPLACE}"
             );
         };
-        stored.meet(peer, token);
+        if !stored.meet(peer, token) {
+            return Ok(Some(peer));
+        }
         met.insert(peer);
     }
-    Ok(())
+    Ok(None)
 }

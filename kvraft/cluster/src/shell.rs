@@ -13,6 +13,8 @@ use crate::member::{self, Member};
 use crate::up::Local;
 use crate::{complain, say, trial};
 
+const QUOTE_BYTES_MAX: usize = 64 << 10;
+
 #[derive(Parser)]
 #[command(multicall = true, about = None, help_template = "{subcommands}")]
 enum Line {
@@ -44,7 +46,17 @@ pub(crate) fn run(local: &mut Local, client: &mut Client) -> Result<()> {
         if is_typed {
             write!(stdout(), "> ").and_then(|()| stdout().flush())?;
         }
-        let Some(line) = lines.next().transpose()? else { break };
+        let Some(mut line) = lines.next().transpose()? else { break };
+        // In a script a quote may have several lines, and those are no commands.
+        while !is_typed && shlex::bytes::split(&line).is_none() {
+            let Some(more) = lines.next().transpose()? else { break };
+            line.push(b'\n');
+            line.extend(more);
+            ensure!(
+                line.len() <= QUOTE_BYTES_MAX,
+                "a quote of several lines is not closed within 64 KiB; the rest is not run"
+            );
+        }
         local.report_ended();
         match obey(&line, local, client).inspect_err(complain) {
             Ok(ControlFlow::Break(())) => break,

@@ -93,7 +93,7 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     }
     ensure!(
         configuration.voters().all(|voters| survey.has_majority_of(voters)),
-        "no majority of the members answers; start more of them"
+        "no majority of the members answers and can write; start more of them"
     );
     ensure!(survey.leader().is_some(), "there is no leader; an election takes about a second");
     Ok(())

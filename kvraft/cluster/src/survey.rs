@@ -29,6 +29,16 @@ pub(crate) fn address(text: &str) -> Result<String, String> {
     }
 }
 
+/// The error if servers at these addresses neither answer nor refuse.
+#[derive(Debug)]
+pub(crate) struct Silent(String);
+
+impl std::fmt::Display for Silent {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "no answer from {}: stopped, busy or cut off; try again, or name more servers in --cluster", self.0)
+    }
+}
+
 /// The answers of at least one server, all of the same cluster.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
@@ -47,7 +57,7 @@ impl Survey {
         let (answer_tx, answer_rx) = mpsc::channel::<Option<Status>>();
         let (mut asked, mut done, mut answers) = (BTreeSet::new(), 0, Vec::<Status>::new());
         loop {
-            for address in due.drain(..).filter(|address| asked.insert(tcp::split(address).1.to_owned())) {
+            for address in due.drain(..).filter(|address| asked.insert(address.clone())) {
                 let answer_tx = answer_tx.clone();
                 tcp::end(address).call_then("status", "cluster.Status", (), move |(), text| {
                     let _ = answer_tx.send(text.ok().and_then(|text: String| serde_json::from_str(&text).ok()));
@@ -64,10 +74,13 @@ impl Survey {
                     .flat_map(|status| status.members.configuration.members())
                     .map(|(_, address)| address.to_owned()),
             );
-            answers.extend(answer);
+            // Each may be asked twice: by its port, and by its name.
+            let is_new = |new: &Status| answers.iter().all(|known| known.identity.address != new.identity.address);
+            answers.extend(answer.filter(is_new));
         }
         let Some(Status { identity: one, .. }) = answers.first() else {
             let at = if addresses.is_empty() { format!("127.0.0.1:{PORT}") } else { addresses.join(",") };
+            ensure!(done == asked.len(), Silent(at));
             bail!("no server answers at {at}; start a cluster with `up`, or name yours with --cluster");
         };
         if let Some(other) = answers.iter().find(|other| other.identity.first != one.first) {
@@ -84,8 +97,10 @@ impl Survey {
         self.answers.iter().find(|status| status.identity.id == id)
     }
 
+    /// True if most of these answer, and can write.
     pub(crate) fn has_majority_of(&self, servers: &Servers) -> bool {
-        2 * servers.keys().filter(|id| self.of(**id).is_some()).count() > servers.len()
+        2 * servers.keys().filter(|id| self.of(**id).is_some_and(|status| !status.figures.is_disk_full)).count()
+            > servers.len()
     }
 
     /// That of the highest term.
@@ -103,7 +118,7 @@ impl Survey {
     pub(crate) fn next_id(&self) -> Result<u32> {
         let configuration = self.configuration();
         let has_majority = configuration.voters().all(|voters| self.has_majority_of(voters));
-        ensure!(has_majority, "no majority of the members answers; start more of them first");
+        ensure!(has_majority, "no majority of the members answers and can write; start more of them first");
         let met = self.answers.iter().flat_map(|status| status.identity.tokens.keys().copied());
         let used = met.chain(configuration.members().map(|(id, _)| id));
         Ok(used.map(|id| id + 1).fold(self.answers[0].identity.first.len() as u32, u32::max))

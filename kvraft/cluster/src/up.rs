@@ -97,7 +97,7 @@ impl Up {
             ensure!(!is_taken, "a port from {} on is taken; does a cluster run already? Else give --port", plan.port);
             fs::create_dir_all(&self.dir)?;
             ensure!(fs::read_dir(&self.dir)?.next().is_none(), "it has other files; give a new folder with --dir");
-            fs::write(&path, serde_json::to_vec(&plan)?)?;
+            fs::write(&path, serde_json::to_vec(&plan)?).inspect_err(|_| _ = fs::remove_file(&path))?;
         }
         let file = File::options().read(true).write(true).open(&path)?;
         file.try_lock().ok().context("another `up` runs there; use its shell, or give another --dir and --port")?;
@@ -142,7 +142,12 @@ impl Local {
         }
         // One with an empty folder comes last, so that the others can say if it had data once.
         let (old, new): (Vec<_>, Vec<_>) = ports.into_iter().partition(|(id, _)| self.path(*id, "").exists());
-        for group in [old, new] {
+        for mut group in [old, new] {
+            if !self.servers.is_empty()
+                && let Ok(survey) = Survey::all(&self.addresses())
+            {
+                group.retain(|(id, _)| survey.configuration().is_member(*id));
+            }
             group.iter().try_for_each(|(id, port)| self.spawn(*id, *port))?;
             group.iter().for_each(|(id, _)| _ = self.wait_for(*id).inspect_err(complain));
         }

@@ -36,6 +36,8 @@ pub(super) enum Content {
 
 pub(super) struct Directory {
     folder: PathBuf,
+    /// The salt of all its journals.
+    pub(super) id: u32,
     /// Never held while the disk works.
     files: Mutex<Files>,
     /// Held during a sync, and taken before `files`. With it, the blobs that the journal names.
@@ -82,16 +84,17 @@ impl Directory {
         } else if listed.iter().any(|path| Blob::has_path(path)) {
             return Err(OpenError::Damaged { file, at: 0 });
         } else {
-            (Files::default(), Writer::create(folder, &[]).map_err(refused(&file))?)
+            (Files::default(), Writer::create(folder, rand::random(), &[]).map_err(refused(&file))?)
         };
         let blobs = files.blobs();
         let is_unnamed = |path: &Path| Blob::has_path(path) && blobs.iter().all(|blob| blob.path != path);
         for left in listed.iter().filter(|path| is_unnamed(path) || path.ends_with(NEXT_JOURNAL)) {
             let _ = fs::remove_file(left); // A crash has left it. It only takes room.
         }
-        let journal = Mutex::new((writer, blobs));
+        let (id, journal) = (writer.salt(), Mutex::new((writer, blobs)));
         Ok(Self {
             folder: folder.to_owned(),
+            id,
             files: Mutex::new(files),
             journal,
             is_unfinished: AtomicBool::new(false),
@@ -147,7 +150,8 @@ impl Directory {
         self.is_unfinished.store(true, Ordering::Relaxed);
         blobs.iter().for_each(|blob| blob.set_named(true));
         if is_outdated {
-            let former = std::mem::replace(writer, with_room(&self.folder, || Writer::create(&self.folder, &changes)));
+            let former =
+                std::mem::replace(writer, with_room(&self.folder, || Writer::create(&self.folder, self.id, &changes)));
             // Closing it frees its blocks, which takes long.
             let _ = std::thread::Builder::new().spawn(move || drop(former));
         } else {

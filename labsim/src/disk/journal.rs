@@ -51,7 +51,7 @@ pub(super) enum Unreadable {
 /// The end of a journal: where the next record goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct End {
-    salt: u32,
+    pub(super) salt: u32,
     number: u64,
     /// Where the last record begins.
     pub(super) last_at: usize,

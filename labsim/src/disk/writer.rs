@@ -42,8 +42,8 @@ impl Writer {
     }
 
     /// Puts a journal with only these changes in the place of the present one, if there is one.
-    pub(super) fn create(folder: &Path, changes: &[u8]) -> io::Result<Self> {
-        let (head, mut end) = journal::head(rand::random());
+    pub(super) fn create(folder: &Path, salt: u32, changes: &[u8]) -> io::Result<Self> {
+        let (head, mut end) = journal::head(salt);
         let mut file = File::create(folder.join(NEXT_JOURNAL))?;
         file.write_all(&head)?;
         file.write_all(&end.record(changes))?;
@@ -51,6 +51,10 @@ impl Writer {
         fs::rename(folder.join(NEXT_JOURNAL), folder.join(JOURNAL))?;
         sync_folder(folder)?;
         Ok(Self { file, end, len: end.at })
+    }
+
+    pub(super) fn salt(&self) -> u32 {
+        self.end.salt
     }
 
     /// The length of its records.

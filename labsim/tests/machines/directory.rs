@@ -69,10 +69,11 @@ fn outdated_data_is_removed() {
     assert!(fs::metadata(folder.path().join("journal")).unwrap().len() < 20 << 20);
     assert!(blobs(folder.path()).len() < 20);
     std::mem::forget(disk.stage(&[&vec![0; LARGE]])); // As after a crash.
+    let id = disk.id();
     drop(disk);
     let disk = Disk::open(&folder).unwrap();
     assert_eq!((disk.read("old"), disk.read("state")[0], disk.read("snapshot")[0]), (b"stays".to_vec(), 39, 39));
-    assert_eq!(blobs(folder.path()).len(), 1);
+    assert_eq!((blobs(folder.path()).len(), disk.id()), (1, id));
 }
 
 #[test]

@@ -28,6 +28,8 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     ["exit status: 1:", "journal is damaged at byte", "member remove"].iter().for_each(|part| has(&said, part));
     assert!(fs::read(&path).unwrap() == journal);
 
+    fs::copy(machines.path(1, "data/journal"), &path).unwrap();
+    has(&machines.try_start(0, &[]).unwrap_err(), "the journal of another server");
     fs::remove_file(&path).unwrap();
     has(&machines.try_start(0, &[]).unwrap_err(), "has lost its journal");
     fs::remove_dir_all(machines.path(0, "data")).unwrap();
@@ -41,6 +43,33 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     machines.kill(&[0, 1, 2]);
     machines.start(0, &[]);
     assert_eq!(machines.ask("get key").unwrap(), "precious\n");
+}
+
+#[test]
+fn a_follower_that_has_lost_its_last_entries_gets_them_again() {
+    let mut machines = Machines::new();
+    machines.ask("load --calls=40 --clients=1").unwrap();
+    let follower = (machines.leader() + 1) % 3;
+    machines.kill(&[follower]);
+    fs::File::options().write(true).open(machines.path(follower, "data/journal")).unwrap().set_len(2000).unwrap();
+    machines.start(follower, &[]);
+    eventually("its entries", || {
+        machines.status()[follower]["figures"]["log"]["last"].as_u64().filter(|last| *last > 40)
+    });
+}
+
+#[test]
+fn an_old_folder_does_not_harm_a_cluster_that_was_begun_anew() {
+    let mut machines = Machines::new();
+    machines.kill(&[0, 1, 2]);
+    let anew = |machines: &mut Machines, machine| {
+        fs::remove_dir_all(machines.path(machine, "data")).unwrap();
+        machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]);
+    };
+    (0..2).for_each(|machine| anew(&mut machines, machine));
+    has(&machines.try_start(2, &[]).unwrap_err(), "give this server a new folder too");
+    anew(&mut machines, 2);
+    machines.leader();
 }
 
 #[test]

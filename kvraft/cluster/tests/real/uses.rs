@@ -18,9 +18,11 @@ fn the_session_of_the_manual_works_and_its_data_stays() {
     has(&said, "ok\nS0 is killed\nhello\n");
     has(&said, "S3 is added; the members are S1, S2, S3\n");
 
-    let said = up("\u{feff}append greeting ' $wörld'\r\nkill S9\r\nmember remove S9\r\nget greeting\r\n").unwrap_err();
-    ["ok\nhello $wörld\n", "there is no S9", "2 of the commands failed"].iter().for_each(|part| has(&said, part));
-    assert!(!said.contains("S0 runs"));
+    std::fs::remove_dir_all(folder.path().join("S0.removed")).unwrap();
+    let said =
+        up("\u{feff}append greeting ' $wörld\nquit\n'\r\nkill S9\r\nmember remove S9\r\nget greeting\r\n").unwrap_err();
+    ["ok\nhello $wörld\nquit\n", "there is no S9", "2 of the commands failed"].iter().for_each(|part| has(&said, part));
+    assert!(!said.contains("S0 "));
 }
 
 #[test]
@@ -64,4 +66,15 @@ fn metrics_show_what_has_happened() {
         let value = |name: &str| page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok());
         least.iter().all(|(name, least)| value(name) >= Some(*least)).then_some(())
     });
+}
+
+#[test]
+fn a_new_server_may_take_the_port_of_a_member_that_is_dead() {
+    let mut machines = Machines::new();
+    machines.kill(&[2]);
+    std::fs::remove_dir_all(machines.path(2, "data")).unwrap();
+    machines.start(2, &["--join", &machines.address(2), &machines.cluster(1)]);
+    let ask = |words: [&str; 3]| run(&[&words[..], &[&machines.cluster(1)]].concat(), "").unwrap();
+    ask(["member", "add", &machines.address(2)]);
+    has(&ask(["member", "remove", "S2"]), "the members are S0, S1, S3\n");
 }
