@@ -55,7 +55,7 @@ impl Raft {
         apply: Sender<ApplyMsg>,
         settings: Settings,
     ) -> Arc<Self> {
-        assert!((me.0 as usize) < ends.len(), "{me} is not one of {} servers", ends.len());
+        assert!((me.0 as usize) < ends.len(), "{me} is not one of {} servers; part 2E allows that", ends.len());
         assert!(settings.batch_entries >= 1, "a batch has at least one entry");
         let servers = (0..ends.len() as u32).map(ServerId).collect();
         if Node::current().is_some_and(|node| node.life() > 0) {

@@ -64,6 +64,8 @@ impl Lab {
             CHANGE_BUDGET.as_secs(),
             self.configuration()
         );
+        let latest: Vec<String> = (0..self.count()).map(|id| format!("S{id} {}", self.configuration_of(id))).collect();
+        let message = format!("{message}\nthe latest in each log: {}", latest.join(", "));
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
 

@@ -111,6 +111,8 @@ impl OnDisk {
     pub fn last(&self, log: &Log) -> EntryId {
         match self.tail.last() {
             Some(entry) => EntryId { term: entry.term, index: self.agrees_to + self.tail.len() as Index },
+            // A snapshot that is not synced yet hides how the log ended.
+            None if self.agrees_to < log.base.index => log.base,
             None => EntryId { term: log.term_at(self.agrees_to).unwrap_or_default(), index: self.agrees_to },
         }
     }

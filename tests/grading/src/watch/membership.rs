@@ -1,7 +1,7 @@
 //! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5.
 //!
 //! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
-//! no member begins no election.
+//! no member yet begins no election.
 //!
 //! Boundary: when servers act. The watchers of votes and commits count the majorities, with `members.rs`.
 
@@ -117,17 +117,13 @@ fn wrong_step(
     }
 }
 
-/// A candidate is a member in the last configuration that it knows to be committed, or in a later one.
+/// A candidate is a member, or was one: §6 expects removed servers to begin elections.
 fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
-    let View { server: me, term, commit_index, .. } = *view;
-    let decides =
-        known.configurations(me).find(|step| step.configuration.is_member(me.0) || step.index <= commit_index);
-    if decides.is_none_or(|step| step.configuration.is_member(me.0)) {
+    let View { server: me, term, .. } = *view;
+    if known.configurations(me).any(|step| step.configuration.is_member(me.0)) {
         return Ok(());
     }
-    let (of_its_place, why) = known.other_configuration(me);
-    let was_member = known.configurations(me).any(|step| step.configuration.is_member(me.0));
-    let rule = if was_member { of_its_place } else { "Membership.2" };
+    let (_, why) = known.other_configuration(me);
     let message = format!("{me} becomes a candidate in term {term} at {}, and is no member; {why}", at(moment));
-    Err(Broken::new(Kind::Safety, rule, message).since([moment]))
+    Err(Broken::new(Kind::Safety, "Membership.2", message).since([moment]))
 }

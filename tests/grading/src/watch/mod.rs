@@ -244,6 +244,10 @@ impl Watchers {
     ///
     /// If it breaks a promise.
     pub fn observe(&mut self, moment: Duration, view: &View) -> Result<(), Broken> {
+        // A call of the test goes on after a crash, and its syncs are void.
+        if self.known.server(view.server).is_down {
+            return Ok(());
+        }
         if let Some(recorder) = &mut self.recorder {
             recorder.observe(view);
         }

@@ -63,7 +63,7 @@ pub(super) fn interrupted_change(dice: &mut Dice, ground: &Ground) -> Scenario {
 pub(super) fn rival_changes(dice: &mut Dice, ground: &Ground) -> Scenario {
     let changed = [(); 3].map(|()| dice.count(0, ground.servers - 1));
     let (step, gives) = (dice.count(0, 1), dice.chance(0.7));
-    let text = format!("three leaders add or remove one of {changed:?} each, and are isolated at {}", STEPS[step]);
+    let text = format!("three leaders in turn add or remove servers {changed:?}, and are isolated at {}", STEPS[step]);
     Scenario::new(text, move |director, mut leader| {
         director.lab.slow_links();
         for server in changed {
