@@ -127,6 +127,7 @@ impl Log {
                 // Into new memory: what is dropped must not stay allocated.
                 self.entries.split_off(slot + 1)
             }
+            None if last_included == self.base => return Vec::new(),
             _ => Vec::new(),
         };
         self.base = last_included;

@@ -21,7 +21,7 @@ use crate::view::PeerProgress;
 const GAP_MIN: Duration = Duration::from_millis(3);
 
 /// More bytes than these are not sent again on suspicion: on a slow link the copies would crowd out all else.
-const RESENT_BYTES_MAX: usize = 32 << 10;
+pub(crate) const RESENT_BYTES_MAX: usize = 32 << 10;
 /// A follower or a disk is taken to be away after this many election timeouts without an answer.
 const AWAY_TIMEOUTS: u32 = 10;
 /// After this many, a follower is believed that it has lost entries.

@@ -18,7 +18,7 @@ use raft_config::Configuration;
 
 use crate::message::{Entry, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, ServerId};
 use crate::peer::Raft;
-use crate::progress::Progress;
+use crate::progress::{Progress, RESENT_BYTES_MAX};
 use crate::replication::Request;
 use crate::state::{Role, State};
 use crate::transfer::Piece;
@@ -112,6 +112,7 @@ impl State {
     pub(crate) fn request_of_transfer(&self, progress: &mut Progress, now: Instant) -> Request {
         progress.give_up();
         let is_away = self.is_away(progress.heard_at, now);
+        progress.transfer.take_if(|transfer| transfer.goes_whole(RESENT_BYTES_MAX.min(self.limits.piece_bytes)));
         let transfer = progress.transfer.get_or_insert_with(|| self.new_transfer());
         transfer.renew(self.new_transfer(), is_away);
         if transfer.is_due() {

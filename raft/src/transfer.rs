@@ -5,7 +5,7 @@
 //! follower gathers them under a lock of their own.
 //!
 //! Nothing is sent again while it may be under way: only when a request that left later is answered first. So a
-//! follower that is down gets nothing but heartbeats.
+//! follower that is down gets nothing but heartbeats. Only a tiny snapshot goes with each of those, as a few entries do.
 //!
 //! Boundary: bytes and offsets. What a whole snapshot does is in `snapshot.rs`.
 
@@ -57,6 +57,11 @@ impl Transfer {
         self.sent_at.is_none()
     }
 
+    /// True if an InstallSnapshot of that size says all.
+    pub(crate) fn goes_whole(&self, bytes_max: usize) -> bool {
+        self.configuration.is_none() && (1..=bytes_max).contains(&self.data.len())
+    }
+
     /// Changes to the newest snapshot if that loses nothing. For a follower that is away, no old one is kept in memory.
     pub(crate) fn renew(&mut self, newest: Self, is_away: bool) {
         let has_begun = self.offset > 0 || self.is_gathered || !self.is_due();
@@ -70,7 +75,7 @@ impl Transfer {
         let Self { last_included, offset, .. } = *self;
         self.sent_at = Some(now);
         let install = |data| Request::Install(InstallSnapshotArgs { term, leader, last_included, data });
-        if self.configuration.is_none() && (1..=piece_bytes).contains(&self.data.len()) {
+        if self.goes_whole(piece_bytes) {
             return install(self.data.clone());
         }
         // If this is not answered, an empty piece asks whether the follower still has all.
