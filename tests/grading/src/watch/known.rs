@@ -523,7 +523,7 @@ impl Known {
         if !wire.leaves || Asked::read(&wire.said).is_some() {
             return;
         }
-        let Server { open, refused, last_view, .. } = &mut self.servers[wire.from.0 as usize];
+        let Server { open, refused, last_view, log, .. } = &mut self.servers[wire.from.0 as usize];
         let Some(at) = open.iter().position(|open| open.call == wire.call) else { return };
         open[at].count -= 1;
         if open[at].count > 0 {
@@ -533,7 +533,9 @@ impl Known {
         let is_of_its_term = last_view.is_some_and(|last_view| last_view.term == open.asked.term());
         if matches!(wire.said, Said::Appended(reply) if !reply.success) && is_of_its_term && !open.terms.is_empty() {
             if refused.len() == REFUSED_KEPT {
-                refused.pop_front();
+                // With pipelining there are many, and the log has the entries of most.
+                let is_stored = |open: &Open| open.brought().last().is_some_and(|last| log.contains(last));
+                refused.remove(refused.iter().position(is_stored).unwrap_or(0));
             }
             refused.push_back(open);
         }
