@@ -95,7 +95,11 @@ fn twice(record: &Record, _: usize) -> Option<u64> {
     };
     let twice = record.events.iter().filter(|event| event.kind == "duplicate").filter(has_entries).find(|event| {
         let near = |other: &&Event| other.at.abs_diff(event.at).as_millis() < 20;
-        record.events.iter().filter(near).any(|event| event.kind == "loss")
+        let arrives = |other: &&Event| {
+            other.kind == "deliver" && ["call", "leg"].iter().all(|name| other.field(name) == event.field(name))
+        };
+        let nearby = || record.events.iter().filter(near);
+        nearby().any(|event| event.kind == "loss") && nearby().filter(arrives).count() == 2
     })?;
     Some(twice.number)
 }

@@ -26,6 +26,9 @@ pub(super) fn chapters(record: &Record, servers: usize) -> Vec<Step> {
         let server = node_of(event)?;
         let text = match event.kind {
             "role" if is_won(&event) => format!("S{server} leads term {}", event.number_of("term")?),
+            "members" if fold.servers[server as usize].as_ref()?.role == "leader" => {
+                format!("S{server} appends {}", event.text_of("configuration")?)
+            }
             "crash" => format!("S{server} crashes"),
             // A candidate that reaches no majority takes no votes from another one.
             "vote" if event.number_of("candidate") == Some(server) && has_majority(&fold, server) => {

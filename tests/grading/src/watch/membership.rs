@@ -127,3 +127,33 @@ fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Brok
     let message = format!("{me} becomes a candidate in term {term} at {}, and is no member; {why}", at(moment));
     Err(Broken::new(Kind::Safety, "Membership.2", message).since([moment]))
 }
+
+#[cfg(test)]
+mod tests {
+    use raft::{Entry, Index, Shown};
+
+    use super::*;
+    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, view};
+    use crate::watch::{Said, servers_of};
+
+    /// S0 leads, and removes S2. Its log has these steps of the change, which only a message has shown.
+    fn judged(steps: &[usize], commit_index: Index) -> Option<&'static str> {
+        let offered = Configuration::CatchingUp { old: servers_of(0..3), new: servers_of(0..2) };
+        let all: Vec<_> = std::iter::successors(Some(offered), Configuration::next).collect();
+        let mut sent = append(1, S0, id(0, 0), &[]);
+        sent.entries.extend(steps.iter().map(|step| Entry { term: 1, command: all[*step].to_command().into() }));
+        let mut cluster = Cluster::new(3);
+        cluster.ask(S0, S1, Said::AppendEntries(&sent));
+        let changed = sent.entries.iter().map(Shown::of).collect();
+        let shown = View { changed, ..view(S0, 1, &vec![1; steps.len()]).leads().commits(commit_index) };
+        cluster.show(&mut Membership::default(), &shown).err()?.rule
+    }
+
+    #[test]
+    fn each_step_comes_when_the_one_before_is_committed_2e() {
+        assert_eq!([judged(&[0, 1, 2], 2), judged(&[0, 0, 1, 1], 2)], [None; 2]);
+        for (steps, commit_index) in [(&[0, 1, 2][..], 1), (&[0, 1], 0), (&[0, 2], 1), (&[2], 0), (&[0, 1, 0], 2)] {
+            assert_eq!(judged(steps, commit_index), Some("Membership.4"), "{steps:?}");
+        }
+    }
+}

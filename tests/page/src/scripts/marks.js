@@ -21,6 +21,7 @@ const wordsOf = (changes, life) => {
   if (truncate) words.push(`drops ${span(truncate.from, truncate.to - truncate.from + 1)}`);
   if (append) words.push(`${life.role === "leader" ? "receives" : "stores"} ${span(append.from, append.terms.length)}`);
   if (change("snapshot")) words.push(`snapshot up to ${life.base[0]}`);
+  if (change("members")) words.push(`uses ${change("members").configuration}`);
   if (change("commit")) words.push(`commits ${life.commit}`);
   return words.join(", ");
 };
