@@ -244,10 +244,10 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn a_flipped_bit_is_damage_in_the_last_record_too(writes in writes(), at: Index, bit in 0..8) {
+        fn a_flipped_bit_is_damage_in_the_last_record_too(writes in writes(), at: Index, bit in 0..8_u8) {
             let (mut journal, last) = journal(&writes);
             prop_assert_eq!(writes_in(&journal), Ok(writes));
-            journal[at.index(last.end)] ^= 1 << bit;
+            journal[at.index(last.end)] ^= 1_u8 << bit;
             prop_assert!(matches!(writes_in(&journal), Err(Unreadable::Damaged(_))));
         }
 

@@ -89,6 +89,8 @@ const EXCEPTIONS: &[&str] = &[
     "pub(crate) struct Log {",
     "pub(crate) term: u64,",
     "self.disk.sync();",
+    "let result = body(&mut state);",
+    "self.with_state(|state| {",
     "struct Server {",
     // The watchers know a log when they see one, and a majority.
     "id.index < self.base.index || self.term_at(id.index) == Some(id.term)",

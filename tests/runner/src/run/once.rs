@@ -364,6 +364,7 @@ mod tests {
     use labsim::sync::{Condvar, Mutex};
 
     use super::*;
+    use grading::harness::Lab;
     use grading::suites::PART_2A;
 
     /// The servers are killed, and no message ends a thread that waits.
