@@ -138,6 +138,8 @@ impl Watcher for Persisted {
 
     fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, _moment: Duration) -> Result<(), Broken> {
         if let Some((first, _)) = diff.removed {
+            // A snapshot may have replaced the whole log, and is not promised yet.
+            let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
             self.removed(view.server, first, &known.server(view.server).log);
         }
         Ok(())
