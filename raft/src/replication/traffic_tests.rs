@@ -31,7 +31,8 @@ fn start(network: &Network, node: Node) -> Server {
     Server { node, raft, applied }
 }
 
-/// Runs `body` with servers that are 40 ms apart, and have applied one command. The leader is the first, and no election follows.
+/// Runs `body` with servers that are 40 ms apart, and have applied one command. The leader is the first,
+/// and no election follows.
 fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
     let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
         let mut limits = Limits::default();
