@@ -2,7 +2,7 @@
 //!
 //! A [`Network`] connects nodes. A node offers a [`Service`], and holds a [`ClientEnd`] for each
 //! node that it calls. Only bytes cross: arguments and replies are encoded, counted, and decoded on
-//! the other side, so nothing is ever shared between two machines. Each request is handled on a new
+//! the other side, so nothing is ever shared between two machines. In a world each request has a new
 //! thread of the serving node.
 //!
 //! ```

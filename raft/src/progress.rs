@@ -85,7 +85,7 @@ impl State {
         }
     }
 
-    /// What a new leader knows of its followers: nothing. It guesses that they have all that it has, and is told
+    /// A new leader knows nothing of its followers. It guesses that they have all that it has, and is told
     /// otherwise (Figure 2, "Volatile state on leaders").
     pub(crate) fn new_progress(&self) -> Progress {
         let now = Instant::now();

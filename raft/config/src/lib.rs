@@ -1,4 +1,4 @@
-//! What a Raft is told besides its commands: which servers it has (§6), its timeouts and its limits.
+//! The settings of a Raft cluster: its servers (§6), its timeouts and its limits.
 //!
 //! A Raft, its tests and the program that runs it as a process all need these types, so they are not in the crate that
 //! a student writes. Only part 2E needs them, and `raft/docs/2e.md` says how.
