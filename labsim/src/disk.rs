@@ -16,55 +16,28 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::context::{self, Life, Mode};
-use crate::node::NodeId;
-use crate::watch::DiskObserver;
-use crate::{real, record, sim};
+use self::directory::{Content, Directory};
+use crate::base::ids::Life;
+use crate::base::mode::{Mode, mode};
+use crate::world::disks::DiskEntry;
+use crate::world::watchers::DiskObserver;
+use crate::{dispatch, real, record, sim};
 
 mod blob;
 mod directory;
-mod entry;
 mod error;
 mod image;
 mod journal;
 mod writer;
 
-use self::directory::{Content, Directory};
-pub(crate) use self::entry::DiskEntry;
 pub use self::error::OpenError;
-pub use self::image::{Image, image_of, version_of};
+pub use self::image::{image_of, version_of};
+pub use crate::world::image::Image;
+pub use crate::world::watchers::{Change, Written};
 
 /// The names under which [`Disk::save`] keeps its two byte strings.
 const STATE_FILE: &str = "state";
 const SNAPSHOT_FILE: &str = "snapshot";
-
-/// A write or a sync of a node's disk, as an observer sees it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Written<'a> {
-    /// The node that the disk belongs to.
-    pub node: NodeId,
-    /// The number of its event, if the run is recorded (see [`record`](mod@crate::record));
-    /// else 0.
-    pub event: u64,
-    /// What was done.
-    pub change: Change<'a>,
-}
-
-/// What was done to a disk.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Change<'a> {
-    /// A file was written. A crash would still undo that.
-    File {
-        /// Its name.
-        name: &'a str,
-        /// Its length in bytes before.
-        before: usize,
-        /// Its length in bytes now.
-        after: usize,
-    },
-    /// All that was written is durable now.
-    Synced,
-}
 
 /// Shows every write and every sync in this world to `observer`, on the thread that did it. It must
 /// not wait. It may end the run, change links, and crash nodes, the one that it runs on included: a
@@ -101,7 +74,7 @@ pub enum Change<'a> {
 #[track_caller]
 pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
     let observer: DiskObserver = Arc::new(observer);
-    context::on_world(|world| world.watchers.lock().disks.push(observer));
+    dispatch::on_world(|world| world.watchers.lock().disks.push(observer));
 }
 
 /// A node's disk, as one of its lives sees it. Clones are the same disk.
@@ -170,7 +143,7 @@ impl Disk {
     ///
     /// In a simulation: its seed would not decide the run.
     pub fn open(folder: impl AsRef<Path>) -> Result<Self, OpenError> {
-        assert!(!crate::is_simulated(), "a simulation cannot use real files; use `Node::disk`");
+        assert!(mode() != Mode::Simulated, "a simulation cannot use real files; use `Node::disk`");
         Ok(Self { backing: Backing::Directory(Arc::new(Directory::open(folder.as_ref())?)) })
     }
 
@@ -276,7 +249,7 @@ impl Disk {
         }
         let place = Location::caller();
         self.wait_for_platter(place);
-        if context::is_dying() {
+        if dispatch::is_dying() {
             return;
         }
         let sync = |disk: &mut DiskEntry| (if record::is_on() { disk.unsynced() } else { Vec::new() }, disk.sync());
@@ -314,8 +287,8 @@ impl Disk {
             return directory.write(file, kept, change);
         }
         let place = Location::caller();
-        context::step(place);
-        if context::is_dying() {
+        dispatch::step(place);
+        if dispatch::is_dying() {
             return;
         }
         if let Some((before, after)) = self.with(|disk| disk.write(file, kept, change)) {
@@ -327,16 +300,16 @@ impl Disk {
 
     /// Shows a step to the observers of the disks, with no table locked.
     fn show(&self, event: u64, change: Change<'_>) {
-        let observer = |at| context::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
+        let observer = |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
         for observer in (0..).map_while(observer) {
             observer(&Written { node: self.life().node, event, change });
         }
     }
 
     fn wait_for_platter(&self, place: &'static Location<'static>) {
-        let seed = crate::seed().unwrap_or_default();
+        let seed = dispatch::seed().unwrap_or_default();
         let delay = self.with(|disk| disk.draw_sync_delay(seed, self.life().node)).unwrap_or_default();
-        match context::mode() {
+        match mode() {
             Mode::Simulated => sim::with(|core| {
                 core.point(place);
                 if !core.is_muted(place) && !delay.is_zero() {
@@ -358,7 +331,7 @@ impl Disk {
     #[track_caller]
     fn with<R>(&self, f: impl FnOnce(&mut DiskEntry) -> R) -> Option<R> {
         let life = self.life();
-        context::on_world(|world| {
+        dispatch::on_world(|world| {
             let mut disks = world.disks.lock();
             // Checked with the disks locked: a crash that comes later loses what is
             // written now.

@@ -10,10 +10,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::context;
-
-/// The values of a world, or of the process; the newest last.
-pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
+use crate::dispatch;
+use crate::world::Values;
 
 static OUTSIDE: Values = Mutex::new(Vec::new());
 
@@ -49,5 +47,5 @@ pub fn get<T: Any + Clone>() -> Option<T> {
 }
 
 fn with<R>(f: impl Fn(&mut Vec<Arc<dyn Any + Send + Sync>>) -> R) -> R {
-    context::with_world(|world| f(&mut world.environment.lock())).unwrap_or_else(|| f(&mut OUTSIDE.lock()))
+    dispatch::with_world(|world| f(&mut world.environment.lock())).unwrap_or_else(|| f(&mut OUTSIDE.lock()))
 }

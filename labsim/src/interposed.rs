@@ -99,7 +99,7 @@ mod glibc {
 
     pub use libc::{pthread_attr_t, pthread_t, timespec};
 
-    use crate::context::{self, Mode};
+    use crate::base::mode::{Mode, mode, set_mode};
     use crate::sim;
 
     /// Where a thread begins.
@@ -134,7 +134,7 @@ mod glibc {
             #[inline]
             pub unsafe fn $name($($argument: $type),+) -> $result {
                 static NEXT: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
-                if context::mode() == Mode::Simulated $simulated
+                if mode() == Mode::Simulated $simulated
                 let mut next = NEXT.load(Ordering::Relaxed);
                 if next.is_null() {
                     next = look_up(concat!(stringify!($name), "\0"));
@@ -199,7 +199,7 @@ mod glibc {
         // The process ends a little later, when the code that runs the simulation has reported what happened.
         fn exit(status: c_int) -> ! {
             let may_go = sim::with(|core| core.leave_program(status));
-            context::set_mode(Mode::Outside);
+            set_mode(Mode::Outside);
             let code = may_go.recv().ok().flatten();
             // SAFETY: has no preconditions.
             unsafe { exit(code.unwrap_or(if status == 0 { 1 } else { status })) }

@@ -106,17 +106,13 @@
 //!
 //! Boundary: threads, time and machines. Knows no messages and no Raft.
 
-mod clock;
-mod context;
+mod base;
+mod dispatch;
 #[doc(hidden)]
 pub mod interposed;
-#[doc(hidden)]
-pub mod load;
-mod outcome;
-mod panics;
 mod real;
+mod run;
 mod sim;
-mod stack;
 mod world;
 
 pub mod channel;
@@ -132,18 +128,12 @@ pub mod thread;
 pub mod time;
 pub mod watch;
 
-pub use context::elapsed;
-pub use outcome::{Config, Failure, FailureKind, Outcome, Preemption, ThreadStack, Trace, TraceStep};
-pub use real::run_real;
-pub use sim::{exit, simulate};
+pub use base::config::{Config, Preemption};
+pub use base::failure::{Failure, FailureKind, ThreadStack};
+#[doc(hidden)]
+pub use base::load;
+pub use base::outcome::{Outcome, Trace, TraceStep};
+pub use dispatch::{elapsed, is_simulated, seed};
+pub use run::{run_real, simulate};
+pub use sim::exit;
 pub use watch::fail;
-
-/// True on the threads of a simulation.
-pub fn is_simulated() -> bool {
-    context::mode() == context::Mode::Simulated
-}
-
-/// The seed of the world that the calling thread runs in, if it runs in one.
-pub fn seed() -> Option<u64> {
-    context::with_world(|world| world.seed)
-}

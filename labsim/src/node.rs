@@ -17,28 +17,23 @@
 //! [`links`](crate::links), what they store is in [`disk`](crate::disk).
 
 use std::borrow::Cow;
-use std::cell::Cell;
 use std::fmt;
 use std::ops::Range;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use serde::Serialize;
-
-use crate::clock::NodeClock;
-use crate::context::{self, Finally, Life, Mode};
+use crate::base::clock::NodeClock;
+use crate::base::ids::{Down, Life};
+use crate::base::mode::{Mode, mode};
 use crate::disk::Disk;
-use crate::rand::Stream;
-use crate::sim::Core;
-use crate::thread::JoinHandle;
+use crate::sim::{self, Core};
+use crate::thread::{self, JoinHandle};
 use crate::world::World;
-use crate::{real, record, sim, thread, time};
+use crate::{dispatch, real, record, time};
 
-/// The number of a node: 0 for the first one made in a run, and so on.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
-pub struct NodeId(pub u32);
+pub use crate::base::ids::NodeId;
+pub use crate::dispatch::visit::{Crashed, visit};
 
 /// A machine of the running world. Copies name the same machine.
 ///
@@ -70,13 +65,13 @@ impl Node {
     #[track_caller]
     pub fn new(name: impl Into<Arc<str>>) -> Self {
         let name = name.into();
-        let id = context::on_world(|world| world.nodes.lock().add(name));
+        let id = dispatch::on_world(|world| world.nodes.lock().add(name));
         Self { id }
     }
 
     /// The machine that the calling thread belongs to, if any.
     pub fn current() -> Option<Self> {
-        context::life().map(|life| Self { id: life.node })
+        dispatch::life().map(|life| Self { id: life.node })
     }
 
     /// The node's number.
@@ -87,21 +82,21 @@ impl Node {
     /// The first node of this world that has that name.
     #[track_caller]
     pub fn named(name: &str) -> Option<Self> {
-        let count = context::on_world(|world| world.nodes.lock().nodes.len());
+        let count = dispatch::on_world(|world| world.nodes.lock().nodes.len());
         (0..).take(count).map(|id| Self { id: NodeId(id) }).find(|node| *node.name() == *name)
     }
 
     /// The node's name.
     #[track_caller]
     pub fn name(self) -> Arc<str> {
-        context::on_world(|world| world.nodes.lock().name(self.id))
+        dispatch::on_world(|world| world.nodes.lock().name(self.id))
     }
 
     /// True until the node crashes, and again once it is restarted.
     #[track_caller]
     pub fn is_up(self) -> bool {
-        context::step(std::panic::Location::caller());
-        context::on_world(|world| world.nodes.lock().get(self.id).up)
+        dispatch::step(std::panic::Location::caller());
+        dispatch::on_world(|world| world.nodes.lock().get(self.id).up)
     }
 
     /// How often the node has been restarted.
@@ -109,15 +104,15 @@ impl Node {
     /// Two readings that agree prove that it did not restart between them.
     #[track_caller]
     pub fn life(self) -> u32 {
-        context::step(std::panic::Location::caller());
-        context::on_world(|world| world.nodes.lock().get(self.id).life)
+        dispatch::step(std::panic::Location::caller());
+        dispatch::on_world(|world| world.nodes.lock().get(self.id).life)
     }
 
     /// True if the node is up, and in the life with that number. This is not a
     /// step: a loop that does nothing else would never end.
     #[track_caller]
     pub fn is_in_life(self, life: u32) -> bool {
-        context::on_world(|world| world.is_current(Life { node: self.id, number: life }))
+        dispatch::on_world(|world| world.is_current(Life { node: self.id, number: life }))
     }
 
     /// Starts a thread on the node, in its present life.
@@ -149,10 +144,10 @@ impl Node {
     /// `range`. An empty range ends that. It reveals code that relies on threads starting in order.
     #[track_caller]
     pub fn set_start_delay(self, range: Range<Duration>) {
-        if context::is_dying() {
+        if dispatch::is_dying() {
             return;
         }
-        context::on_world(|world| world.nodes.lock().get_mut(self.id).start_delay = range);
+        dispatch::on_world(|world| world.nodes.lock().get_mut(self.id).start_delay = range);
     }
 
     /// Crashes the node. Does nothing if it is down.
@@ -182,13 +177,13 @@ impl Node {
         simulated: impl FnOnce(&Core, Life),
         real: fn(Life),
     ) {
-        context::check();
-        if context::is_dying() {
+        dispatch::check();
+        if dispatch::is_dying() {
             return; // A dying thread has no effect on others.
         }
-        let Some(life) = context::on_world(change) else { return };
+        let Some(life) = dispatch::on_world(change) else { return };
         record::machine(kind, self.id);
-        match context::mode() {
+        match mode() {
             Mode::Simulated => sim::with(|core| simulated(core, life)),
             Mode::Real | Mode::Outside => real(life),
         }
@@ -201,11 +196,11 @@ impl Node {
     /// If the node is up: crash it first.
     #[track_caller]
     pub fn restart(self) {
-        context::check();
-        if context::is_dying() {
+        dispatch::check();
+        if dispatch::is_dying() {
             return; // A dying thread has no effect on others.
         }
-        let was_up = context::on_world(|world| world.nodes.lock().get_mut(self.id).begin_life());
+        let was_up = dispatch::on_world(|world| world.nodes.lock().get_mut(self.id).begin_life());
         assert!(!was_up, "{self} is restarted while it is up; crash it first");
         record::machine("restart", self.id);
     }
@@ -259,8 +254,8 @@ impl Node {
     /// True from [`pause`](Self::pause) until [`resume`](Self::resume) or a crash.
     #[track_caller]
     pub fn is_paused(self) -> bool {
-        context::step(std::panic::Location::caller());
-        context::on_world(|world| world.nodes.lock().get(self.id).paused)
+        dispatch::step(std::panic::Location::caller());
+        dispatch::on_world(|world| world.nodes.lock().get(self.id).paused)
     }
 
     /// Lets the node's clock gain `rate_ppm` parts per million from now on;
@@ -321,12 +316,12 @@ impl Node {
 
     #[track_caller]
     fn change_clock(self, change: impl FnOnce(NodeClock, u64) -> NodeClock) {
-        context::check();
-        if context::is_dying() {
+        dispatch::check();
+        if dispatch::is_dying() {
             return; // A dying thread has no effect on others.
         }
-        let now = context::in_simulation(Core::now).unwrap_or_else(time::machine_nanos);
-        let (former, clock) = context::on_world(|world| {
+        let now = dispatch::in_simulation(Core::now).unwrap_or_else(time::machine_nanos);
+        let (former, clock) = dispatch::on_world(|world| {
             let mut nodes = world.nodes.lock();
             let node = nodes.get_mut(self.id);
             let former = node.clock;
@@ -334,7 +329,7 @@ impl Node {
             world.own_clocks.store(true, Ordering::SeqCst);
             (former, node.clock)
         });
-        context::in_simulation(|core| core.clock_changed(self.id, former, clock));
+        dispatch::in_simulation(|core| core.clock_changed(self.id, former, clock));
     }
 
     /// The node's disk, as its present life sees it.
@@ -344,7 +339,7 @@ impl Node {
     /// If the node is down.
     #[track_caller]
     pub fn disk(self) -> Disk {
-        if context::mode() == Mode::Real {
+        if mode() == Mode::Real {
             real::check(); // A thread that died with the node has no disk to ask for.
         }
         let life = self.present_life();
@@ -354,195 +349,15 @@ impl Node {
 
     #[track_caller]
     fn present_life(self) -> Result<Option<Life>, Down> {
-        context::on_world(|world| world.nodes.lock().life(self.id)).map(Some).ok_or(Down)
+        dispatch::on_world(|world| world.nodes.lock().life(self.id)).map(Some).ok_or(Down)
     }
 }
 
 impl fmt::Display for Node {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match context::with_world(|world| world.nodes.lock().name(self.id)) {
+        match dispatch::with_world(|world| world.nodes.lock().name(self.id)) {
             Some(name) => f.write_str(&name),
             None => write!(f, "node {}", self.id.0),
         }
-    }
-}
-
-/// Runs `call`, which uses the memory of a node, on a thread that does not belong to the
-/// node: a test can query a server in this way without a message.
-///
-/// ```
-/// use labsim::{Config, node::{self, Node}, simulate, sync::Mutex, thread, time::Duration};
-/// use std::sync::Arc;
-/// simulate(Config::seed(1), || {
-///     let server = Node::new("server");
-///     let pair = Arc::new(Mutex::observed((0, 0), |_, _| {}));
-///     let changed = Arc::clone(&pair);
-///     server.spawn("worker", move || {
-///         let mut pair = changed.lock();
-///         pair.0 += 1;
-///         server.crash();
-///         pair.1 += 1;
-///     });
-///     thread::sleep(Duration::from_millis(1));
-///     assert!(node::visit(|| *pair.lock()).is_err(), "nobody sees (1, 0)");
-/// }).result.unwrap();
-/// ```
-///
-/// # Errors
-///
-/// If `call` takes an [observed](crate::sync::Mutex::observed) lock that a thread held when it was
-/// killed. `call` ends there, and may have done part of its work. Threads that it has spawned do
-/// not end, nor does a wait for something that a dead thread would have done.
-pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
-    let outer = set_visiting(true);
-    let _restore = Finally(|| {
-        set_visiting(outer);
-    });
-    // Unwind safety: data of the node that `call` leaves half changed is not used again.
-    catch_unwind(AssertUnwindSafe(call)).map_err(|payload| match payload.downcast::<Crashed>() {
-        Ok(crashed) => *crashed,
-        Err(payload) => resume_unwind(payload),
-    })
-}
-
-/// The node that was [visited](visit) has crashed in the middle of a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Crashed;
-
-impl fmt::Display for Crashed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the node has crashed in the middle of a change")
-    }
-}
-
-impl std::error::Error for Crashed {}
-
-thread_local! {
-    /// Whether this OS thread visits a node. Simulated threads have this flag in their slots.
-    static VISITS: Cell<bool> = const { Cell::new(false) };
-}
-
-fn set_visiting(visits: bool) -> bool {
-    context::in_simulation(|core| core.set_visiting(visits)).unwrap_or_else(|| VISITS.replace(visits))
-}
-
-/// Unwinds the calling thread up to its [`visit`]. Returns if the thread is not in a visit, or must
-/// not unwind.
-#[cold]
-pub(crate) fn end_visit() {
-    let may_end = context::in_simulation(Core::may_end_visit);
-    if may_end.unwrap_or_else(|| VISITS.get() && !std::thread::panicking()) {
-        resume_unwind(Box::new(Crashed));
-    }
-}
-
-/// The node is down.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Down;
-
-#[derive(Debug, Default)]
-pub(crate) struct NodeTable {
-    nodes: Vec<NodeEntry>,
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct NodeEntry {
-    name: Arc<str>,
-    up: bool,
-    paused: bool,
-    clock: NodeClock,
-    life: u32,
-    start_delay: Range<Duration>,
-    threads_delayed: u64,
-    /// The stream that threads of this life draw from. Made at the first draw.
-    draws: Option<Stream>,
-}
-
-impl NodeEntry {
-    /// Begins the next life, unless the node is up. Returns whether it was.
-    fn begin_life(&mut self) -> bool {
-        if !self.up {
-            self.up = true;
-            self.life += 1;
-            self.draws = None;
-            return false;
-        }
-        true
-    }
-}
-
-impl NodeTable {
-    fn add(&mut self, name: Arc<str>) -> NodeId {
-        let id = NodeId(u32::try_from(self.nodes.len()).expect("4 billion nodes"));
-        self.nodes.push(NodeEntry { name, up: true, ..NodeEntry::default() });
-        id
-    }
-
-    #[track_caller]
-    fn get(&self, id: NodeId) -> &NodeEntry {
-        self.nodes.get(id.0 as usize).expect("a node of another world was used in this one")
-    }
-
-    #[track_caller]
-    fn get_mut(&mut self, id: NodeId) -> &mut NodeEntry {
-        self.nodes.get_mut(id.0 as usize).expect("a node of another world was used in this one")
-    }
-
-    #[track_caller]
-    pub(crate) fn name(&self, id: NodeId) -> Arc<str> {
-        Arc::clone(&self.get(id).name)
-    }
-
-    pub(crate) fn names(&self) -> Vec<String> {
-        self.nodes.iter().map(|node| node.name.to_string()).collect()
-    }
-
-    /// The node's present life, if it is up.
-    #[track_caller]
-    fn life(&self, id: NodeId) -> Option<Life> {
-        let node = self.get(id);
-        node.up.then_some(Life { node: id, number: node.life })
-    }
-
-    pub(crate) fn is_current(&self, life: Life) -> bool {
-        self.life(life.node) == Some(life)
-    }
-
-    fn take_down(&mut self, id: NodeId) -> Option<Life> {
-        let life = self.life(id);
-        let node = self.get_mut(id);
-        node.up = false;
-        node.paused = false;
-        life
-    }
-
-    /// Pauses or resumes. Returns the life concerned, if that changes anything.
-    fn change_paused(&mut self, id: NodeId, paused: bool) -> Option<Life> {
-        let life = self.life(id)?;
-        let former = std::mem::replace(&mut self.get_mut(id).paused, paused);
-        (former != paused).then_some(life)
-    }
-
-    pub(crate) fn clock(&self, id: NodeId) -> NodeClock {
-        self.get(id).clock
-    }
-
-    /// How late a thread that starts now takes its first step.
-    pub(crate) fn draw_start_delay(&mut self, seed: u64, id: NodeId) -> Duration {
-        let node = self.get_mut(id);
-        if node.start_delay.is_empty() {
-            return Duration::ZERO;
-        }
-        node.threads_delayed += 1;
-        Stream::new(seed, "thread start", u64::from(id.0), node.threads_delayed).between(node.start_delay.clone())
-    }
-
-    pub(crate) fn draw(&mut self, seed: u64, life: Life) -> u64 {
-        let node = self.get_mut(life.node);
-        let fresh = || Stream::new(seed, "node", u64::from(life.node.0), u64::from(life.number));
-        if node.life != life.number {
-            return fresh().next_u64(); // From a dying thread: must not advance the stream of the present life.
-        }
-        node.draws.get_or_insert_with(fresh).next_u64()
     }
 }

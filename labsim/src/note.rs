@@ -7,14 +7,13 @@
 //! Boundary: stores lines. Whether they are shown, and how, is the caller's choice.
 
 use std::fmt;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
-use serde::{Deserialize, Serialize};
-
-use crate::context::{self, Mode};
-use crate::record;
+use crate::base::mode::{Mode, mode};
 use crate::sim::Core;
-use crate::world::World;
+use crate::{dispatch, record};
+
+pub use crate::base::note::Note;
 
 /// How many notes a run keeps; older ones are dropped.
 const NOTES_KEPT: usize = 1000;
@@ -43,30 +42,6 @@ macro_rules! note {
     };
 }
 
-/// One note.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Note {
-    /// When: virtual time, or the machine's in a real world.
-    pub at: Duration,
-    /// The node of the thread that wrote it.
-    pub node: Option<String>,
-    /// The thread that wrote it.
-    pub thread: String,
-    /// What it is about.
-    pub topic: String,
-    /// The text itself.
-    pub text: String,
-}
-
-impl fmt::Display for Note {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let micros = self.at.as_micros();
-        let node = self.node.as_deref().unwrap_or("-");
-        write!(f, "{:>4}.{:06} {node:<4} {:<14} ", micros / 1_000_000, micros % 1_000_000, self.thread)?;
-        write!(f, "{}: {}", self.topic, self.text)
-    }
-}
-
 /// Leaves a note. [`note!`](crate::note!) is the short way to call this.
 pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     let mut text = text.to_string();
@@ -75,18 +50,18 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
         text.truncate(end);
         text.push_str(" ..");
     }
-    if context::in_simulation(Core::is_dying) == Some(true) {
+    if dispatch::in_simulation(Core::is_dying) == Some(true) {
         return; // A note by a destructor of a dead thread would mislead.
     }
     let note = Note {
-        at: context::elapsed(),
-        node: context::with_world(World::node_name).flatten(),
-        thread: context::thread_name(),
+        at: dispatch::elapsed(),
+        node: dispatch::node_name(),
+        thread: dispatch::thread_name(),
         topic: topic.to_owned(),
         text,
     };
     record::emit("note", || vec![("topic", note.topic.clone().into()), ("text", note.text.clone().into())]);
-    match context::mode() {
+    match mode() {
         Mode::Outside => {
             let note = Note { at: UNIX_EPOCH.elapsed().unwrap_or_default(), ..note };
             let mut unheard = Some(note);
@@ -95,7 +70,7 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
                 eprintln!("{note}");
             }
         }
-        Mode::Simulated | Mode::Real => context::on_world(|world| {
+        Mode::Simulated | Mode::Real => dispatch::on_world(|world| {
             let mut notes = world.notes.lock();
             if notes.len() == NOTES_KEPT {
                 notes.pop_front();

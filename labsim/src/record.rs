@@ -36,141 +36,20 @@
 //!
 //! Boundary: keeps events. Kinds that other crates emit are defined there.
 
-use std::borrow::Cow;
 use std::panic::Location;
-use std::sync::Arc;
-use std::time::Duration;
 
-use serde::{Serialize, Serializer};
-
-use crate::context::{self, Finally};
-use crate::node::NodeId;
+use crate::base::ids::NodeId;
+use crate::base::unwinding::OnDrop;
+use crate::dispatch;
 use crate::sim::{self, Causes};
 
-mod store;
-
-pub use crate::context::is_dying;
-
-pub(crate) use self::store::{Recorder, fields_of};
-
-/// Something that happened in a run.
-#[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Event {
-    /// From 1 on, without gaps in the whole run. Dropped events keep their numbers.
-    pub number: u64,
-    /// When, in virtual time. Serialized as `at_us`, microseconds.
-    #[serde(rename = "at_us", serialize_with = "as_micros")]
-    pub at: Duration,
-    /// The node of the thread.
-    pub node: Option<NodeId>,
-    /// The thread, as an index into [`Record::threads`].
-    pub thread: u32,
-    /// The kind of event, such as `write`.
-    pub kind: &'static str,
-    /// Numbers of earlier events, in ascending order.
-    pub causes: Vec<u64>,
-    /// Its other properties, by name. Serialized as a map.
-    #[serde(serialize_with = "as_map")]
-    pub fields: Vec<Field>,
-}
-
-/// The name of a field, and its value.
-pub type Field = (&'static str, Value);
-
-impl Event {
-    /// The value of the field `name`.
-    pub fn field(&self, name: &str) -> Option<&Value> {
-        self.fields.iter().find(|(known, _)| *known == name).map(|(_, value)| value)
-    }
-
-    /// The value of the field `name`, if it is a number.
-    pub fn number_of(&self, name: &str) -> Option<u64> {
-        match self.field(name)? {
-            Value::Number(number) => Some(*number),
-            _ => None,
-        }
-    }
-
-    /// The value of the field `name`, if it is a text.
-    pub fn text_of(&self, name: &str) -> Option<&str> {
-        match self.field(name)? {
-            Value::Text(text) => Some(text),
-            Value::Shared(text) => Some(text),
-            _ => None,
-        }
-    }
-}
-
-/// The value of a field. Serialized without a tag.
-#[derive(Clone, PartialEq, Debug, Serialize)]
-#[serde(untagged)]
-pub enum Value {
-    /// Nothing, as of a `None`.
-    Nothing,
-    /// True or false.
-    Flag(bool),
-    /// A count, an index, a size.
-    Number(u64),
-    /// A probability, or another fraction.
-    Fraction(f64),
-    /// A text.
-    Text(Cow<'static, str>),
-    /// A text that many events have: see [`place`].
-    #[serde(serialize_with = "as_text")]
-    Shared(Arc<str>),
-    /// Several numbers.
-    Numbers(Vec<u64>),
-    /// Several of anything.
-    List(Vec<Value>),
-    /// Fields of its own.
-    #[serde(serialize_with = "as_map")]
-    Fields(Vec<Field>),
-}
-
-/// How long an event is kept when there are too many.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Class {
-    /// The first ones to be dropped, the oldest first.
-    Detail,
-    /// Dropped, the oldest first, when no detail is left.
-    Normal,
-    /// Never dropped.
-    Milestone,
-}
-
-/// All that was recorded of a run, with its outcome.
-#[derive(Clone, PartialEq, Default, Debug, Serialize)]
-pub struct Record {
-    /// In the order of their numbers.
-    pub events: Vec<Event>,
-    /// The threads that the events name.
-    pub threads: Vec<ThreadName>,
-    /// The name of each node, by its number.
-    pub nodes: Vec<String>,
-    /// How many events were dropped, because there were too many.
-    pub dropped: u64,
-}
-
-/// A thread of a record.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct ThreadName {
-    /// The name that it was spawned with.
-    pub name: Cow<'static, str>,
-    /// The node that it belongs to.
-    pub node: Option<NodeId>,
-}
-
-impl Record {
-    /// The event with that number, unless it was dropped.
-    pub fn event(&self, number: u64) -> Option<&Event> {
-        self.events.binary_search_by_key(&number, |event| event.number).ok().map(|at| &self.events[at])
-    }
-}
+pub use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
+pub use crate::dispatch::is_dying;
 
 /// True if this run is recorded. Never in a real world.
 #[inline]
 pub fn is_on() -> bool {
-    context::in_simulation(|core| core.config.record) == Some(true)
+    dispatch::in_simulation(|core| core.config.record) == Some(true)
 }
 
 /// Adds an event, caused by the calling thread's last one. Returns its number; 0 if
@@ -214,7 +93,7 @@ pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> V
     if !is_on() || sim::with(sim::Core::has_failed) {
         return 0;
     }
-    if !context::is_dying() {
+    if !dispatch::is_dying() {
         return emit_caused_by(kind, causes, fields);
     }
     let causes = [causes, &[last()]].concat();
@@ -223,7 +102,7 @@ pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> V
 }
 
 fn write(class: Class, kind: &'static str, causes: Causes<'_>, fields: impl FnOnce() -> Vec<Field>) -> u64 {
-    if !is_on() || context::is_dying() {
+    if !is_on() || dispatch::is_dying() {
         return 0;
     }
     let fields = fields();
@@ -236,14 +115,14 @@ fn write(class: Class, kind: &'static str, causes: Causes<'_>, fields: impl FnOn
 pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     if number != 0 && is_on() {
         let fields = fields();
-        context::on_world(|world| world.record.lock().amend(number, fields));
+        dispatch::on_world(|world| world.record.lock().amend(number, fields));
     }
 }
 
 /// Sets how long an event is kept. Does nothing if there is no such event.
 pub fn set_class(number: u64, class: Class) {
     if number != 0 && is_on() {
-        context::on_world(|world| world.record.lock().set_class(number, class));
+        dispatch::on_world(|world| world.record.lock().set_class(number, class));
     }
 }
 
@@ -256,7 +135,7 @@ pub fn last() -> u64 {
 /// A place in the source as the value of a field, `file:line:column`, which many events share.
 /// [`Value::Nothing`] if nothing is recorded.
 pub fn place(place: &'static Location<'static>) -> Value {
-    if is_on() { context::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
+    if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
 /// Runs `waits` without events for the timers that end its waits, or for its waits for locks: for a
@@ -267,7 +146,7 @@ pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     }
     let set_quiet = |quiet| sim::with(|core| core.set_quiet(quiet));
     let outer = set_quiet(true);
-    let _restore = Finally(|| {
+    let _restore = OnDrop(|| {
         set_quiet(outer);
     });
     waits()
@@ -276,52 +155,8 @@ pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
 /// Records a crash, restart, pause or resume of a node.
 pub(crate) fn machine(kind: &'static str, node: NodeId) {
     let target = || {
-        let is_own = context::life().is_some_and(|life| life.node == node);
+        let is_own = dispatch::life().is_some_and(|life| life.node == node);
         if is_own { Vec::new() } else { vec![("target", node.into())] }
     };
     emit_as(Class::Milestone, kind, target);
-}
-
-fn as_map<S: Serializer>(fields: &[Field], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_map(fields.iter().map(|(name, value)| (name, value)))
-}
-
-fn as_text<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(text)
-}
-
-/// Exact to the nanosecond for the first eleven days.
-fn as_micros<S: Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_f64(time.as_nanos() as f64 / 1000.0)
-}
-
-macro_rules! value_from {
-    ($($type:ty, $value:ident => $made:expr;)+) => {
-        $(impl From<$type> for Value {
-            fn from($value: $type) -> Self {
-                $made
-            }
-        })+
-    };
-}
-
-value_from! {
-    bool, flag => Self::Flag(flag);
-    u64, number => Self::Number(number);
-    u32, number => Self::Number(number.into());
-    usize, number => Self::Number(number as u64);
-    f64, fraction => Self::Fraction(fraction);
-    &'static str, text => Self::Text(Cow::Borrowed(text));
-    String, text => Self::Text(Cow::Owned(text));
-    Cow<'static, str>, text => Self::Text(text);
-    Vec<u64>, numbers => Self::Numbers(numbers);
-    Vec<Value>, values => Self::List(values);
-    Vec<Field>, fields => Self::Fields(fields);
-    NodeId, node => Self::Number(node.0.into());
-}
-
-impl<V: Into<Value>> From<Option<V>> for Value {
-    fn from(value: Option<V>) -> Self {
-        value.map_or(Self::Nothing, Into::into)
-    }
 }

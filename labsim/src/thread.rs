@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::context::{self, Life, Mode};
-use crate::node::Down;
-use crate::sim::{self, CallSite, NewThread, ThreadKey, Why};
+use crate::base::ids::{CallSite, Down, Life};
+use crate::base::mode::{Mode, mode};
+use crate::sim::{self, NewThread, ThreadKey, Why};
 use crate::sync::opaque;
-use crate::{real, time};
+use crate::{dispatch, real, time};
 
 mod scope;
 
@@ -43,7 +43,7 @@ pub fn spawn<T: Send + 'static>(
     name: impl Into<Cow<'static, str>>,
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    spawn_in(Ok(context::life()), Duration::ZERO, name.into(), Location::caller(), boxed(body))
+    spawn_in(Ok(dispatch::life()), Duration::ZERO, name.into(), Location::caller(), boxed(body))
 }
 
 /// Starts a thread that belongs to no node, even if the caller does.
@@ -81,14 +81,14 @@ pub(crate) fn spawn_in<T: Send + 'static>(
     let store = Arc::clone(&result);
     let body = move || {
         let ended = run_body(place, || {
-            if context::mode() == Mode::Real {
+            if mode() == Mode::Real {
                 real::begin(delay);
             }
             body()
         });
         *store.lock() = Some(ended);
     };
-    let end = match context::mode() {
+    let end = match mode() {
         Mode::Simulated => sim::with(|core| {
             let delay_nanos = u64::try_from(delay.as_nanos()).unwrap_or(u64::MAX);
             let key = core.spawn(NewThread { name, life, delay_nanos, place }, body);
@@ -109,16 +109,16 @@ pub(crate) fn spawn_in<T: Send + 'static>(
 /// Takes the step of a spawn, and draws by how much the node delays the thread's first step. `None`
 /// if its life is over, or the caller's.
 fn prepare(life: Option<Life>, place: CallSite) -> Option<Duration> {
-    context::step(place);
-    if context::mode() == Mode::Simulated {
+    dispatch::step(place);
+    if mode() == Mode::Simulated {
         // A dead thread starts nothing, and nothing starts in a dead life: other
         // threads have run since the life was looked up.
-        let is_over = life.is_some_and(|life| !context::on_world(|world| world.is_current(life)));
+        let is_over = life.is_some_and(|life| !dispatch::on_world(|world| world.is_current(life)));
         if sim::with(|core| core.is_muted(place)) || is_over {
             return None;
         }
     }
-    let draw = |life: Life| context::on_world(|world| world.nodes.lock().draw_start_delay(world.seed, life.node));
+    let draw = |life: Life| dispatch::on_world(|world| world.nodes.lock().draw_start_delay(world.seed, life.node));
     Some(life.map_or(Duration::ZERO, draw))
 }
 
@@ -127,7 +127,7 @@ fn prepare(life: Option<Life>, place: CallSite) -> Option<Duration> {
 fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T> {
     let ended = catch_unwind(AssertUnwindSafe(body));
     if let Err(payload) = &ended {
-        match context::mode() {
+        match mode() {
             Mode::Simulated => sim::with(|core| core.report_silent_panic(payload.as_ref(), place)),
             Mode::Real => real::report_silent_panic(payload.as_ref(), place),
             Mode::Outside => {}
@@ -189,7 +189,7 @@ impl<T> JoinHandle<T> {
     #[track_caller]
     pub fn is_finished(&self) -> bool {
         let place = Location::caller();
-        context::step(place);
+        dispatch::step(place);
         match &self.end {
             End::Simulated(key) => sim::inside(place, |core| core.is_finished(*key)),
             End::Real(ended) => ended.is_over(),
@@ -203,7 +203,7 @@ impl<T> JoinHandle<T> {
 #[track_caller]
 fn assert_outside() {
     assert!(
-        context::mode() != Mode::Simulated,
+        mode() != Mode::Simulated,
         "a thread from outside of this simulation was joined or unparked in it; spawn it inside"
     );
 }
@@ -226,12 +226,12 @@ enum Handle {
 
 /// The calling thread.
 pub fn current() -> Thread {
-    let handle = match context::mode() {
+    let handle = match mode() {
         Mode::Simulated => Handle::Simulated(sim::with(sim::Core::current_key)),
         Mode::Real => Handle::Real(real::parker()),
         Mode::Outside => Handle::Outside(std::thread::current()),
     };
-    Thread { handle, name: context::thread_name() }
+    Thread { handle, name: dispatch::thread_name() }
 }
 
 impl Thread {
@@ -278,7 +278,7 @@ pub fn park_timeout(timeout: Duration) {
 }
 
 fn park_until(timeout: Option<Duration>, place: CallSite) {
-    match context::mode() {
+    match mode() {
         Mode::Simulated => sim::with(|core| {
             core.point(place);
             if !core.is_muted(place) {
@@ -300,7 +300,7 @@ fn park_until(timeout: Option<Duration>, place: CallSite) {
 #[track_caller]
 pub fn sleep(duration: Duration) {
     let place = Location::caller();
-    match context::mode() {
+    match mode() {
         Mode::Simulated => sim::with(|core| {
             if core.is_muted(place) {
                 return;
@@ -328,7 +328,7 @@ pub fn sleep_until(deadline: time::Instant) {
 #[track_caller]
 pub fn yield_now() {
     let place = Location::caller();
-    match context::mode() {
+    match mode() {
         Mode::Simulated => sim::with(|core| core.yield_now(place)),
         Mode::Real | Mode::Outside => {
             real::check();

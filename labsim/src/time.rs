@@ -23,10 +23,11 @@ use std::hash::{Hash, Hasher};
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::sync::OnceLock;
 
-pub use std::time::Duration;
-
-use crate::context::{self, Mode};
+use crate::base::clock::Seconds;
+use crate::base::mode::{Mode, mode};
 use crate::real;
+
+pub use std::time::Duration;
 
 /// A moment. In a simulation: virtual time since the run began.
 ///
@@ -60,7 +61,7 @@ impl Instant {
     #[inline]
     #[track_caller]
     pub fn now() -> Self {
-        match context::mode() {
+        match mode() {
             Mode::Simulated => {
                 let place = std::panic::Location::caller();
                 Self::at(crate::sim::with(|core| {
@@ -239,8 +240,7 @@ impl Sub for Instant {
 /// shown later than it was.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let millis = self.nanos / 1_000_000;
-        write!(f, "{}.{:03}s", millis / 1000, millis % 1000)
+        Seconds(self.nanos).fmt(f)
     }
 }
 

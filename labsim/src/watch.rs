@@ -9,42 +9,17 @@
 use std::any::{Any, TypeId};
 use std::cell::LazyCell;
 use std::sync::Arc;
-use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::context::{self, Mode};
-use crate::disk::Written;
-use crate::node::NodeId;
-use crate::outcome::{Failure, FailureKind};
-use crate::{real, sim};
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::NodeId;
+use crate::base::mode::{Mode, mode};
+use crate::sim::{self, Core};
+use crate::world::watchers::Listener;
+use crate::{dispatch, real};
 
-/// When something was published, and on which node.
-#[derive(Clone, Debug)]
-pub struct Seen {
-    /// Virtual time, or the machine's in a real world.
-    pub at: Duration,
-    /// The node of the publishing thread; a test's own threads have none.
-    pub node: Option<NodeId>,
-}
-
-type Listener = Arc<Mutex<dyn FnMut(&Seen, &dyn Any) + Send>>;
-
-/// Called at each write and sync of the disks of a world.
-pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
-
-/// The listeners of a world, each with its type, and the observers of its disks.
-#[derive(Default)]
-pub(crate) struct WatchTable {
-    listeners: Vec<(TypeId, Listener)>,
-    pub(crate) disks: Vec<DiskObserver>,
-}
-
-impl WatchTable {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.listeners.is_empty() && self.disks.is_empty()
-    }
-}
+pub use crate::world::watchers::Seen;
 
 /// Calls `listener` with every `V` that is published in this world from now on.
 ///
@@ -73,7 +48,7 @@ impl WatchTable {
 #[track_caller]
 pub fn subscribe<V: 'static>(listener: impl FnMut(&Seen, &V) + Send + 'static) {
     let entry = entry(listener);
-    context::on_world(|world| world.watchers.lock().listeners.push(entry));
+    dispatch::on_world(|world| world.watchers.lock().listeners.push(entry));
 }
 
 /// The listeners for threads that are in no world.
@@ -118,15 +93,15 @@ impl Watch {
                 let found = listeners.iter().filter(|(id, _)| *id == wanted).nth(nth);
                 found.map(|(_, listener)| Arc::clone(listener))
             };
-            context::with_world(|world| among(&world.watchers.lock().listeners))
+            dispatch::with_world(|world| among(&world.watchers.lock().listeners))
                 .unwrap_or_else(|| among(&OUTSIDE.lock()))
         };
         for listener in (0..).map_while(listener) {
             LazyCell::force(&value); // Before the listener is locked.
-            let seen = Seen { at: context::elapsed(), node: context::life().map(|life| life.node) };
+            let seen = Seen { at: dispatch::elapsed(), node: dispatch::life().map(|life| life.node) };
             // In a simulation no other thread runs while an observer does. So a locked listener
             // means that it has published itself.
-            let mut listener = match context::mode() {
+            let mut listener = match mode() {
                 Mode::Simulated => listener.try_lock().expect("a listener publishes; it must only listen"),
                 Mode::Real | Mode::Outside => listener.lock(),
             };
@@ -138,7 +113,7 @@ impl Watch {
 /// What the threads of `node` wait for, a line each, except those whose wait has a time-out. Costs
 /// no step; empty outside of simulations.
 pub fn waiting_threads(node: NodeId) -> Vec<String> {
-    context::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
+    dispatch::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
 }
 
 /// Fails the run: for code that watches it and has found an error.
@@ -153,14 +128,14 @@ pub fn waiting_threads(node: NodeId) -> Vec<String> {
 #[track_caller]
 pub fn fail(message: impl Into<String>, payload: impl Any + Send) {
     let place = std::panic::Location::caller();
-    if context::is_dying() {
+    if dispatch::is_dying() {
         return; // A failure in a destructor of a dead thread does not count.
     }
     // If an observer fails the run, the critical section that ends now is at fault.
-    let section = crate::sync::locks_held().last().map(ToString::to_string);
-    let here = Failure::here(FailureKind::Raised, message);
+    let section = dispatch::in_simulation(Core::locks_held).unwrap_or_default().last().map(ToString::to_string);
+    let here = dispatch::failure(FailureKind::Raised, message);
     let failure = Failure { payload: Some(Box::new(payload)), place: section, ..here };
-    match context::mode() {
+    match mode() {
         Mode::Simulated => sim::with(|core| {
             core.fail_with(failure);
             core.stop_here(place);

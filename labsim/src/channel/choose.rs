@@ -12,8 +12,9 @@
 //! Boundary: chooses an operation. Its channel carries it out; the public interface is in
 //! `select.rs`.
 
-use crate::sim::{CallSite, Core, WaitList, Waiter, Why};
-use crate::sync::OnDrop;
+use crate::base::ids::CallSite;
+use crate::base::unwinding::OnDrop;
+use crate::sim::{Core, WaitList, Waiter, Why};
 
 /// Which end of a channel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,14 +7,14 @@
 use crossbeam_channel::{Receiver, RecvTimeoutError, SendTimeoutError, Sender, select};
 
 use super::mode_outside;
-use crate::context::{self, Mode};
-use crate::real;
+use crate::base::mode::Mode;
 use crate::sync::Timeout;
+use crate::{dispatch, real};
 
 #[track_caller]
 pub(super) fn send<T>(tx: &Sender<T>, message: T, timeout: Timeout) -> Result<(), SendTimeoutError<T>> {
     let is_real = mode_outside() == Mode::Real;
-    context::check();
+    dispatch::check();
     match timeout {
         Timeout::Zero => select! {
             send(tx, message) -> sent => Ok(sent?),
@@ -36,7 +36,7 @@ pub(super) fn send<T>(tx: &Sender<T>, message: T, timeout: Timeout) -> Result<()
 #[track_caller]
 pub(super) fn receive<T>(rx: &Receiver<T>, timeout: Timeout) -> Result<T, RecvTimeoutError> {
     let is_real = mode_outside() == Mode::Real;
-    context::check();
+    dispatch::check();
     match timeout {
         Timeout::Zero => select! {
             recv(rx) -> received => Ok(received?),

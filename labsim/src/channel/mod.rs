@@ -19,14 +19,15 @@ use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::simulated::Channel;
+use crate::base::mode::{Mode, mode};
+use crate::sync::{Timeout, opaque};
+use crate::time::Instant;
+use crate::{dispatch, sim};
+
 #[doc(inline)]
 pub use crate::select;
 pub use crossbeam_channel::{RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError};
-
-use crate::context::{self, Mode};
-use crate::sim;
-use crate::sync::{Timeout, opaque};
-use crate::time::Instant;
 
 mod choose;
 mod iter;
@@ -39,7 +40,6 @@ mod timers;
 
 pub use self::iter::{IntoIter, Iter, TryIter};
 pub use self::select::{Select, SelectTimeoutError, SelectedOperation, TrySelectError};
-use self::simulated::Channel;
 pub use self::timers::{after, at, never, tick};
 
 /// A channel that holds any number of messages: `send` never waits.
@@ -55,7 +55,7 @@ pub use self::timers::{after, at, never, tick};
 /// ```
 #[track_caller]
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
-    match context::mode() {
+    match mode() {
         Mode::Simulated => simulated(None),
         Mode::Real | Mode::Outside => real_ends(crossbeam_channel::unbounded()),
     }
@@ -79,7 +79,7 @@ pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
 /// ```
 #[track_caller]
 pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
-    match context::mode() {
+    match mode() {
         Mode::Simulated => simulated(Some(capacity)),
         Mode::Real | Mode::Outside => real_ends(crossbeam_channel::bounded(capacity)),
     }
@@ -98,7 +98,7 @@ fn real_ends<T>((tx, rx): (crossbeam_channel::Sender<T>, crossbeam_channel::Rece
 /// The caller's world, for an end that was made outside of simulations.
 #[track_caller]
 fn mode_outside() -> Mode {
-    let mode = context::mode();
+    let mode = mode();
     assert!(mode != Mode::Simulated, "{MADE_OUTSIDE}");
     mode
 }
@@ -173,7 +173,7 @@ impl<T> Sender<T> {
     /// How many messages wait to be received.
     #[track_caller]
     pub fn len(&self) -> usize {
-        context::step(Location::caller());
+        dispatch::step(Location::caller());
         match &self.0 {
             SenderKind::Simulated(channel) => channel.len(Location::caller()),
             SenderKind::Real(tx) => tx.len(),
@@ -261,7 +261,7 @@ impl<T> Receiver<T> {
     /// How many messages wait to be received.
     #[track_caller]
     pub fn len(&self) -> usize {
-        context::step(Location::caller());
+        dispatch::step(Location::caller());
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.len(Location::caller()),
             ReceiverKind::Real(rx) => rx.len(),
@@ -344,7 +344,7 @@ impl<T> Drop for Sender<T> {
         let is_last = queue.senders == 0;
         drop(queue);
         // Dropped elsewhere, once its simulation is over, it wakes no thread.
-        if is_last && context::mode() == Mode::Simulated {
+        if is_last && mode() == Mode::Simulated {
             sim::with(|core| channel.receivers_waiting.wake_all(core));
         }
     }
@@ -362,7 +362,7 @@ impl<T> Drop for Receiver<T> {
         // end included, so they are dropped when nothing is locked.
         let unread = std::mem::take(&mut queue.messages);
         drop(queue);
-        if context::mode() == Mode::Simulated {
+        if mode() == Mode::Simulated {
             sim::with(|core| {
                 channel.senders_waiting.wake_all(core);
                 channel.wake_offering(core);

@@ -18,8 +18,10 @@ use crossbeam_channel::SendTimeoutError;
 
 use super::choose::{Claim, Selectable, Side};
 use super::simulated::{Channel, Queue};
-use crate::sim::{CallSite, Core, Waiter, Why};
-use crate::sync::{OnDrop, Timeout};
+use crate::base::ids::CallSite;
+use crate::base::unwinding::OnDrop;
+use crate::sim::{Core, Waiter, Why};
+use crate::sync::Timeout;
 
 /// A sender and a receiver that exchange a message. It exists until the message is taken.
 pub(super) struct Meeting<T> {

@@ -13,15 +13,17 @@ use std::panic::Location;
 use std::time::Duration;
 
 use crossbeam_channel::{RecvError, SendError};
-pub use crossbeam_channel::{SelectTimeoutError, TrySelectError};
 
 use super::choose::{Claim, Operation, Side, choose};
 use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind, mode_outside};
-use crate::context::{self, Mode};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
 use crate::real;
-use crate::sim::{self, CallSite, Why};
+use crate::sim::{self, Why};
 use crate::sync::Timeout;
 use crate::time::Instant;
+
+pub use crossbeam_channel::{SelectTimeoutError, TrySelectError};
 
 /// An end of a channel, of whatever type its messages are.
 pub(super) trait End {
@@ -150,7 +152,7 @@ impl<'a> Select<'a> {
     }
 
     fn run(&mut self, timeout: Timeout, place: CallSite) -> Option<SelectedOperation<'_>> {
-        match context::mode() {
+        match mode() {
             Mode::Simulated => self.run_simulated(timeout, place),
             Mode::Real | Mode::Outside => self.run_outside(timeout),
         }
@@ -285,7 +287,7 @@ impl Drop for SelectedOperation<'_> {
         let Some(state) = self.state.take() else { return };
         match state {
             State::Simulated(end, claim) => {
-                if context::mode() == Mode::Simulated
+                if mode() == Mode::Simulated
                     && let Some(operation) = end.operation(None)
                 {
                     sim::with(|core| operation.target.unclaim(core, operation.side, claim));

@@ -12,8 +12,9 @@ use parking_lot::Mutex;
 
 use super::choose::{Claim, Operation, Selectable, Side, choose};
 use super::rendezvous::Meeting;
-use crate::outcome::FailureKind;
-use crate::sim::{self, CallSite, Core, Home, WaitList, Waiter, Why};
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
+use crate::sim::{self, Core, Home, WaitList, Waiter, Why};
 use crate::sync::{Timeout, wait_in};
 use crate::time::Instant;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::simulated::{Channel, Clock};
 use super::{Receiver, ReceiverKind};
-use crate::context::{self, Mode};
+use crate::base::mode::{Mode, mode};
 use crate::time::Instant;
 
 /// A receiver that brings one message, `duration` from now: the moment that it
@@ -39,7 +39,7 @@ pub fn after(duration: Duration) -> Receiver<Instant> {
 /// If `moment` is one of another clock: see [`Instant`].
 #[track_caller]
 pub fn at(moment: Instant) -> Receiver<Instant> {
-    match context::mode() {
+    match mode() {
         Mode::Simulated => timer(moment, None),
         Mode::Real | Mode::Outside => match moment.to_std() {
             Some(moment) => Receiver(ReceiverKind::RealTimer(crossbeam_channel::at(moment), |moment| moment)),
@@ -65,7 +65,7 @@ pub fn at(moment: Instant) -> Receiver<Instant> {
 /// ```
 #[track_caller]
 pub fn tick(duration: Duration) -> Receiver<Instant> {
-    match context::mode() {
+    match mode() {
         Mode::Simulated => match Instant::now().checked_add(duration) {
             Some(first) => timer(first, Some(duration)),
             None => never(),
@@ -81,7 +81,7 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
 /// a selection that is switched off.
 #[track_caller]
 pub fn never<T>() -> Receiver<T> {
-    match context::mode() {
+    match mode() {
         // It counts a sender, which is never gone, and never sends.
         Mode::Simulated => Receiver(ReceiverKind::Simulated(Channel::new(Some(0), None))),
         Mode::Real | Mode::Outside => Receiver(ReceiverKind::Real(crossbeam_channel::never())),

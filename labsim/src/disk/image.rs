@@ -2,50 +2,10 @@
 //!
 //! Boundary: durable bytes. How they became durable is in `disk.rs`.
 
-use std::collections::BTreeMap;
-use std::fmt;
-use std::sync::Arc;
-
-use super::{Disk, DiskEntry};
-use crate::context;
-use crate::node::NodeId;
-
-/// The durable files of a disk at some moment. Clones share the bytes, and so do
-/// images of one disk, as far as its files have stayed the same.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub struct Image {
-    pub(super) files: Arc<BTreeMap<String, Arc<Vec<u8>>>>,
-}
-
-impl Image {
-    /// The bytes of a file, if there is one.
-    pub fn read(&self, file: &str) -> Option<&[u8]> {
-        self.files.get(file).map(|bytes| bytes.as_slice())
-    }
-
-    /// The files, in the order of their names.
-    pub fn files(&self) -> impl Iterator<Item = (&str, &[u8])> {
-        self.files.iter().map(|(name, bytes)| (name.as_str(), bytes.as_slice()))
-    }
-
-    /// True if it has no file.
-    pub fn is_empty(&self) -> bool {
-        self.files.is_empty()
-    }
-}
-
-impl<N: Into<String>, B: Into<Arc<[u8]>>> FromIterator<(N, B)> for Image {
-    fn from_iter<I: IntoIterator<Item = (N, B)>>(files: I) -> Self {
-        let files = files.into_iter().map(|(name, bytes)| (name.into(), Arc::new(bytes.into().to_vec())));
-        Self { files: Arc::new(files.collect()) }
-    }
-}
-
-impl fmt::Debug for Image {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_map().entries(self.files().map(|(name, bytes)| (name, bytes.len()))).finish()
-    }
-}
+use super::Disk;
+use crate::base::ids::NodeId;
+use crate::dispatch;
+use crate::world::image::Image;
 
 /// What a crash now would leave of a node's disk, whether the node is up or not. This
 /// is no step, and may be called from any thread of the world, an observer included.
@@ -58,7 +18,7 @@ impl fmt::Debug for Image {
 /// Outside of a world.
 #[track_caller]
 pub fn image_of(node: NodeId) -> Image {
-    context::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
+    dispatch::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
 }
 
 /// Counts the syncs of a node's disk that made something durable: as long as it stays the same, so
@@ -69,7 +29,7 @@ pub fn image_of(node: NodeId) -> Image {
 /// Outside of a world.
 #[track_caller]
 pub fn version_of(node: NodeId) -> u64 {
-    context::on_world(|world| world.disks.lock().get(&node).map_or(0, |disk| disk.version))
+    dispatch::on_world(|world| world.disks.lock().get(&node).map_or(0, |disk| disk.version))
 }
 
 impl Disk {
@@ -129,18 +89,9 @@ impl Disk {
     /// ```
     #[track_caller]
     pub fn restore(&self, image: &Image) {
-        if context::is_dying() {
+        if dispatch::is_dying() {
             return;
         }
         self.with(|disk| disk.restore(image));
-    }
-}
-
-impl DiskEntry {
-    fn restore(&mut self, image: &Image) {
-        self.durable = image.clone();
-        self.files = image.files().map(|(name, bytes)| (name.to_owned(), bytes.to_vec())).collect();
-        self.kept.clear();
-        self.version += 1;
     }
 }

@@ -18,10 +18,11 @@ use crossbeam_channel::{Receiver, Sender, TryRecvError};
 use parking_lot::Mutex;
 
 use super::wait::Parker;
-use crate::clock::NodeClock;
-use crate::context::{self, Finally, Life, Mode};
-use crate::outcome::Failure;
-use crate::sim::Dying;
+use crate::base::clock::NodeClock;
+use crate::base::failure::Failure;
+use crate::base::ids::Life;
+use crate::base::mode::{Mode, set_mode};
+use crate::base::unwinding::{Dying, OnDrop};
 use crate::world::World;
 
 thread_local! {
@@ -168,7 +169,7 @@ pub(crate) fn stay<R>(result: R) -> R {
 /// Runs an observer of a lock: a pause takes effect after it.
 pub(crate) fn observe(observer: impl FnOnce()) {
     OBSERVING.set(OBSERVING.get() + 1);
-    let _restore = Finally(|| OBSERVING.set(OBSERVING.get() - 1));
+    let _restore = OnDrop(|| OBSERVING.set(OBSERVING.get() - 1));
     observer();
 }
 
@@ -267,11 +268,11 @@ fn reins_of(life: Life) -> Arc<Reins> {
 
 pub(super) fn enter(thread: RealThread) {
     CURRENT.with_borrow_mut(|current| *current = Some(thread));
-    context::set_mode(Mode::Real);
+    set_mode(Mode::Real);
 }
 
 pub(super) fn leave() {
-    context::set_mode(Mode::Outside);
+    set_mode(Mode::Outside);
     let thread = CURRENT.with_borrow_mut(Option::take);
     drop(thread);
 }

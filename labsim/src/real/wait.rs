@@ -11,7 +11,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError};
 use parking_lot::Mutex;
 
 use super::lives::{cancellation, check, die, is_dead, is_paused, stay_while_paused, with};
-use crate::context::{self, Mode};
+use crate::base::mode::{Mode, mode};
 
 /// The end of an OS thread, to be waited for.
 pub(crate) struct Ended {
@@ -21,7 +21,7 @@ pub(crate) struct Ended {
 
 impl Ended {
     pub(crate) fn wait(&self) {
-        if context::mode() != Mode::Real {
+        if mode() != Mode::Real {
             let _ = self.gone.recv();
             return;
         }

@@ -5,9 +5,10 @@
 use super::causes::Causes;
 use super::core::{Core, Held, Why};
 use super::table::{Slot, Status};
-use crate::context::Life;
-use crate::outcome::Failure;
-use crate::record::{Class, Field, Value, fields_of};
+use crate::base::event::{Class, Field, Value};
+use crate::base::failure::Failure;
+use crate::base::ids::Life;
+use crate::world::recorder::fields_of;
 
 /// The most threads that the event lists.
 const THREADS_MAX: usize = 100;

@@ -10,8 +10,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::core::{CallSite, Core};
-use crate::outcome::FailureKind;
+use super::core::Core;
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
 
 /// How many samples a verdict takes.
 const SAMPLES: u32 = 4000;

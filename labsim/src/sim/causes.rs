@@ -7,11 +7,11 @@
 
 use std::time::Duration;
 
-use super::core::{CallSite, Core, Why};
+use super::core::{Core, Why};
 use super::table::Schedule;
 use super::waiters::Waiter;
-use crate::context::Life;
-use crate::record::{Class, Event, Field, ThreadName, Value};
+use crate::base::event::{Class, Event, Field, ThreadName, Value};
+use crate::base::ids::{CallSite, Life};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {

@@ -18,16 +18,15 @@ use super::busy::Samples;
 use super::order::LockOrder;
 use super::table::Schedule;
 use super::watchdog::{Ended, Pulse};
-use crate::clock::nanos;
-use crate::context::Life;
-use crate::outcome::{Config, Failure, FailureKind, Preemption, RawStack, Trace};
-use crate::rand::Stream;
-use crate::record::Field;
-use crate::record::Recorder;
+use crate::base::clock::nanos;
+use crate::base::config::{Config, Preemption};
+use crate::base::event::Field;
+use crate::base::failure::{Failure, FailureKind, RawStack};
+use crate::base::ids::{CallSite, Life};
+use crate::base::outcome::Trace;
+use crate::base::stream::Stream;
 use crate::world::World;
-
-/// The source location of a call into labsim, by `Location::caller`, kept for reports.
-pub(crate) type CallSite = &'static Location<'static>;
+use crate::world::recorder::Recorder;
 
 /// Why a thread waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -356,10 +355,16 @@ impl Core {
 
     // Failure.
 
+    /// A failure of the running thread, now.
+    pub(super) fn failure(&self, kind: FailureKind, message: String) -> Failure {
+        let node = self.life().map(|life| self.world.name_if_free(life.node));
+        Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now.get()), self.current_name()) }
+    }
+
     /// Records a failure of the running thread, and that the run is over.
     pub(crate) fn fail(&self, kind: FailureKind, message: String, place: Option<CallSite>) {
         let place = place.map(ToString::to_string);
-        self.fail_with(Failure { place, ..Failure::here(kind, message) });
+        self.fail_with(Failure { place, ..self.failure(kind, message) });
     }
 
     pub(crate) fn fail_with(&self, failure: Failure) {

@@ -15,17 +15,15 @@
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use super::core::{CallSite, Core, Why};
+use super::core::{Core, Why};
 use super::ending;
 use super::spawn::NewThread;
 use super::table::{Schedule, Status, ThreadKey};
 use super::watchdog::Fate;
-use crate::context::{Finally, Life};
-use crate::outcome::{Failure, FailureKind};
-
-/// The panic payload that unwinds a dead thread. If the program catches it, the thread is unwound
-/// again at its next call into labsim.
-pub(crate) struct Dying;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::{CallSite, Life};
+use crate::base::stack;
+use crate::base::unwinding::{self, Dying, OnDrop};
 
 /// How many calls a destructor may make while its thread unwinds.
 const UNWINDING_STEPS_MAX: u32 = 100_000;
@@ -195,7 +193,7 @@ impl Core {
     /// Runs an observer: no other thread runs until it has returned.
     pub(crate) fn observe(&self, observer: impl FnOnce()) {
         let outer = self.observing.replace(true);
-        let _restore = Finally(|| self.observing.set(outer));
+        let _restore = OnDrop(|| self.observing.set(outer));
         observer();
     }
 
@@ -285,7 +283,7 @@ impl Core {
         if payload.is::<Dying>() || self.dying.get() || self.world.has_failed() {
             return;
         }
-        self.fail(FailureKind::Panic, crate::panics::silent(payload, spawned), None);
+        self.fail(FailureKind::Panic, unwinding::silent(payload, spawned), None);
     }
 
     /// Ends the run from within the running thread. Its threads are never unwound, and its OS
@@ -318,8 +316,8 @@ impl Core {
     }
 
     fn fail_outside(&self, message: String) {
-        let addresses = crate::stack::addresses();
-        self.fail_with(Failure { addresses, ..Failure::here(FailureKind::OutsideWorld, message) });
+        let addresses = stack::addresses();
+        self.fail_with(Failure { addresses, ..self.failure(FailureKind::OutsideWorld, message) });
     }
 
     pub(super) fn send_failure(&self, message: &str) {

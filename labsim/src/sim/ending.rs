@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use super::crash::park_for_ever;
 use super::signals;
 use super::watchdog::is_traced;
-use crate::outcome::Failure;
+use crate::base::failure::Failure;
 
 /// See [`Outcome::fatal`](crate::Outcome::fatal).
 const END_WITHIN: Duration = Duration::from_secs(5);

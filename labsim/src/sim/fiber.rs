@@ -15,7 +15,7 @@ use corosensei::stack::{DefaultStack, Stack as _};
 use corosensei::{Coroutine, CoroutineResult, Yielder};
 use parking_lot::Mutex;
 
-use crate::context::Finally;
+use crate::base::unwinding::OnDrop;
 
 /// How many stacks the process keeps for later runs: 256 MiB of address space
 /// at the usual size, of which only touched pages take memory.
@@ -85,7 +85,7 @@ impl Fiber {
     pub(super) fn resume(&mut self) -> bool {
         // Restored on every way out, also if the fiber's end throws.
         let (outer, limit) = (CURRENT.take(), LIMIT.replace(self.limit));
-        let _restore = Finally(|| {
+        let _restore = OnDrop(|| {
             CURRENT.set(outer);
             LIMIT.set(limit);
         });

@@ -14,14 +14,16 @@
 
 use std::any::Any;
 use std::cell::OnceCell;
-use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc;
 
-use crate::context::{self, Mode};
+use crate::base::config::Config;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode, set_mode};
+use crate::base::outcome::Outcome;
+use crate::base::unwinding;
 use crate::load;
-use crate::outcome::{Config, Failure, FailureKind, Outcome, Preemption};
-use crate::panics;
-use crate::thread;
 
 mod at_failure;
 mod busy;
@@ -49,8 +51,7 @@ mod waiters;
 mod watchdog;
 
 pub(crate) use self::causes::Causes;
-pub(crate) use self::core::{CallSite, Core, Home, Why};
-pub(crate) use self::crash::Dying;
+pub(crate) use self::core::{Core, Home, Why};
 pub use self::ending::exit;
 pub(crate) use self::spawn::NewThread;
 pub(crate) use self::table::ThreadKey;
@@ -73,51 +74,18 @@ pub(crate) fn with<R>(f: impl FnOnce(&Core) -> R) -> R {
 /// As [`with`], for objects that belong to a simulation. Panics if the calling thread is in none.
 #[inline]
 pub(crate) fn inside<R>(place: CallSite, f: impl FnOnce(&Core) -> R) -> R {
-    if context::mode() != Mode::Simulated {
+    if mode() != Mode::Simulated {
         panic!("an object that belongs to a simulation was used outside of it, at {place}");
     }
     with(f)
 }
 
-/// Runs `body` as the first thread of a simulated world.
-///
-/// Returns when `body` has returned, when anything in the world failed, or when a limit of `config`
-/// was passed, whichever comes first. Threads that are still alive are then unwound. The same
-/// `config` and the same program yield the same outcome, [`Outcome::hash`] included, on every
-/// machine.
-///
-/// ```
-/// use labsim::{Config, simulate, thread, time::Duration};
-/// let outcome = simulate(Config::seed(1), || {
-///     let sleeper = thread::spawn("sleeper", || thread::sleep(Duration::from_secs(60)));
-///     sleeper.join().unwrap();
-///     "a minute later"
-/// });
-/// assert_eq!(outcome.result.unwrap(), "a minute later");
-/// assert!(outcome.elapsed >= Duration::from_secs(60));
-/// ```
-///
-/// It may also be called inside a simulation, even by an observer: the outer simulation is stopped
-/// meanwhile, and does not notice (see [`Disk::restore`](crate::disk::Disk::restore) for an
-/// example). The CPU time counts as the outer one's.
-///
-/// # Panics
-///
-/// If `config` allows no thread, or has a preemption rate of one in 0.
-#[track_caller]
-pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
-    assert!(config.thread_limit > 0, "a thread limit of 0 leaves no room for the first thread");
-    assert!(config.preemption != Some(Preemption::OneIn(0)), "OneIn(0) is no rate; Never is one");
-    // Only this line depends on the body's type, and is compiled for each body.
-    simulate_boxed(config, thread::boxed(body), Location::caller())
-}
-
-fn simulate_boxed<T: Send + 'static>(
+pub(crate) fn simulate<T: Send + 'static>(
     config: Config,
     body: Box<dyn FnOnce() -> T + Send>,
     place: CallSite,
 ) -> Outcome<T> {
-    let is_nested = context::mode() == Mode::Simulated;
+    let is_nested = mode() == Mode::Simulated;
     let report = move |payload: &(dyn Any + Send)| with(|core| core.report_silent_panic(payload, place));
     Outcome::of(body, report, |body| nested::run_inside(place, || run(config, body, is_nested)))
 }
@@ -140,7 +108,6 @@ fn is_gone(gone: &mpsc::Receiver<()>, timeout: std::time::Duration) -> bool {
 }
 
 fn run(config: Config, body: Box<dyn FnOnce() + Send>, is_nested: bool) -> Outcome<()> {
-    panics::install_hook();
     signals::install();
     watchdog::start_watchdog();
     let (seed, patience) = (config.seed, config.stall_limit);
@@ -155,11 +122,11 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>, is_nested: bool) -> Outco
             CORE.with(|core| {
                 let core = core.get_or_init(|| Core::new(config, ended_tx));
                 let ran = catch_unwind(AssertUnwindSafe(|| core.run(body)));
-                context::set_mode(Mode::Outside);
+                set_mode(Mode::Outside);
                 if let Err(payload) = ran {
                     // The scheduler itself failed: a bug of this crate, or a limit of the configuration
                     // that does not allow the first thread.
-                    core.send_failure(&panics::message(payload.as_ref()));
+                    core.send_failure(&unwinding::message(payload.as_ref()));
                 }
                 core.pulse.end();
             });

@@ -10,13 +10,14 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::core::CallSite;
-use crate::context::{self, Finally, Mode};
-use crate::outcome::Outcome;
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode, set_mode};
+use crate::base::outcome::Outcome;
+use crate::base::unwinding::OnDrop;
 
 /// Makes a run. If the calling thread is in a simulation, that one waits meanwhile.
 pub(super) fn run_inside(place: CallSite, run: impl FnOnce() -> Outcome<()>) -> Outcome<()> {
-    if context::mode() != Mode::Simulated {
+    if mode() != Mode::Simulated {
         return run();
     }
     let outer = super::with(|core| {
@@ -28,10 +29,10 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce() -> Outcome<()>) -> 
     });
     let set_waiting = |waits| {
         outer.waits_for_another.store(waits, Ordering::Relaxed);
-        context::set_mode(if waits { Mode::Outside } else { Mode::Simulated });
+        set_mode(if waits { Mode::Outside } else { Mode::Simulated });
     };
     set_waiting(true);
-    let _back = Finally(|| set_waiting(false));
+    let _back = OnDrop(|| set_waiting(false));
     let inner = run();
     outer.account(&inner);
     inner

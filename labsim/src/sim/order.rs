@@ -23,11 +23,11 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write;
 
-use super::core::{CallSite, Core, Held};
-use crate::context::Life;
-use crate::outcome::{Failure, FailureKind};
-use crate::record::Value;
-use crate::time::Instant;
+use super::core::{Core, Held};
+use crate::base::clock::Seconds;
+use crate::base::event::Value;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::{CallSite, Life};
 
 /// How many acquisitions of one pair are remembered. A thread that repeats an acquisition counts
 /// once; a forgotten one is remembered again when it next occurs.
@@ -196,11 +196,11 @@ impl Core {
         text += "; under another schedule they wait for each other for ever";
         for (at, (name, acquisition)) in names.iter().zip(cycle).enumerate() {
             let (held, taken) = (LOCKS[at], LOCKS[(at + 1) % cycle.len()]);
-            let at = Instant::at(acquisition.nanos);
+            let at = Seconds(acquisition.nanos);
             let (first, second) = (acquisition.held.place, acquisition.taken.place);
             let _ = write!(text, "\n  {name} took {held} at {first} and then {taken} at {second}, at {at}");
         }
-        let failure = Failure { place: Some(place.to_string()), ..Failure::here(FailureKind::Deadlock, text) };
+        let failure = Failure { place: Some(place.to_string()), ..self.failure(FailureKind::Deadlock, text) };
         let thread =
             |one: &Acquisition| self.recorded_thread(&one.name, one.life, one.nanos, &[one.held, one.taken]).into();
         self.fail_with_fields(failure, || vec![("cycle", Value::List(cycle.iter().map(thread).collect()))]);

@@ -9,12 +9,11 @@
 
 use std::cmp::Reverse;
 
-use super::core::{CallSite, Core, Why};
+use super::core::{Core, Why};
 use super::table::{Schedule, Status};
 use super::waiters::Waiter;
-use crate::clock::NodeClock;
-use crate::context::Life;
-use crate::node::NodeId;
+use crate::base::clock::NodeClock;
+use crate::base::ids::{CallSite, Life, NodeId};
 
 /// What a pause and its end add to the run's hash.
 const PAUSED: u64 = 1 << 32;

@@ -10,19 +10,23 @@
 use std::borrow::Cow;
 use std::cmp::Reverse;
 
-use super::core::{CallSite, Core, Why};
+use super::core::{Core, Why};
 use super::fiber;
 use super::spawn::NewThread;
 use super::table::{Slot, Status};
 use super::watchdog::Fate;
-use crate::context::{self, Mode};
-use crate::outcome::{FailureKind, Preemption, TraceStep};
-use crate::time::Instant;
+use crate::base::clock::Seconds;
+use crate::base::config::Preemption;
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, set_mode};
+use crate::base::outcome::TraceStep;
+use crate::base::{stack, unwinding};
 
 impl Core {
     /// Runs the whole simulation, and reports how it ended.
     pub(super) fn run(&self, body: Box<dyn FnOnce()>) {
-        context::set_mode(Mode::Simulated);
+        set_mode(Mode::Simulated);
         let main = self.spawn(NewThread::of_the_world("main"), body);
         let main = main.expect("the first thread is below the limit").slot;
         while !self.stopping.get() {
@@ -37,7 +41,7 @@ impl Core {
             *self.stacks.borrow_mut() = self.collect_stacks();
         }
         self.tear_down();
-        context::set_mode(Mode::Outside);
+        set_mode(Mode::Outside);
         self.send_outcome(Fate::Ends);
     }
 
@@ -113,7 +117,7 @@ impl Core {
                 thread.fiber.take()
             };
             let mut fiber = fiber.expect("a thread that is not running has its fiber in its slot");
-            crate::panics::forget_nesting();
+            unwinding::forget_nesting();
             if fiber.resume() {
                 self.finish(slot, fiber);
                 self.unwind_dying_threads();
@@ -224,7 +228,7 @@ impl Core {
     pub(super) fn suspend(&self) {
         fiber::suspend();
         while self.showing_stack.get() {
-            *self.shown_stack.borrow_mut() = crate::stack::addresses();
+            *self.shown_stack.borrow_mut() = stack::addresses();
             fiber::suspend();
         }
         if self.dying.get() {
@@ -256,7 +260,7 @@ impl Core {
     #[cold]
     fn fail_limit(&self) {
         if self.now.get() > self.time_limit {
-            let message = format!("the run went past its limit of {}", Instant::at(self.time_limit));
+            let message = format!("the run went past its limit of {}", Seconds(self.time_limit));
             self.fail(FailureKind::TimeLimit, message, None);
         } else {
             let message = format!("more than {} steps: does something spin?", self.config.step_limit);

@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 
 use super::fiber;
 use super::trap::Caught;
-use crate::context::{self, Mode};
+use crate::base::mode::{Mode, mode};
 
 /// The signal that asks a thread where it is. It is ignored by default, so a
 /// stray one does no harm.
@@ -74,7 +74,7 @@ fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Opt
 
 /// A stack overflow, another fault or an abort, or what looks like one.
 extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
-    if context::mode() == Mode::Simulated {
+    if mode() == Mode::Simulated {
         // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with
         // SA_SIGINFO. Its address field is meaningful for faults, and merely a
         // number otherwise.
@@ -128,7 +128,7 @@ fn meaning(signal: libc::c_int, code: libc::c_int, address: usize) -> Option<Cau
 
 extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
     // Between two stacks there is no stack to walk.
-    if context::mode() == Mode::Simulated && !fiber::is_switching() {
+    if mode() == Mode::Simulated && !fiber::is_switching() {
         note(Caught::Sampled);
     }
 }

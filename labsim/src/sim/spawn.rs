@@ -8,12 +8,12 @@ use std::sync::atomic::{Ordering, compiler_fence};
 
 use corosensei::stack::DefaultStack;
 
-use super::core::{CallSite, Core};
+use super::core::Core;
 use super::fiber::Fiber;
 use super::table::{Slot, Status, ThreadKey};
 use super::waiters::Waiter;
-use crate::context::Life;
-use crate::outcome::FailureKind;
+use crate::base::failure::FailureKind;
+use crate::base::ids::{CallSite, Life};
 
 /// The arguments of `Core::spawn`, except the body.
 pub(crate) struct NewThread {

@@ -12,8 +12,9 @@
 use super::core::{Core, Why};
 use super::table::Status;
 use super::waiters::Waiter;
-use crate::clock::nanos;
-use crate::outcome::FailureKind;
+use crate::base::clock::nanos;
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
 
 /// How often all waits are checked, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
@@ -80,7 +81,7 @@ impl Core {
     /// The running thread's condition came true a second ago at least, and no notification has
     /// come. Called while it checks its condition.
     #[cold]
-    pub(crate) fn report_lost_wake_up(&self, since: u64, place: super::core::CallSite) {
+    pub(crate) fn report_lost_wake_up(&self, since: u64, place: CallSite) {
         let waited = seconds(self.now.get() - since);
         let name = self.full_name(self.current.get());
         let message = format!(

@@ -11,12 +11,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use super::causes::Notified;
-use super::core::{CallSite, Held, Why};
+use super::core::{Held, Why};
 use super::fiber::{Fiber, Stacks};
 use super::waiters::Waiter;
-use crate::context::Life;
-use crate::outcome::Config;
-use crate::rand::Stream;
+use crate::base::config::Config;
+use crate::base::ids::{CallSite, Life};
+use crate::base::stream::Stream;
 
 /// Names a thread for as long as there is a handle to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,13 +5,13 @@
 
 use std::fmt::Write;
 
-use super::core::{CallSite, Core, Why};
+use super::core::{Core, Why};
 use super::fiber::Fiber;
 use super::table::{Slot, Status};
-use crate::context::Life;
-use crate::node::NodeId;
-use crate::outcome::{Failure, FailureKind, RawStack};
-use crate::time::Instant;
+use crate::base::clock::Seconds;
+use crate::base::failure::{Failure, FailureKind, RawStack};
+use crate::base::ids::{CallSite, Life, NodeId};
+use crate::base::stack;
 
 /// Threads listed in a report; of a larger deadlock only these are shown.
 const THREADS_SHOWN: usize = 16;
@@ -50,8 +50,8 @@ impl Core {
         );
         // The second lock may be in a correct method. The mistake is then in its caller, which the
         // stack shows.
-        let (addresses, place_text) = (crate::stack::addresses(), Some(place.to_string()));
-        self.fail_with(Failure { addresses, place: place_text, ..Failure::here(FailureKind::Deadlock, message) });
+        let (addresses, place_text) = (stack::addresses(), Some(place.to_string()));
+        self.fail_with(Failure { addresses, place: place_text, ..self.failure(FailureKind::Deadlock, message) });
         self.stop_here(place);
     }
 
@@ -157,7 +157,7 @@ impl Core {
             },
             Why::Sleep | Why::World | Why::Ready | Why::Failed => "its turn".to_owned(),
         };
-        let since = Instant::at(since);
+        let since = Seconds(since);
         let paused = if is_frozen { ", and its node is paused" } else { "" };
         format!("{name} {state} at {place} for {what}, since {since}{paused}")
     }

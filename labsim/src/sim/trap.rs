@@ -9,7 +9,7 @@
 
 use std::sync::atomic::{AtomicU8, AtomicU32, AtomicUsize, Ordering, fence};
 
-use crate::stack::DEPTH_MAX;
+use crate::base::stack::DEPTH_MAX;
 
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;

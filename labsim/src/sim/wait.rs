@@ -5,10 +5,11 @@
 
 use std::time::Duration;
 
-use super::core::{CallSite, Core, Why};
+use super::core::{Core, Why};
 use super::table::{Schedule, Status, ThreadKey};
 use super::waiters::Waiter;
-use crate::clock::nanos;
+use crate::base::clock::nanos;
+use crate::base::ids::CallSite;
 
 impl Core {
     /// Names the running thread's next wait, for an entry in a list.

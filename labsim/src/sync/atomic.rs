@@ -23,9 +23,9 @@
 
 use std::panic::Location;
 
-pub use std::sync::atomic::Ordering;
+use crate::dispatch::step;
 
-use crate::context::step;
+pub use std::sync::atomic::Ordering;
 
 /// Methods that take a step, and then do what std's of the same name do.
 macro_rules! steps {

@@ -5,8 +5,9 @@
 use std::panic::Location;
 
 use super::changing::Changing;
-use super::waiting::OnDrop;
-use crate::context::{self, Mode};
+use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::OnDrop;
+use crate::dispatch;
 use crate::sim::{self, Why};
 
 /// Lets threads go on when a number of them has arrived, as `std::sync::Barrier`.
@@ -72,10 +73,10 @@ impl Barrier {
     pub fn wait(&self) -> BarrierWaitResult {
         let place = Location::caller();
         self.round.enter(place);
-        if context::is_dying() {
+        if dispatch::is_dying() {
             return BarrierWaitResult { is_leader: false };
         }
-        if context::mode() == Mode::Simulated {
+        if mode() == Mode::Simulated {
             sim::with(|core| core.no_lock_held("waits at a barrier", place));
         }
         let waits_in = self.round.with(|round| {
@@ -98,7 +99,7 @@ impl Barrier {
             self.round.wait_until(place, |round| if round.number == number { Err(Why::Barrier) } else { Ok(()) });
         } else {
             self.round.wake_all();
-            context::step(place); // The others may go on now.
+            dispatch::step(place); // The others may go on now.
         }
         BarrierWaitResult { is_leader: waits_in.is_none() }
     }

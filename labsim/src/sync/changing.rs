@@ -9,8 +9,9 @@
 
 use super::Condvar;
 use super::waiting::{enter, wait_in};
-use crate::context::{self, Mode};
-use crate::sim::{self, CallSite, Core, Why};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::sim::{self, Core, Why};
 
 #[derive(Debug)]
 pub(super) struct Changing<S> {
@@ -38,7 +39,7 @@ impl<S> Changing<S> {
     /// reason that it gives. `decide` may change the state, and must call no
     /// student's code.
     pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, Why>) -> R {
-        if context::mode() == Mode::Simulated {
+        if mode() == Mode::Simulated {
             return sim::with(|core| {
                 loop {
                     match self.with(&mut decide) {
@@ -55,7 +56,7 @@ impl<S> Changing<S> {
             }
             // A destructor of a dead thread cannot be cancelled again: it waits like a thread
             // outside of any world.
-            let mode = if std::thread::panicking() { Mode::Outside } else { context::mode() };
+            let mode = if std::thread::panicking() { Mode::Outside } else { mode() };
             self.changed.wait_outside(mode, &mut state, None);
         }
     }

@@ -11,9 +11,10 @@ use std::time::Duration;
 
 use super::mutex::MutexGuard;
 use super::waiting::{Chosen, Timeout, enter};
-use crate::context::{self, Mode};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
 use crate::real;
-use crate::sim::{self, CallSite, Home, WaitList, Why};
+use crate::sim::{self, Home, WaitList, Why};
 use crate::time::Instant;
 
 /// A condition variable, as `parking_lot::Condvar`.
@@ -87,7 +88,7 @@ impl Condvar {
     #[track_caller]
     pub fn wait_until<T>(&self, guard: &mut MutexGuard<'_, T>, deadline: Instant) -> WaitTimeoutResult {
         // The clock is read without a step: waiting is one.
-        let now = match context::mode() {
+        let now = match mode() {
             Mode::Simulated => Instant::at(sim::with(sim::Core::clock_now)),
             Mode::Real | Mode::Outside => Instant::now(),
         };
@@ -98,7 +99,7 @@ impl Condvar {
     #[track_caller]
     pub fn wait_while<T>(&self, guard: &mut MutexGuard<'_, T>, mut condition: impl FnMut(&mut T) -> bool) {
         let place = Location::caller();
-        if context::mode() != Mode::Simulated {
+        if mode() != Mode::Simulated {
             while condition(guard) {
                 self.wait_timeout(guard, None, place);
             }
@@ -164,7 +165,7 @@ impl Condvar {
     /// Returns whether there was one.
     #[track_caller]
     pub fn notify_one(&self) -> bool {
-        self.notify(|| match context::mode() {
+        self.notify(|| match mode() {
             Mode::Simulated => sim::with(|core| self.waiters.wake_one(core)),
             Mode::Real | Mode::Outside => self.real_waiters.wake_one() || self.condvar.notify_one(),
         })
@@ -179,7 +180,7 @@ impl Condvar {
     #[track_caller]
     fn notify<R: Default>(&self, wake: impl FnOnce() -> R) -> R {
         let place = Location::caller();
-        let is_simulated = context::mode() == Mode::Simulated;
+        let is_simulated = mode() == Mode::Simulated;
         if is_simulated && sim::with(|core| core.is_muted(place)) {
             return R::default();
         }
@@ -194,7 +195,7 @@ impl Condvar {
     /// Wakes all waiting threads. Unlike a notification this is no step, and also has an effect if
     /// a dead thread calls it.
     pub(super) fn wake_all(&self) -> usize {
-        match context::mode() {
+        match mode() {
             Mode::Simulated => sim::with(|core| self.waiters.wake_all(core)),
             Mode::Real | Mode::Outside => self.real_waiters.wake_all() + self.condvar.notify_all(),
         }
@@ -220,7 +221,7 @@ impl Condvar {
         timeout: Option<Duration>,
         place: CallSite,
     ) -> WaitTimeoutResult {
-        let timed_out = match context::mode() {
+        let timed_out = match mode() {
             Mode::Simulated => self.wait_simulated(guard, timeout, place, Why::Condvar, &mut |_| {}),
             mode => {
                 self.home.outside();

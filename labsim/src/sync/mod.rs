@@ -81,4 +81,4 @@ pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub use self::mutex::{Mutex, MutexGuard, assert_no_lock_held, locks_held};
 pub use self::once::{Once, OnceLock, OnceState};
 pub use self::rwlock::{RwLock, RwLockGuard, RwLockReadGuard, RwLockWriteGuard};
-pub(crate) use self::waiting::{OnDrop, Timeout, wait_in};
+pub(crate) use self::waiting::{Timeout, wait_in};

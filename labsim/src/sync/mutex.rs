@@ -14,13 +14,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::owns_value;
-use super::waiting::{OnDrop, Timeout, take, wait_in};
-use crate::context::{self, Mode};
-use crate::node;
-use crate::real;
-use crate::sim::{self, CallSite, Core, Home, WaitList, Why};
+use super::waiting::{Timeout, take, wait_in};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::OnDrop;
+use crate::sim::{self, Core, Home, WaitList, Why};
 use crate::time::Instant;
 use crate::watch::Watch;
+use crate::{dispatch, real};
 
 type Show<T> = Box<dyn FnMut(&T, &Watch) + Send>;
 
@@ -111,7 +112,7 @@ impl<T> Mutex<T> {
     #[inline]
     #[track_caller]
     fn take(&self, timeout: Timeout) -> Option<MutexGuard<'_, T>> {
-        let data = match context::mode() {
+        let data = match mode() {
             Mode::Simulated => {
                 let place = Location::caller();
                 sim::with(|core| {
@@ -126,7 +127,7 @@ impl<T> Mutex<T> {
         };
         let guard = MutexGuard { mutex: self, data: Some(data?) };
         if self.is_half_done() {
-            node::end_visit();
+            dispatch::visit::end_visit();
         }
         Some(guard)
     }
@@ -163,7 +164,7 @@ impl<T> Mutex<T> {
     /// True if a thread holds the lock at this moment.
     #[track_caller]
     pub fn is_locked(&self) -> bool {
-        context::step(Location::caller());
+        dispatch::step(Location::caller());
         self.data.is_locked()
     }
 
@@ -235,10 +236,10 @@ impl<T> Observer<T> {
             return;
         }
         let show = || (*self.show.lock())(data, &Watch::THE);
-        match context::mode() {
+        match mode() {
             Mode::Simulated if !sim::with(Core::must_not_switch) => sim::with(|core| core.observe(show)),
             Mode::Real | Mode::Outside if !std::thread::panicking() => real::observe(show),
-            _ => self.is_half_done.store(context::is_dying(), Ordering::Relaxed),
+            _ => self.is_half_done.store(dispatch::is_dying(), Ordering::Relaxed),
         }
     }
 }
@@ -246,7 +247,7 @@ impl<T> Observer<T> {
 /// Where the locks that the calling thread holds were taken, first one first. Always empty on OS
 /// threads, where they are not tracked.
 pub fn locks_held() -> Vec<&'static Location<'static>> {
-    match context::mode() {
+    match mode() {
         Mode::Simulated => sim::with(Core::locks_held),
         Mode::Real | Mode::Outside => Vec::new(),
     }
@@ -258,7 +259,7 @@ pub fn locks_held() -> Vec<&'static Location<'static>> {
 #[track_caller]
 pub fn assert_no_lock_held(doing: &str) {
     let place = Location::caller();
-    if context::mode() == Mode::Simulated {
+    if mode() == Mode::Simulated {
         sim::with(|core| core.no_lock_held(doing, place));
     }
 }
@@ -294,7 +295,7 @@ impl<T> Drop for MutexGuard<'_, T> {
     fn drop(&mut self) {
         // Empty if its thread died while it waited on a condition.
         let Some(data) = self.data.take() else { return };
-        if context::mode() == Mode::Simulated {
+        if mode() == Mode::Simulated {
             sim::with(|core| {
                 let place = self.mutex.unlock_simulated(core, data);
                 if self.mutex.observer.is_some() {

@@ -10,12 +10,14 @@
 use std::fmt;
 use std::panic::Location;
 
-pub use parking_lot::OnceState;
-
 use super::changing::Changing;
-use super::waiting::OnDrop;
-use crate::context::{self, Mode};
-use crate::sim::{self, CallSite, Why};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::OnDrop;
+use crate::dispatch;
+use crate::sim::{self, Why};
+
+pub use parking_lot::OnceState;
 
 /// How far the initialisation has got.
 #[derive(Debug)]
@@ -100,7 +102,7 @@ impl Once {
     #[track_caller]
     fn run(&self, retries: bool, place: CallSite, initialise: impl FnOnce(OnceState)) {
         self.progress.enter(place);
-        let me = match context::mode() {
+        let me = match mode() {
             Mode::Simulated => sim::with(sim::Core::current_serial),
             Mode::Real | Mode::Outside => 0,
         };
@@ -124,11 +126,11 @@ impl Once {
             self.progress.wake_all();
         };
         // If it dies in a crash, a living thread takes over.
-        let unwound = OnDrop(|| end(if context::is_dying() { OnceState::New } else { OnceState::Poisoned }));
+        let unwound = OnDrop(|| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
         initialise(found);
         unwound.cancel();
         end(OnceState::Done);
-        context::step(place); // Others may go on now.
+        dispatch::step(place); // Others may go on now.
     }
 }
 

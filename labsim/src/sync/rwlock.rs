@@ -22,10 +22,12 @@ use std::time::Duration;
 
 use super::mutex::ENDLESS;
 use super::owns_value;
-use super::waiting::{OnDrop, Timeout, enter, take};
-use crate::context::{self, Mode};
+use super::waiting::{Timeout, enter, take};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::OnDrop;
 use crate::real;
-use crate::sim::{self, CallSite, Core, Home, WaitList, Why};
+use crate::sim::{self, Core, Home, WaitList, Why};
 
 /// A lock that many threads may have for reading, or one for writing, as
 /// `parking_lot::RwLock`: no poisoning.
@@ -123,7 +125,7 @@ impl<T> RwLock<T> {
         let place = Location::caller();
         enter(&self.home, place);
         let data = match timeout {
-            _ if context::mode() == Mode::Simulated => sim::with(|core| self.read_simulated(core, place, timeout)),
+            _ if mode() == Mode::Simulated => sim::with(|core| self.read_simulated(core, place, timeout)),
             Timeout::Zero => self.data.try_read(),
             _ => real::stay(self.data.try_read_for(timeout.in_machine_time())),
         };
@@ -136,7 +138,7 @@ impl<T> RwLock<T> {
         let place = Location::caller();
         enter(&self.home, place);
         let data = match timeout {
-            _ if context::mode() == Mode::Simulated => sim::with(|core| self.write_simulated(core, place, timeout)),
+            _ if mode() == Mode::Simulated => sim::with(|core| self.write_simulated(core, place, timeout)),
             Timeout::Zero => self.data.try_write(),
             _ => real::stay(self.data.try_write_for(timeout.in_machine_time())),
         };
@@ -287,7 +289,7 @@ impl<T, D> Drop for RwLockGuard<'_, T, D> {
         let RwLock { home, data, .. } = self.lock;
         let was_written = data.is_locked_exclusive();
         drop(self.data.take());
-        if context::mode() == Mode::Simulated {
+        if mode() == Mode::Simulated {
             sim::with(|core| {
                 let taken = core.lock_released(home.in_simulation(core, Location::caller()));
                 self.lock.pass_on(core, was_written);

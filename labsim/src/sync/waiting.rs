@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
-use crate::context::{self, Mode};
-use crate::real;
-use crate::sim::{self, CallSite, Core, Home, WaitList, Waiter, Why};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::sim::{self, Core, Home, WaitList, Waiter, Why};
+use crate::{dispatch, real};
 
 /// How long an operation may wait.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,26 +42,10 @@ impl Timeout {
 #[inline]
 #[track_caller]
 pub(super) fn enter(home: &Home, place: CallSite) {
-    context::step(place);
-    match context::mode() {
+    dispatch::step(place);
+    match mode() {
         Mode::Simulated => _ = sim::with(|core| home.in_simulation(core, place)),
         Mode::Real | Mode::Outside => home.outside(),
-    }
-}
-
-/// Calls a function when it is dropped: at the latest when its thread is unwound.
-pub(crate) struct OnDrop<F: FnMut()>(pub(crate) F);
-
-impl<F: FnMut()> OnDrop<F> {
-    /// The function will not be called.
-    pub(crate) fn cancel(self) {
-        std::mem::forget(self);
-    }
-}
-
-impl<F: FnMut()> Drop for OnDrop<F> {
-    fn drop(&mut self) {
-        (self.0)();
     }
 }
 

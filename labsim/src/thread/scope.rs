@@ -21,10 +21,11 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use super::{End, JoinHandle, Result, run_body, spawn_in};
-use crate::context::{self, Life, Mode};
-use crate::real;
-use crate::sim::{self, CallSite, Dying, Home, ThreadKey};
-use crate::sync::OnDrop;
+use crate::base::ids::{CallSite, Life};
+use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::{Dying, OnDrop};
+use crate::sim::{self, Home, ThreadKey};
+use crate::{dispatch, real};
 
 /// Runs `body`, which may spawn threads that borrow what the caller owns, and
 /// waits for all of them, as `std::thread::scope`.
@@ -63,9 +64,9 @@ where
     let place = Location::caller();
     let scope = Scope {
         home: Home::new(),
-        mode: context::mode(),
-        life: context::life(),
-        opened_while_dying: context::is_dying(),
+        mode: mode(),
+        life: dispatch::life(),
+        opened_while_dying: dispatch::is_dying(),
         children: Mutex::new(Vec::new()),
         data: Arc::new(Data::default()),
         scope: PhantomData,
@@ -151,7 +152,7 @@ impl<'scope> Scope<'scope, '_> {
             Mode::Simulated => sim::inside(place, |core| _ = self.home.in_simulation(core, place)),
             Mode::Real | Mode::Outside => self.home.outside(),
         }
-        let is_at_home = context::mode() == self.mode && context::life() == self.life;
+        let is_at_home = mode() == self.mode && dispatch::life() == self.life;
         assert!(is_at_home, "a thread of another world or node spawned in a scope, at {place}");
     }
 

@@ -17,11 +17,14 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::core::{CallSite, Core};
+use self::pulse::{Order, Progress, RUN_BEGAN, RUNS};
+use self::usage::memory_in_use;
+use super::core::Core;
 use super::crash::park_for_ever;
 use super::ending;
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
 use crate::load::{Load, REFUSED, Usage};
-use crate::outcome::FailureKind;
 
 mod pulse;
 mod slow;
@@ -29,9 +32,7 @@ mod usage;
 mod verdict;
 
 pub(super) use self::pulse::{Ended, Fate, Pulse};
-use self::pulse::{Order, Progress, RUN_BEGAN, RUNS};
 pub(super) use self::usage::is_traced;
-use self::usage::memory_in_use;
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
@@ -187,8 +188,8 @@ mod tests {
 
     use super::*;
     use crate::channel;
-    use crate::outcome::{Config, Outcome, Preemption};
     use crate::sync::{Arc, Mutex};
+    use crate::{Config, Outcome, Preemption};
     use crate::{simulate, thread};
 
     /// About a second's worth.

@@ -12,13 +12,15 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use super::slow::{Spending, TooSlow};
+use crate::base::config::Config;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::NodeId;
+use crate::base::outcome::Outcome;
+use crate::base::stack::Stack;
 use crate::load::Load;
-use crate::node::NodeId;
-use crate::outcome::{Config, Failure, FailureKind, Outcome};
 use crate::sim::ending;
 use crate::sim::signals::OsThread;
 use crate::sim::trap::{Catch, Caught, Trap};
-use crate::stack::Stack;
 use crate::world::World;
 
 /// How long the watchdog waits for a thread to answer where it is.

@@ -13,12 +13,11 @@ use std::time::Duration;
 
 use super::pulse::{Order, Pulse};
 use super::usage::is_traced;
-use crate::clock::nanos;
+use crate::base::clock::{Seconds, nanos};
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::stack::Stack;
 use crate::load::Usage;
-use crate::outcome::{Failure, FailureKind};
 use crate::sim::trap::Catch;
-use crate::stack::Stack;
-use crate::time::Instant;
 
 /// The run is sampled in the last part of its time, which is one in this many.
 const LAST_PART: u32 = 4;
@@ -131,7 +130,7 @@ impl Pulse {
         let (catch, stack) = most.map_or((None, None), |(_, (catch, stack))| (Some(catch), Some(stack)));
         let failure = self.failure(FailureKind::CpuLimit, String::new(), catch, stack);
         Box::new(move |at| {
-            let got_to = Instant::at(nanos(at.as_nanos()));
+            let got_to = Seconds(nanos(at.as_nanos()));
             let message = format!("the run has used {used} and has got to {got_to}; {most_sampled}{why}");
             Failure { message, at, ..failure }
         })

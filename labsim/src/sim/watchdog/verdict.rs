@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use super::pulse::{ANSWER_WITHIN, Fate, Order, Progress, Pulse, is_fatal, name_of};
 use super::usage::{is_traced, memory_in_use};
-use crate::outcome::{Failure, FailureKind};
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::stack::Stack;
 use crate::sim::trap::{Catch, Caught};
-use crate::stack::Stack;
 
 /// How long a run that has grown too large may take no step.
 const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);

@@ -7,31 +7,31 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Image;
-use crate::node::NodeId;
-use crate::rand::Stream;
-use crate::record::Value;
+use super::image::Image;
+use crate::base::event::Value;
+use crate::base::ids::NodeId;
+use crate::base::stream::Stream;
 
 #[derive(Debug, Default)]
 pub(crate) struct DiskEntry {
     /// The files as the running life sees them.
-    pub(super) files: BTreeMap<String, Vec<u8>>,
+    pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// The files as a crash would leave them.
-    pub(super) durable: Image,
+    pub(crate) durable: Image,
     /// For each file written since the last sync: how many of its first bytes are still those of
     /// the durable one. A sync copies only the rest.
-    pub(super) kept: BTreeMap<String, usize>,
-    pub(super) written: u64,
+    pub(crate) kept: BTreeMap<String, usize>,
+    pub(crate) written: u64,
     /// Counts the syncs that had something to do.
-    pub(super) version: u64,
-    pub(super) sync_delay: Range<Duration>,
+    pub(crate) version: u64,
+    pub(crate) sync_delay: Range<Duration>,
     syncs: u64,
 }
 
 impl DiskEntry {
     /// Changes a file whose first `kept` bytes stay as they are. Returns its length
     /// before and after.
-    pub(super) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
+    pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
         let content = self.files.entry(file.to_owned()).or_default();
         let before = content.len();
         let kept = kept.min(before);
@@ -43,7 +43,7 @@ impl DiskEntry {
     }
 
     /// Returns the version of what is durable now.
-    pub(super) fn sync(&mut self) -> u64 {
+    pub(crate) fn sync(&mut self) -> u64 {
         if self.kept.is_empty() {
             return self.version;
         }
@@ -64,8 +64,15 @@ impl DiskEntry {
     }
 
     /// The files that were written since the last sync, as an event has them.
-    pub(super) fn unsynced(&self) -> Vec<Value> {
+    pub(crate) fn unsynced(&self) -> Vec<Value> {
         self.kept.keys().map(|name| name.clone().into()).collect()
+    }
+
+    pub(crate) fn restore(&mut self, image: &Image) {
+        self.durable = image.clone();
+        self.files = image.files().map(|(name, bytes)| (name.to_owned(), bytes.to_vec())).collect();
+        self.kept.clear();
+        self.version += 1;
     }
 
     /// A crash: undoes all writes since the last sync.
@@ -78,7 +85,7 @@ impl DiskEntry {
         }
     }
 
-    pub(super) fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Duration {
+    pub(crate) fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Duration {
         self.syncs += 1;
         if self.sync_delay.is_empty() {
             return Duration::ZERO;

@@ -1,41 +1,18 @@
-//! Which world the calling thread runs in: one thread-local read.
+//! Dispatch: passes a call on to the engine of the calling thread.
 //!
-//! There are three. *Simulated*: a coroutine under a seeded scheduler.
-//! *Real*: an OS thread that belongs to a world of nodes and links, in real
-//! time. *Outside*: any other thread of the program, for which the facade is
-//! parking_lot, crossbeam-channel and std and nothing more. The choice is made at
-//! run time, so that one build of a student's code runs in all three.
-//!
-//! Boundary: distinguishes the worlds, and offers what all of them have (a node, a thread name,
-//! random numbers). Knows no locks and no channels.
+//! Boundary: what all worlds have: a step, a node, a thread name, random numbers. Knows no locks and no channels.
 
-use std::cell::Cell;
 use std::time::Duration;
 
-use crate::node::NodeId;
-use crate::sim::{CallSite, Core};
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::{CallSite, Life};
+use crate::base::mode::{Mode, mode};
+use crate::real;
+use crate::sim::{self, Core};
 use crate::world::World;
-use crate::{real, sim};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Mode {
-    Outside,
-    Simulated,
-    Real,
-}
-
-thread_local! {
-    static MODE: Cell<Mode> = const { Cell::new(Mode::Outside) };
-}
-
-#[inline]
-pub(crate) fn mode() -> Mode {
-    MODE.get()
-}
-
-pub(crate) fn set_mode(mode: Mode) {
-    MODE.set(mode);
-}
+pub(crate) mod hook;
+pub(crate) mod visit;
 
 /// A visible operation that does not wait: in a simulation a step, at which another thread may take
 /// over; on an OS thread of a real world, a check that the thread is still alive.
@@ -54,23 +31,6 @@ pub(crate) fn check() {
     if mode() == Mode::Real {
         real::check();
     }
-}
-
-/// Calls a function when it is dropped, also when the thread is unwound.
-pub(crate) struct Finally<F: Fn()>(pub(crate) F);
-
-impl<F: Fn()> Drop for Finally<F> {
-    fn drop(&mut self) {
-        (self.0)();
-    }
-}
-
-/// One life of one node: what dies in a crash. A restarted node is the same
-/// node in its next life.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Life {
-    pub(crate) node: NodeId,
-    pub(crate) number: u32,
 }
 
 /// Runs `f` on the tables of the calling thread's world: nodes, links, disks,
@@ -147,4 +107,24 @@ pub fn is_dying() -> bool {
         Mode::Real => real::with(|thread| thread.is_dead()).unwrap_or(false),
         Mode::Outside => false,
     }
+}
+
+/// The calling thread's node, by name.
+pub(crate) fn node_name() -> Option<String> {
+    life().and_then(|life| with_world(|world| world.name_if_free(life.node)))
+}
+
+/// A failure of the calling thread, now.
+pub(crate) fn failure(kind: FailureKind, message: impl Into<String>) -> Failure {
+    Failure { node: node_name(), ..Failure::new(kind, message, elapsed(), thread_name()) }
+}
+
+/// True on the threads of a simulation.
+pub fn is_simulated() -> bool {
+    mode() == Mode::Simulated
+}
+
+/// The seed of the world that the calling thread runs in, if it runs in one.
+pub fn seed() -> Option<u64> {
+    with_world(|world| world.seed)
 }

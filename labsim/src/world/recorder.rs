@@ -11,8 +11,8 @@ use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Class, Event, Field, Record, ThreadName, Value};
-use crate::outcome::Failure;
+use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
+use crate::base::failure::Failure;
 
 /// The record of a run while it goes on.
 #[derive(Debug, Default)]

@@ -8,7 +8,6 @@
 
 use std::any::Any;
 use std::borrow::Cow;
-use std::panic::Location;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -17,11 +16,11 @@ use cpu_time::ProcessTime;
 use crossbeam_channel::RecvTimeoutError;
 
 use self::lives::{RealThread, Shared, enter, leave};
-use crate::context::{self, Life, Mode};
-use crate::outcome::{Config, Failure, FailureKind, Outcome};
-use crate::panics;
-use crate::sim::{CallSite, Dying};
-use crate::thread;
+use crate::base::config::Config;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::{CallSite, Life};
+use crate::base::outcome::Outcome;
+use crate::base::unwinding::{self, Dying};
 use crate::world::World;
 
 mod lives;
@@ -56,7 +55,7 @@ pub(crate) fn spawn(life: Option<Life>, name: Cow<'static, str>, body: Box<dyn F
     if let Err(error) = started {
         shared.threads.fetch_sub(1, Ordering::SeqCst);
         let message = format!("the operating system refuses another thread: {error}");
-        fail(Failure::here(FailureKind::Limit, message));
+        fail(failure(FailureKind::Limit, message));
         check();
     }
     Ended { gone: ended_rx }
@@ -70,45 +69,27 @@ pub(crate) fn begin(delay: Duration) {
     check();
 }
 
+/// A failure of the calling thread, now.
+fn failure(kind: FailureKind, message: String) -> Failure {
+    let at = with(|thread| thread.world.wall_start.elapsed()).unwrap_or_default();
+    let node = with(|thread| thread.life.map(|life| thread.world.name_if_free(life.node))).flatten();
+    Failure { node, ..Failure::new(kind, message, at, std::thread::current().name().unwrap_or("unnamed")) }
+}
+
 /// Fails the run for a panic that the hook has not seen. It is not known where the panic began,
 /// only where the thread was `spawned`.
 pub(crate) fn report_silent_panic(payload: &(dyn Any + Send), spawned: CallSite) {
     if payload.is::<Dying>() || with(|thread| thread.world.has_failed()) != Some(false) {
         return;
     }
-    fail(Failure::here(FailureKind::Panic, panics::silent(payload, spawned)));
+    fail(failure(FailureKind::Panic, unwinding::silent(payload, spawned)));
 }
 
-/// Runs `body` as the first thread of a world on OS threads, in real time.
-///
-/// The same program as in [`simulate`](crate::simulate), with the machine's own
-/// scheduling and clock: no seed reproduces it. The seed still feeds
-/// [`rand`](crate::rand) and what links draw. [`Config::time_limit`] counts
-/// real time; steps, threads and stacks are not limited.
-///
-/// ```
-/// use labsim::{Config, Outcome, channel, run_real, simulate, thread};
-/// let body = || {
-///     let (tx, rx) = channel::unbounded();
-///     thread::spawn("sender", move || tx.send(7).unwrap());
-///     rx.recv().unwrap()
-/// };
-/// let (simulated, real) = (simulate(Config::seed(1), body), run_real(Config::seed(1), body));
-/// assert_eq!((simulated.result.unwrap(), real.result.unwrap()), (7, 7));
-/// assert_eq!(real.hash, 0, "nobody can reproduce this run");
-/// ```
-///
-/// # Panics
-///
-/// If the caller is itself in a world.
-#[track_caller]
-pub fn run_real<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
-    assert!(context::mode() == Mode::Outside, "a real world was started inside another world");
-    // Only this line depends on the body's type, and is compiled for each body.
-    run_boxed(config, thread::boxed(body), Location::caller())
-}
-
-fn run_boxed<T: Send + 'static>(config: Config, body: Box<dyn FnOnce() -> T + Send>, place: CallSite) -> Outcome<T> {
+pub(crate) fn run_boxed<T: Send + 'static>(
+    config: Config,
+    body: Box<dyn FnOnce() -> T + Send>,
+    place: CallSite,
+) -> Outcome<T> {
     let body = Box::new(move || {
         begin(Duration::ZERO);
         body()
@@ -118,7 +99,6 @@ fn run_boxed<T: Send + 'static>(config: Config, body: Box<dyn FnOnce() -> T + Se
 }
 
 fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
-    panics::install_hook();
     let begun = ProcessTime::now();
     let world = Arc::new(World::new(config.seed));
     let shared = Arc::new(Shared::new());
@@ -148,7 +128,6 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
     }
     let elapsed = world.wall_start.elapsed();
     shared.cancel_all();
-    world.links.interrupt();
     let patience = Instant::now() + STRAGGLERS_WAIT;
     while shared.threads.load(Ordering::SeqCst) > 0 && Instant::now() < patience {
         std::thread::sleep(Duration::from_millis(1));

@@ -8,6 +8,7 @@
 //! Boundary: arithmetic. Reading the clocks and waiting by them is up to the
 //! callers.
 
+use std::fmt;
 use std::time::Duration;
 
 /// Rates are in parts per this many.
@@ -76,4 +77,15 @@ impl NodeClock {
 /// As many nanoseconds as a clock can show.
 pub(crate) fn nanos(nanos: u128) -> u64 {
     u64::try_from(nanos).unwrap_or(u64::MAX)
+}
+
+/// A reading in nanoseconds, printed as seconds with three decimals. They are cut off and not rounded: an event is
+/// never shown later than it was.
+pub(crate) struct Seconds(pub(crate) u64);
+
+impl fmt::Display for Seconds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let millis = self.0 / 1_000_000;
+        write!(f, "{}.{:03}s", millis / 1000, millis % 1000)
+    }
 }

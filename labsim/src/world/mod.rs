@@ -5,23 +5,36 @@
 //! runs: values to drop and functions to call are taken out first. In a simulation these locks are
 //! never contended.
 //!
-//! Boundary: holds the tables. The modules named after them define what they mean.
+//! Boundary: data. Does not know which thread calls, and takes no step.
 
+use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::context::{self, Life};
-use crate::disk::DiskEntry;
-use crate::links::LinkTable;
-use crate::node::{NodeId, NodeTable};
-use crate::note::Note;
-use crate::outcome::{Failure, Outcome, Trace};
-use crate::rand::Stream;
-use crate::record::Recorder;
-use crate::watch::WatchTable;
+use self::disks::DiskEntry;
+use self::links::LinkTable;
+use self::nodes::NodeTable;
+use self::recorder::Recorder;
+use self::watchers::WatchTable;
+use crate::base::failure::Failure;
+use crate::base::ids::{Life, NodeId};
+use crate::base::note::Note;
+use crate::base::outcome::{Outcome, Trace};
+use crate::base::stream::Stream;
+
+pub(crate) mod disks;
+pub(crate) mod image;
+pub(crate) mod links;
+pub(crate) mod nodes;
+pub(crate) mod recorder;
+pub(crate) mod watchers;
+
+/// The values of a world, or of the process; the newest last.
+pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 
 /// How long a table may stay locked when the run is over.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
@@ -36,7 +49,7 @@ pub(crate) struct World {
     /// The last ones.
     pub(crate) notes: Mutex<VecDeque<Note>>,
     pub(crate) watchers: Mutex<WatchTable>,
-    pub(crate) environment: crate::environment::Values,
+    pub(crate) environment: Values,
     /// On only in a simulation that is recorded.
     pub(crate) record: Mutex<Recorder>,
     /// The stream of threads that belong to no node.
@@ -85,11 +98,6 @@ impl World {
         if first.is_none() {
             *first = Some(failure);
         }
-    }
-
-    /// The calling thread's node, by name.
-    pub(crate) fn node_name(&self) -> Option<String> {
-        context::life().map(|life| self.name_if_free(life.node))
     }
 
     /// A node's name; its number if the table is locked, which the panic hook may find.

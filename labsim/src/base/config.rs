@@ -1,0 +1,148 @@
+//! How a run is set up.
+//!
+//! Boundary: plain data. Runs nothing.
+
+use std::time::Duration;
+
+/// How a run is set up. Everything not fixed here is drawn from the seed.
+///
+/// ```
+/// use labsim::time::Duration;
+/// use labsim::{Config, FailureKind, Preemption, simulate, thread};
+/// let usual = Config::seed(17);
+/// let strict = Config { wait_limit: Some(Duration::from_secs(10)), ..usual.clone() }
+///     .time_limit(Duration::from_secs(60))
+///     .preemption(Preemption::OneIn(3));
+/// let naps = || (0..100).for_each(|_| thread::sleep(Duration::from_secs(1)));
+/// assert!(simulate(usual, naps).result.is_ok());
+/// assert_eq!(simulate(strict, naps).result.unwrap_err().kind, FailureKind::TimeLimit);
+/// ```
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// The only entropy of a simulation.
+    pub seed: u64,
+    /// How often a running thread may lose the processor where it could go on.
+    /// `None` draws one of [`Preemption::ALL`] from the seed.
+    pub preemption: Option<Preemption>,
+    /// The run fails if its clock gets past this: virtual time, or the machine's in a real world.
+    pub time_limit: Duration,
+    /// The run fails after this many steps: visible operations of threads, such as a lock, and
+    /// returns from waits.
+    pub step_limit: u64,
+    /// Bytes of stack for each simulated thread.
+    pub stack_bytes: usize,
+    /// How many simulated threads may exist at once.
+    pub thread_limit: usize,
+    /// The run is given up if it takes no step for this long on the machine's clock although it had
+    /// the processor: it is in a loop that calls nothing, or in a wait that labsim does not
+    /// control. Off under a debugger.
+    pub stall_limit: Duration,
+    /// The run fails if it uses this much CPU time, the simulations that it starts included: its
+    /// steps are too slow. The failure names the thread and the place in which the run was sampled
+    /// most often. The verdict depends on how fast the machine is. Off under a debugger. Where the
+    /// system does not report the CPU time of a thread (Linux does), time on the machine's clock
+    /// counts instead.
+    ///
+    /// Time in which the OS thread is asleep counts as well, unless it prints: nothing else in a
+    /// simulation waits for the machine.
+    pub cpu_limit: Duration,
+    /// The run is given up if the process grows by this many bytes while it runs.
+    /// Checked a few times a second, on Linux only.
+    pub memory_limit: u64,
+    /// The run fails if a thread waits this long for a lock, which no thread may hold for long, or
+    /// for a condition that has come true without a notification.
+    pub stuck_after: Duration,
+    /// The run fails if any thread waits this long without a time-out of its own.
+    /// `None`, the default, lets threads wait for ever, as one without work does.
+    pub wait_limit: Option<Duration>,
+    /// The run fails if threads take locks in orders that may lead to a deadlock, though perhaps
+    /// not in this run ([`FailureKind::Deadlock`]).
+    pub lock_order: bool,
+    /// The run fails after this many steps without an idle moment, if they were
+    /// taken in a few source lines.
+    pub busy_limit: u64,
+    /// Put the stack of each thread into the failure.
+    pub stacks: bool,
+    /// How many messages may be queued in one simulated channel, bounded or
+    /// not. One more fails the run where it is sent.
+    pub channel_limit: usize,
+    /// Keep what each step did, so that two runs can be compared step by step.
+    /// Costs 32 bytes a switch.
+    pub trace: bool,
+    /// Record what happened, and its causes (see [`record`](mod@crate::record)). Changes nothing
+    /// about a run, and costs time and memory. In a real world nothing is recorded.
+    pub record: bool,
+    /// How many events are kept in a record (see [`Class`](crate::record::Class)).
+    pub record_limit: usize,
+}
+
+impl Config {
+    /// The default configuration with `seed`: limits of an hour of virtual time, a billion steps, a
+    /// minute of CPU time, 20,000 threads, a million messages in a channel and 200,000 events in a
+    /// record, and stacks of 256 KiB.
+    pub fn seed(seed: u64) -> Self {
+        Self {
+            seed,
+            preemption: None,
+            time_limit: Duration::from_secs(3600),
+            step_limit: 1_000_000_000,
+            stack_bytes: 256 * 1024,
+            thread_limit: 20_000,
+            stall_limit: Duration::from_secs(3),
+            cpu_limit: Duration::from_secs(60),
+            memory_limit: 1 << 30,
+            stuck_after: Duration::from_secs(5),
+            wait_limit: None,
+            lock_order: false,
+            busy_limit: 4_000_000,
+            stacks: false,
+            channel_limit: 1_000_000,
+            trace: false,
+            record: false,
+            record_limit: 200_000,
+        }
+    }
+
+    /// The same with another limit on the clock.
+    #[must_use]
+    pub fn time_limit(self, time_limit: Duration) -> Self {
+        Self { time_limit, ..self }
+    }
+
+    /// The same with a fixed preemption rate.
+    #[must_use]
+    pub fn preemption(self, preemption: Preemption) -> Self {
+        Self { preemption: Some(preemption), ..self }
+    }
+
+    /// The same, recorded or not.
+    #[must_use]
+    pub fn record(self, record: bool) -> Self {
+        Self { record, ..self }
+    }
+}
+
+/// How often a running thread may be preempted at a visible operation.
+///
+/// No rate fits all bugs. A torn update of two neighbouring lines needs a switch at
+/// every point; a race between two long sections needs long stretches without one.
+/// So each run draws its rate, and a sweep of seeds tries them all.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Preemption {
+    /// At one visible operation in this many, on average. 1 means at each.
+    OneIn(u32),
+    /// Never: threads switch only where they must wait. It hides every
+    /// atomicity bug, so no seed draws it; it exists for comparisons.
+    Never,
+}
+
+impl Preemption {
+    /// The rates that a seed chooses from.
+    pub const ALL: [Preemption; 5] = [
+        Preemption::OneIn(1),
+        Preemption::OneIn(3),
+        Preemption::OneIn(10),
+        Preemption::OneIn(30),
+        Preemption::OneIn(100),
+    ];
+}

@@ -1,0 +1,203 @@
+//! The first thing that went wrong in a run.
+//!
+//! Boundary: plain data and its printing. The engines find failures.
+
+use std::any::Any;
+use std::fmt;
+use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::clock::{Seconds, nanos};
+use super::load::REFUSED;
+use super::stack::Stack;
+use crate::base::stack;
+
+/// The first thing that went wrong in a run, caught where it happened.
+///
+/// `docs/failures.md` of this crate shows a report of each kind.
+///
+/// ```
+/// use labsim::{Config, FailureKind, node::Node, simulate, thread};
+/// let outcome = simulate(Config::seed(1), || {
+///     let _ = Node::new("S1").spawn("voter", || panic!("no such candidate")).join();
+/// });
+/// let failure = outcome.result.unwrap_err();
+/// assert_eq!(failure.kind, FailureKind::Panic);
+/// assert_eq!((failure.thread.as_str(), failure.node.as_deref()), ("voter", Some("S1")));
+/// assert!(failure.place.is_some_and(|place| place.contains(".rs:")));
+/// ```
+pub struct Failure {
+    /// The kind of failure.
+    pub kind: FailureKind,
+    /// One or more lines that describe what happened.
+    pub message: String,
+    /// Source file, line and column, if one place is to blame. The path begins at the root of the
+    /// workspace, if the file lies in it. No column if it was read off a stack.
+    pub place: Option<String>,
+    /// When: virtual time, or the machine's in a real world.
+    pub at: Duration,
+    /// The name of the thread's node, if it has one.
+    pub node: Option<String>,
+    /// The name of the thread.
+    pub thread: String,
+    /// The stack, cut to the frames outside of labsim and std: of a panic if `RUST_BACKTRACE` is
+    /// set or the run is recorded, and of each failure whose place could only be found on the
+    /// stack.
+    pub backtrace: Option<String>,
+    /// The stack of each thread that was alive, if [`Config::stacks`] asked for
+    /// them.
+    pub stacks: Vec<ThreadStack>,
+    /// The payload that [`fail`](crate::fail) was given.
+    pub payload: Option<Box<dyn Any + Send>>,
+    /// The stack as addresses. Turning them into text takes more stack than a
+    /// simulated thread has left, so it is done when the run is over.
+    pub(crate) addresses: Vec<usize>,
+    /// The same for `stacks`.
+    pub(crate) raw_stacks: Vec<RawStack>,
+}
+
+/// A thread's name and node, and the return addresses on its stack.
+pub(crate) type RawStack = (String, Vec<usize>);
+
+/// Where a thread was when the run failed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ThreadStack {
+    /// Its name and node, as in the message.
+    pub thread: String,
+    /// Its frames outside of labsim and std, one a line.
+    pub stack: String,
+}
+
+/// The kinds of failure that labsim itself distinguishes.
+///
+/// Each has one name for programs, that of the variant (`BusyLoop`, by `Debug`),
+/// and one for people, the same in lower-case words (`busy loop`, by `Display`).
+///
+/// ```
+/// use labsim::FailureKind;
+/// assert_eq!(format!("{:?}", FailureKind::BusyLoop), "BusyLoop");
+/// assert_eq!(FailureKind::BusyLoop.to_string(), "busy loop");
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FailureKind {
+    /// A thread panicked, or was about to end the process by an abort or a fault.
+    Panic,
+    /// No thread can run, and no timer will change that. Or threads take locks in orders that lead
+    /// to a deadlock under another schedule ([`Config::lock_order`]).
+    Deadlock,
+    /// A lock was held where the thread may wait for long.
+    LockHeld,
+    /// A thread waits for something that will not come, while others go on.
+    Stuck,
+    /// Threads run on and on without making progress.
+    BusyLoop,
+    /// The program used something of std's or the machine's that a simulation cannot control: a
+    /// thread, a sleep, a lock that was not free, blocking input or output, the end of the process.
+    OutsideWorld,
+    /// A thread needed more stack than [`Config::stack_bytes`].
+    StackOverflow,
+    /// The process grew by more than [`Config::memory_limit`], or the run takes
+    /// more and more memory and no step for [`Config::stall_limit`].
+    Memory,
+    /// The clock passed [`Config::time_limit`].
+    TimeLimit,
+    /// More CPU time, and time asleep, than [`Config::cpu_limit`].
+    CpuLimit,
+    /// More steps, threads or messages in a channel than the [`Config`] allows.
+    Limit,
+    /// The code that watches the run called [`fail`](crate::fail).
+    Raised,
+}
+
+impl FailureKind {
+    /// True if the failure depends on the machine: the same seed may fail earlier, later, or not at
+    /// all. So may every [`abandoned`](Outcome::abandoned) run.
+    pub fn depends_on_machine(self) -> bool {
+        matches!(self, Self::CpuLimit | Self::Memory)
+    }
+}
+
+impl fmt::Display for FailureKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = format!("{self:?}");
+        let mut words = String::new();
+        for (at, letter) in name.char_indices() {
+            if letter.is_uppercase() && at > 0 {
+                words.push(' ');
+            }
+            words.push(letter.to_ascii_lowercase());
+        }
+        f.pad(&words)
+    }
+}
+
+impl Failure {
+    /// A failure of the thread `thread`, with nothing more known of it.
+    pub(crate) fn new(kind: FailureKind, message: impl Into<String>, at: Duration, thread: impl Into<String>) -> Self {
+        Self {
+            kind,
+            message: message.into(),
+            place: None,
+            at,
+            node: None,
+            thread: thread.into(),
+            backtrace: None,
+            stacks: Vec::new(),
+            payload: None,
+            addresses: Vec::new(),
+            raw_stacks: Vec::new(),
+        }
+    }
+
+    /// Turns the addresses of stacks into text, and shortens the place. `on_fiber`: the caller is a simulated
+    /// thread, whose stack is too small for this.
+    pub(crate) fn resolved(mut self, on_fiber: bool) -> Self {
+        if !on_fiber {
+            self = self.with_stacks();
+        } else if !self.addresses.is_empty() || !self.raw_stacks.is_empty() {
+            let resolving = std::thread::Builder::new().spawn(|| self.with_stacks()).expect(REFUSED);
+            self = resolving.join().expect("reading symbols does not panic");
+        }
+        self.place = self.place.map(|place| stack::from_workspace(Path::new(&place)).display().to_string());
+        self
+    }
+
+    fn with_stacks(mut self) -> Self {
+        if !self.addresses.is_empty() {
+            let stack = Stack::from_addresses(&std::mem::take(&mut self.addresses));
+            self.place = self.place.or_else(|| stack.place().map(str::to_owned));
+            self.backtrace = Some(stack.render()).filter(|text| !text.is_empty());
+        }
+        let stacks = std::mem::take(&mut self.raw_stacks).into_iter();
+        self.stacks = stacks
+            .map(|(thread, addresses)| ThreadStack { thread, stack: Stack::from_addresses(&addresses).render() })
+            .collect();
+        self
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.message)?;
+        if let Some(place) = &self.place {
+            write!(f, "\n  at {place}")?;
+        }
+        write!(f, "\n  in thread `{}`", self.thread)?;
+        if let Some(node) = &self.node {
+            write!(f, " of {node}")?;
+        }
+        write!(f, ", at {}", Seconds(nanos(self.at.as_nanos())))
+    }
+}
+
+/// The kind by its name for programs, and the rest as by `Display`.
+impl fmt::Debug for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Many messages begin with the kind: it is printed once.
+        let text = self.to_string();
+        let rest = text.strip_prefix(&format!("{}: ", self.kind)).unwrap_or(&text);
+        write!(f, "{:?}: {rest}", self.kind)
+    }
+}

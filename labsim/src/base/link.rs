@@ -1,0 +1,113 @@
+//! One link: its properties, and the fate that they give to a message.
+//!
+//! Boundary: plain data and draws. Knows neither nodes nor bytes.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use super::event::Field;
+use super::stream::Stream;
+
+/// One direction between two nodes. The default is perfect: up, no delay.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Link {
+    /// False if it is cut: nothing that is sent arrives.
+    pub up: bool,
+    /// The probability that a message is lost.
+    pub loss: f64,
+    /// How long a message takes, drawn anew for each. Empty means no time at all.
+    pub delay: Range<Duration>,
+    /// The probability that a message arrives twice, the second copy with a
+    /// delay of its own.
+    pub duplicate: f64,
+    /// The probability that a message takes `reorder_delay` in addition.
+    pub reorder: f64,
+    /// What reordering adds to a message's delay.
+    pub reorder_delay: Range<Duration>,
+    /// While true, messages wait at the far end of the link.
+    pub held: bool,
+}
+
+impl Link {
+    /// A link that was never changed.
+    pub const PERFECT: Self = Self {
+        up: true,
+        loss: 0.0,
+        delay: Duration::ZERO..Duration::ZERO,
+        duplicate: 0.0,
+        reorder: 0.0,
+        reorder_delay: Duration::ZERO..Duration::ZERO,
+        held: false,
+    };
+
+    /// Its properties, as the event `link` has them.
+    pub(crate) fn fields(&self) -> Vec<Field> {
+        let micros =
+            |range: &Range<Duration>| vec![range.start.as_micros() as u64, range.end.as_micros() as u64].into();
+        vec![
+            ("up", self.up.into()),
+            ("held", self.held.into()),
+            ("loss", self.loss.into()),
+            ("delay_us", micros(&self.delay)),
+            ("duplicate", self.duplicate.into()),
+            ("reorder", self.reorder.into()),
+            ("reorder_delay_us", micros(&self.reorder_delay)),
+        ]
+    }
+
+    /// The fate of the message that has this stream.
+    pub(crate) fn fate(&self, stream: impl FnOnce() -> Stream) -> Fate {
+        if !self.up {
+            return Fate::Cut;
+        }
+        if self.loss <= 0.0 && self.is_quick() {
+            return Fate::AT_ONCE;
+        }
+        let mut draws = stream();
+        if draws.chance(self.loss) {
+            return Fate::Lost;
+        }
+        let mut travel = || {
+            let mut travel = draws.between(self.delay.clone());
+            if draws.chance(self.reorder) {
+                travel += draws.between(self.reorder_delay.clone());
+            }
+            travel
+        };
+        let after = travel();
+        let again = travel();
+        let again_after = draws.chance(self.duplicate).then_some(again);
+        Fate::Arrives { after, again_after }
+    }
+
+    /// True if it does nothing to a message but cut, lose or hold it.
+    pub(crate) fn is_quick(&self) -> bool {
+        self.delay.is_empty() && self.duplicate <= 0.0 && self.reorder <= 0.0
+    }
+}
+
+impl Default for Link {
+    fn default() -> Self {
+        Self::PERFECT
+    }
+}
+
+/// What becomes of one message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Fate {
+    /// The link was cut when the message left.
+    Cut,
+    /// It was lost by chance.
+    Lost,
+    /// It arrives this much later, and perhaps once more.
+    Arrives {
+        /// How long it travels.
+        after: Duration,
+        /// How long a second copy travels, if there is one.
+        again_after: Option<Duration>,
+    },
+}
+
+impl Fate {
+    pub(crate) const AT_ONCE: Self = Self::Arrives { after: Duration::ZERO, again_after: None };
+}

@@ -1,0 +1,17 @@
+//! The bottom layer: plain types, and what the machine says about this process.
+//!
+//! Boundary: knows no world and runs no thread.
+
+pub(crate) mod clock;
+pub(crate) mod config;
+pub(crate) mod event;
+pub(crate) mod failure;
+pub(crate) mod ids;
+pub(crate) mod link;
+pub mod load;
+pub(crate) mod mode;
+pub(crate) mod note;
+pub(crate) mod outcome;
+pub(crate) mod stack;
+pub(crate) mod stream;
+pub(crate) mod unwinding;

@@ -1,0 +1,62 @@
+//! What an unwinding thread carries, and clean-up that runs on its way.
+//!
+//! Boundary: payloads and a guard. The engines decide when a thread is unwound.
+
+use std::any::Any;
+
+use super::ids::CallSite;
+
+/// The panic payload that unwinds a dead thread. If the program catches it, the thread is unwound
+/// again at its next call into labsim.
+pub(crate) struct Dying;
+
+/// Calls a function when it is dropped: at the latest when its thread is unwound.
+pub(crate) struct OnDrop<F: FnMut()>(pub(crate) F);
+
+impl<F: FnMut()> OnDrop<F> {
+    /// The function will not be called.
+    pub(crate) fn cancel(self) {
+        std::mem::forget(self);
+    }
+}
+
+impl<F: FnMut()> Drop for OnDrop<F> {
+    fn drop(&mut self) {
+        (self.0)();
+    }
+}
+
+/// The payload of a panic, if it is text.
+pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
+    payload
+        .downcast_ref::<&str>()
+        .map(ToString::to_string)
+        .or_else(|| payload.downcast_ref::<String>().cloned())
+        .unwrap_or_else(|| "a panic without a message".to_owned())
+}
+
+/// The message for a panic that the hook has not seen: it was thrown by
+/// `resume_unwind`, or while another hook was installed.
+pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
+    let message = message(payload);
+    format!("panicked: {message}; it went past the panic hook, in a thread that was spawned at {spawned}")
+}
+
+/// The thread was unwinding already when this panic began.
+pub(crate) fn is_nested() -> bool {
+    // The count is raised before the hook runs, so a first panic shows as
+    // panicking too. Only a second one finds the marker set.
+    NESTED.with(|first| first.replace(true))
+}
+
+/// A thread goes on: any panic that it had was caught.
+#[inline]
+pub(crate) fn forget_nesting() {
+    if cfg!(not(unix)) {
+        NESTED.set(false);
+    }
+}
+
+thread_local! {
+    static NESTED: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}

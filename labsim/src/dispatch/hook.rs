@@ -1,0 +1,49 @@
+//! The panic hook: how a panic in a simulated or real world is recorded.
+//!
+//! It is that world's first failure, or a consequence of it. Everything a report needs is taken at once,
+//! since the process may not survive long enough to do it later. The hook prints nothing: the outcome
+//! does. A panic anywhere else goes to the hook that was there before.
+//!
+//! Boundary: describes panics. Does not decide how the run goes on.
+
+use std::panic::PanicHookInfo;
+use std::sync::Once;
+
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::mode::{Mode, mode};
+use crate::base::stack;
+use crate::base::unwinding::{is_nested, message};
+use crate::{dispatch, real, sim};
+
+/// Installs the hook, once for the process.
+pub(crate) fn install() {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        let previous = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |info| match mode() {
+            Mode::Outside => previous(info),
+            Mode::Simulated => sim::with(|core| {
+                core.fail_with(describe(info));
+                // Rust aborts the process when a panic leaves a destructor that runs
+                // while its thread unwinds. On Unix that is caught as a signal,
+                // when std has let go of this hook; elsewhere the run ends here.
+                if cfg!(not(unix)) && (core.is_dying() || is_nested()) {
+                    core.abandon("panicked in a destructor while it was unwound", std::panic::Location::caller());
+                }
+            }),
+            Mode::Real => real::fail(describe(info)),
+        }));
+    });
+}
+
+fn describe(info: &PanicHookInfo<'_>) -> Failure {
+    let message = message(info.payload());
+    // A run is recorded to find out how it came to fail.
+    let is_recorded = dispatch::in_simulation(|core| core.config.record) == Some(true);
+    let wanted = std::env::var_os("RUST_BACKTRACE").map_or(is_recorded, |value| value != "0");
+    Failure {
+        place: info.location().map(ToString::to_string),
+        addresses: if wanted { stack::addresses() } else { Vec::new() },
+        ..dispatch::failure(FailureKind::Panic, format!("panicked: {message}"))
+    }
+}

@@ -1,0 +1,79 @@
+//! Threads that use the memory of a node that they do not belong to.
+//!
+//! Boundary: begins and ends a visit. Observed locks decide when one must end.
+
+use std::cell::Cell;
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+
+use crate::base::unwinding::OnDrop;
+use crate::sim::Core;
+
+/// Runs `call`, which uses the memory of a node, on a thread that does not belong to the
+/// node: a test can query a server in this way without a message.
+///
+/// ```
+/// use labsim::{Config, node::{self, Node}, simulate, sync::Mutex, thread, time::Duration};
+/// use std::sync::Arc;
+/// simulate(Config::seed(1), || {
+///     let server = Node::new("server");
+///     let pair = Arc::new(Mutex::observed((0, 0), |_, _| {}));
+///     let changed = Arc::clone(&pair);
+///     server.spawn("worker", move || {
+///         let mut pair = changed.lock();
+///         pair.0 += 1;
+///         server.crash();
+///         pair.1 += 1;
+///     });
+///     thread::sleep(Duration::from_millis(1));
+///     assert!(node::visit(|| *pair.lock()).is_err(), "nobody sees (1, 0)");
+/// }).result.unwrap();
+/// ```
+///
+/// # Errors
+///
+/// If `call` takes an [observed](crate::sync::Mutex::observed) lock that a thread held when it was
+/// killed. `call` ends there, and may have done part of its work. Threads that it has spawned do
+/// not end, nor does a wait for something that a dead thread would have done.
+pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
+    let outer = set_visiting(true);
+    let _restore = OnDrop(|| {
+        set_visiting(outer);
+    });
+    // Unwind safety: data of the node that `call` leaves half changed is not used again.
+    catch_unwind(AssertUnwindSafe(call)).map_err(|payload| match payload.downcast::<Crashed>() {
+        Ok(crashed) => *crashed,
+        Err(payload) => resume_unwind(payload),
+    })
+}
+
+/// The node that was [visited](visit) has crashed in the middle of a change.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Crashed;
+
+impl fmt::Display for Crashed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the node has crashed in the middle of a change")
+    }
+}
+
+impl std::error::Error for Crashed {}
+
+thread_local! {
+    /// Whether this OS thread visits a node. Simulated threads have this flag in their slots.
+    static VISITS: Cell<bool> = const { Cell::new(false) };
+}
+
+fn set_visiting(visits: bool) -> bool {
+    super::in_simulation(|core| core.set_visiting(visits)).unwrap_or_else(|| VISITS.replace(visits))
+}
+
+/// Unwinds the calling thread up to its [`visit`]. Returns if the thread is not in a visit, or must
+/// not unwind.
+#[cold]
+pub(crate) fn end_visit() {
+    let may_end = super::in_simulation(Core::may_end_visit);
+    if may_end.unwrap_or_else(|| VISITS.get() && !std::thread::panicking()) {
+        resume_unwind(Box::new(Crashed));
+    }
+}

@@ -1,0 +1,74 @@
+//! The two ways to make one run.
+//!
+//! Boundary: hands a body to an engine.
+
+use std::panic::Location;
+
+use crate::base::config::{Config, Preemption};
+use crate::base::mode::{Mode, mode};
+use crate::base::outcome::Outcome;
+use crate::{dispatch, real, sim, thread};
+
+/// Runs `body` as the first thread of a simulated world.
+///
+/// Returns when `body` has returned, when anything in the world failed, or when a limit of `config`
+/// was passed, whichever comes first. Threads that are still alive are then unwound. The same
+/// `config` and the same program yield the same outcome, [`Outcome::hash`] included, on every
+/// machine.
+///
+/// ```
+/// use labsim::{Config, simulate, thread, time::Duration};
+/// let outcome = simulate(Config::seed(1), || {
+///     let sleeper = thread::spawn("sleeper", || thread::sleep(Duration::from_secs(60)));
+///     sleeper.join().unwrap();
+///     "a minute later"
+/// });
+/// assert_eq!(outcome.result.unwrap(), "a minute later");
+/// assert!(outcome.elapsed >= Duration::from_secs(60));
+/// ```
+///
+/// It may also be called inside a simulation, even by an observer: the outer simulation is stopped
+/// meanwhile, and does not notice (see [`Disk::restore`](crate::disk::Disk::restore) for an
+/// example). The CPU time counts as the outer one's.
+///
+/// # Panics
+///
+/// If `config` allows no thread, or has a preemption rate of one in 0.
+#[track_caller]
+pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
+    assert!(config.thread_limit > 0, "a thread limit of 0 leaves no room for the first thread");
+    assert!(config.preemption != Some(Preemption::OneIn(0)), "OneIn(0) is no rate; Never is one");
+    dispatch::hook::install();
+    // Only this line depends on the body's type, and is compiled for each body.
+    sim::simulate(config, thread::boxed(body), Location::caller())
+}
+
+/// Runs `body` as the first thread of a world on OS threads, in real time.
+///
+/// The same program as in [`simulate`], with the machine's own
+/// scheduling and clock: no seed reproduces it. The seed still feeds
+/// [`rand`](crate::rand) and what links draw. [`Config::time_limit`] counts
+/// real time; steps, threads and stacks are not limited.
+///
+/// ```
+/// use labsim::{Config, Outcome, channel, run_real, simulate, thread};
+/// let body = || {
+///     let (tx, rx) = channel::unbounded();
+///     thread::spawn("sender", move || tx.send(7).unwrap());
+///     rx.recv().unwrap()
+/// };
+/// let (simulated, real) = (simulate(Config::seed(1), body), run_real(Config::seed(1), body));
+/// assert_eq!((simulated.result.unwrap(), real.result.unwrap()), (7, 7));
+/// assert_eq!(real.hash, 0, "nobody can reproduce this run");
+/// ```
+///
+/// # Panics
+///
+/// If the caller is itself in a world.
+#[track_caller]
+pub fn run_real<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
+    assert!(mode() == Mode::Outside, "a real world was started inside another world");
+    dispatch::hook::install();
+    // Only this line depends on the body's type, and is compiled for each body.
+    real::run_boxed(config, thread::boxed(body), Location::caller())
+}

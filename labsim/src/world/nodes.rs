@@ -1,0 +1,118 @@
+//! The table of nodes: which are up, in which life, and with which clock.
+//!
+//! Boundary: data. The engines stop and resume the threads.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::clock::NodeClock;
+use crate::base::ids::{Life, NodeId};
+use crate::base::stream::Stream;
+
+#[derive(Debug, Default)]
+pub(crate) struct NodeTable {
+    pub(crate) nodes: Vec<NodeEntry>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct NodeEntry {
+    pub(crate) name: Arc<str>,
+    pub(crate) up: bool,
+    pub(crate) paused: bool,
+    pub(crate) clock: NodeClock,
+    pub(crate) life: u32,
+    pub(crate) start_delay: Range<Duration>,
+    pub(crate) threads_delayed: u64,
+    /// The stream that threads of this life draw from. Made at the first draw.
+    pub(crate) draws: Option<Stream>,
+}
+
+impl NodeEntry {
+    /// Begins the next life, unless the node is up. Returns whether it was.
+    pub(crate) fn begin_life(&mut self) -> bool {
+        if !self.up {
+            self.up = true;
+            self.life += 1;
+            self.draws = None;
+            return false;
+        }
+        true
+    }
+}
+
+impl NodeTable {
+    pub(crate) fn add(&mut self, name: Arc<str>) -> NodeId {
+        let id = NodeId(u32::try_from(self.nodes.len()).expect("4 billion nodes"));
+        self.nodes.push(NodeEntry { name, up: true, ..NodeEntry::default() });
+        id
+    }
+
+    #[track_caller]
+    pub(crate) fn get(&self, id: NodeId) -> &NodeEntry {
+        self.nodes.get(id.0 as usize).expect("a node of another world was used in this one")
+    }
+
+    #[track_caller]
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> &mut NodeEntry {
+        self.nodes.get_mut(id.0 as usize).expect("a node of another world was used in this one")
+    }
+
+    #[track_caller]
+    pub(crate) fn name(&self, id: NodeId) -> Arc<str> {
+        Arc::clone(&self.get(id).name)
+    }
+
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.nodes.iter().map(|node| node.name.to_string()).collect()
+    }
+
+    /// The node's present life, if it is up.
+    #[track_caller]
+    pub(crate) fn life(&self, id: NodeId) -> Option<Life> {
+        let node = self.get(id);
+        node.up.then_some(Life { node: id, number: node.life })
+    }
+
+    pub(crate) fn is_current(&self, life: Life) -> bool {
+        self.life(life.node) == Some(life)
+    }
+
+    pub(crate) fn take_down(&mut self, id: NodeId) -> Option<Life> {
+        let life = self.life(id);
+        let node = self.get_mut(id);
+        node.up = false;
+        node.paused = false;
+        life
+    }
+
+    /// Pauses or resumes. Returns the life concerned, if that changes anything.
+    pub(crate) fn change_paused(&mut self, id: NodeId, paused: bool) -> Option<Life> {
+        let life = self.life(id)?;
+        let former = std::mem::replace(&mut self.get_mut(id).paused, paused);
+        (former != paused).then_some(life)
+    }
+
+    pub(crate) fn clock(&self, id: NodeId) -> NodeClock {
+        self.get(id).clock
+    }
+
+    /// How late a thread that starts now takes its first step.
+    pub(crate) fn draw_start_delay(&mut self, seed: u64, id: NodeId) -> Duration {
+        let node = self.get_mut(id);
+        if node.start_delay.is_empty() {
+            return Duration::ZERO;
+        }
+        node.threads_delayed += 1;
+        Stream::new(seed, "thread start", u64::from(id.0), node.threads_delayed).between(node.start_delay.clone())
+    }
+
+    pub(crate) fn draw(&mut self, seed: u64, life: Life) -> u64 {
+        let node = self.get_mut(life.node);
+        let fresh = || Stream::new(seed, "node", u64::from(life.node.0), u64::from(life.number));
+        if node.life != life.number {
+            return fresh().next_u64(); // From a dying thread: must not advance the stream of the present life.
+        }
+        node.draws.get_or_insert_with(fresh).next_u64()
+    }
+}
