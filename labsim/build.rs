@@ -19,14 +19,19 @@ use std::time::UNIX_EPOCH;
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 /// The packages whose lists `tests` gets, besides its own.
-const OTHERS: [&str; 6] = ["labsim", "labrpc", "raft", "kvraft", "tests/grading", "tests/runner"];
+const OTHERS: [&str; 5] = ["labsim", "raft", "kvraft", "tests/grading", "tests/runner"];
 /// Packages without this script, each with one that uses it and lists it.
-const OTHERS_OF: [(&str, &[&str]); 2] =
-    [("tests/grading", &["raft/config", "tests/linear", "tests/raft-interface"]), ("tests/runner", &["tests/page"])];
+const OTHERS_OF: [(&str, &[&str]); 2] = [
+    ("tests/grading", &["labrpc", "raft/config", "tests/linear", "tests/raft-interface"]),
+    ("tests/runner", &["tests/page"]),
+];
 
 fn main() {
     let here = std::env::current_dir().expect("cargo starts this in the package's folder");
-    let root = here.ancestors().find(|folder| folder.join("labsim/build.rs").is_file()).expect("it is this file");
+    let root = here.ancestors().take(3).find(|folder| folder.join("labsim/build.rs").is_file());
+    let Some(root) = root.filter(|root| root.join("tests/grading").is_dir()) else {
+        return println!("cargo::rerun-if-changed=build.rs"); // labsim is a package of its own here.
+    };
     let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().into_owned();
     let mut sources = vec![list(root, &package)];
     if package == "tests" {

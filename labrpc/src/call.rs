@@ -21,7 +21,8 @@ use labsim::{record, sync, thread};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::encode;
+use crate::arrival::{Arrival, Arrived, Leg};
+use crate::codec::{decode, encode};
 use crate::end::decode_reply;
 use crate::error::CallError;
 use crate::network::{Server, Shared};
@@ -57,8 +58,8 @@ pub(crate) struct Route {
     pub(crate) network: Weak<Shared>,
     pub(crate) from: Node,
     pub(crate) to: Node,
-    /// How many streams were used for calls between the two.
-    pub(crate) drawn: Arc<AtomicU64>,
+    /// How many calls the one has made to the other.
+    pub(crate) calls: Arc<AtomicU64>,
 }
 
 /// Why there is no reply.
@@ -90,11 +91,12 @@ impl Route {
         };
 
         // 1. Counted, whatever becomes of it.
-        let call = Call { number: network.traffic.count_call(), caller: self.from, server: self.to, method };
+        let nth = self.calls.fetch_add(1, Ordering::Relaxed);
+        let call = Call { number: network.traffic.count_call(), nth, caller: self.from, server: self.to, method };
         let bytes = encode(args);
         let passage = Passage::begin(call, bytes.len());
         call.show(&network, passage.event(), Moment::RequestLeaves, args);
-        let wait = match self.call_bytes(&network, call, passage, bytes) {
+        let wait = match self.call_bytes(&network, call, passage, bytes, |bytes| decode::<R>(bytes).is_ok()) {
             Ok((event, reply)) => {
                 let reply = decode_reply(method, &reply);
                 call.show(&network, event, Moment::ReplyArrives, &reply);
@@ -117,6 +119,7 @@ impl Route {
         call: Call,
         passage: Passage,
         args: Vec<u8>,
+        is_a_reply: fn(&[u8]) -> bool,
     ) -> Result<(u64, Vec<u8>), GaveUp> {
         let lost = Err(GaveUp::LostAfter(Duration::ZERO));
         network.traffic.count_bytes(args.len());
@@ -126,21 +129,29 @@ impl Route {
         let fate = links::send(self.from, self.to);
         let Some(server) = server.filter(|_| fate != Fate::Cut) else {
             passage.lost(if fate == Fate::Cut { "cut" } else { "crashed" });
-            return Err(self.lost_after_cut(network));
+            return Err(call.lost_after_cut(network));
         };
 
         // 3. The way there.
-        let chances = self.draw_chances(network);
+        let chances = call.draw_chances(network);
         let Fate::Arrives { after, again_after } = fate else {
             passage.lost("lost");
-            return Err(self.lost_within(LOSS_MS));
+            return Err(call.lost_within(LOSS_MS));
         };
         if chances.request_lost {
             passage.lost("lost");
             return Err(GaveUp::LostAfter(chances.request_delay));
         }
         let (reply_tx, reply_rx) = channel::bounded(1);
-        let request = Request { call, args: args.into(), reply_tx, network: Weak::clone(&self.network), passage };
+        let request = Request {
+            call,
+            args,
+            leg: Leg::Request,
+            is_changed: false,
+            reply_tx,
+            network: Weak::clone(&self.network),
+            passage,
+        };
         if let Some(again_after) = again_after {
             // The handler runs twice. The caller sees the first reply only.
             carry(request.duplicate(), chances.request_delay + again_after);
@@ -158,11 +169,14 @@ impl Route {
         let Reply { bytes: reply, passage } = loop {
             match record::quietly(|| reply_rx.recv_deadline(next_check)) {
                 Ok(Some(reply)) => break reply,
-                Ok(None) => return Err(self.lost_within(LOSS_MS)),
+                Ok(None) => return Err(call.lost_within(LOSS_MS)),
                 Err(RecvTimeoutError::Timeout) => {}
-                // The handler died with its server. That shows at the next check,
-                // as it would if the handler were still running.
-                Err(RecvTimeoutError::Disconnected) => record::quietly(|| thread::sleep_until(next_check)),
+                // The request is gone, and so is any copy: dropped, or dead with its server. That shows at the next
+                // check, as it would if the handler were still running.
+                Err(RecvTimeoutError::Disconnected) => {
+                    record::quietly(|| thread::sleep_until(next_check));
+                    return lost;
+                }
             }
             next_check += DEADNESS_CHECK;
             let is_joined = links::is_up(self.from, self.to) && links::is_up(self.to, self.from);
@@ -179,7 +193,7 @@ impl Route {
             // Cut on the way back only, which the course's network never is. The
             // caller can't tell it from any other cut.
             passage.lost("cut");
-            return Err(self.lost_after_cut(network));
+            return Err(call.lost_after_cut(network));
         }
 
         // 6. and 7. The way back.
@@ -189,7 +203,7 @@ impl Route {
         }
         let Fate::Arrives { after, .. } = links::send(self.to, self.from) else {
             passage.lost("lost");
-            return Err(self.lost_within(LOSS_MS));
+            return Err(call.lost_within(LOSS_MS));
         };
         let delay = chances.reply_delay + after;
         if !delay.is_zero() {
@@ -200,36 +214,51 @@ impl Route {
         }
 
         // 8. Counted as it arrives.
-        let event = passage.reply_arrives(reply.as_ref().map_or(0, Vec::len));
-        let reply = reply.ok_or(GaveUp::Refused)?;
+        let Some(reply) = reply else {
+            passage.reply_arrives(0);
+            return Err(GaveUp::Refused);
+        };
+        let arrived =
+            call.arrive(network, Leg::Reply, reply).filter(|reply| !reply.is_changed || is_a_reply(&reply.bytes));
+        let Some(Arrived { bytes: reply, .. }) = arrived else {
+            passage.lost("lost");
+            return Err(call.lost_within(LOSS_MS));
+        };
+        let event = passage.reply_arrives(reply.len());
         network.traffic.count_bytes(reply.len());
         Ok((event, reply))
     }
+}
 
+/// What both sides know of a call.
+#[derive(Clone, Copy)]
+pub(crate) struct Call {
+    pub(crate) number: u64,
+    /// Among the calls from its caller to its server. All that is drawn for it goes by this.
+    nth: u64,
+    pub(crate) caller: Node,
+    pub(crate) server: Node,
+    pub(crate) method: &'static str,
+}
+
+impl Call {
     /// What a caller learns of a cut link or a dead server: that it took long.
-    fn lost_after_cut(&self, network: &Shared) -> GaveUp {
+    fn lost_after_cut(self, network: &Shared) -> GaveUp {
         self.lost_within(if network.short_delays.load(Ordering::Relaxed) { CUT_MS } else { CUT_LONG_MS })
     }
 
-    fn lost_within(&self, wait_ms: u64) -> GaveUp {
-        GaveUp::LostAfter(Duration::from_millis(self.stream().below(wait_ms)))
+    fn lost_within(self, wait_ms: u64) -> GaveUp {
+        GaveUp::LostAfter(Duration::from_millis(self.stream("gives up").below(wait_ms)))
     }
 
-    /// The stream of the next call between the two nodes that needs one.
-    fn stream(&self) -> Stream {
-        let index = self.drawn.fetch_add(1, Ordering::Relaxed);
-        let owner = (u64::from(self.from.id().0) << 32) | u64::from(self.to.id().0);
-        Stream::new(labsim::seed().unwrap_or_default(), "call", owner, index)
-    }
-
-    fn draw_chances(&self, network: &Shared) -> Chances {
+    fn draw_chances(self, network: &Shared) -> Chances {
         let unreliable = network.unreliable.load(Ordering::Relaxed);
         let reordering = network.long_reordering.load(Ordering::Relaxed);
         let mut chances = Chances::default();
         if !unreliable && !reordering {
             return chances;
         }
-        let mut draws = self.stream();
+        let mut draws = self.stream("call");
         if unreliable {
             chances.request_delay = Duration::from_millis(draws.below(REQUEST_DELAY_MS));
             chances.request_lost = draws.chance(LOSS);
@@ -242,20 +271,19 @@ impl Route {
         }
         chances
     }
-}
 
-/// What both sides know of a call.
-#[derive(Clone, Copy)]
-pub(crate) struct Call {
-    pub(crate) number: u64,
-    pub(crate) caller: Node,
-    pub(crate) server: Node,
-    pub(crate) method: &'static str,
-}
+    fn stream(self, name: &str) -> Stream {
+        let owner = (u64::from(self.caller.id().0) << 32) | u64::from(self.server.id().0);
+        Stream::new(labsim::seed().unwrap_or_default(), name, owner, self.nth)
+    }
 
-impl Call {
+    /// What the faults leave of one of its messages.
+    fn arrive(self, network: &Shared, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
+        Arrival::new([self.caller, self.server], self.method, self.nth, leg, bytes).suffer(network.faults.iter())
+    }
+
     fn show(self, network: &Shared, event: u64, moment: Moment, value: &dyn Message) {
-        let Self { number, caller, server, method } = self;
+        let Self { number, caller, server, method, .. } = self;
         network.show(&Passing { call: number, caller, server, method, moment, event, value });
     }
 }
@@ -264,7 +292,11 @@ impl Call {
 struct Request {
     call: Call,
     network: Weak<Shared>,
-    args: Arc<[u8]>,
+    /// Empty once they are with the handler.
+    args: Vec<u8>,
+    leg: Leg,
+    /// A fault has changed the arguments.
+    is_changed: bool,
     /// None: the server will not answer.
     reply_tx: Sender<Option<Reply>>,
     passage: Passage,
@@ -283,9 +315,17 @@ impl Request {
     }
 
     fn duplicate(&self) -> Self {
-        let Self { call, network, args, reply_tx, passage } = self;
-        let (network, args, reply_tx) = (Weak::clone(network), Arc::clone(args), reply_tx.clone());
-        Self { call: *call, network, args, reply_tx, passage: passage.duplicate() }
+        let Self { call, network, args, reply_tx, passage, .. } = self;
+        let (network, args, reply_tx) = (Weak::clone(network), args.clone(), reply_tx.clone());
+        Self {
+            call: *call,
+            network,
+            args,
+            leg: Leg::Duplicate,
+            is_changed: false,
+            reply_tx,
+            passage: passage.duplicate(),
+        }
     }
 }
 
@@ -310,10 +350,14 @@ fn carry(request: Request, travel: Duration) {
 }
 
 /// Runs the request's handler on a new thread of the serving node.
-fn hand_over(server: &Arc<Server>, delay: Duration, request: Request) {
+fn hand_over(server: &Arc<Server>, delay: Duration, mut request: Request) {
     let server = Arc::clone(server);
     request.call.server.spawn_after(delay, request.call.method, move || {
-        let args = Arc::clone(&request.args);
+        let network = request.network.upgrade().unwrap_or_default();
+        let arrived = request.call.arrive(&network, request.leg, std::mem::take(&mut request.args));
+        drop(network); // A handler that waits must not keep it.
+        let Some(Arrived { bytes: args, is_changed }) = arrived else { return request.passage.lost("lost") };
+        request.is_changed = is_changed;
         request.passage.request_arrives(args.len());
         let Some(method) = server.service.find(request.call.method) else {
             request.passage.reply_leaves(None);
@@ -336,7 +380,8 @@ impl WayBack for Request {
     }
 
     fn refuse(self: Box<Self>, why: String) {
-        panic!("{why}"); // Both sides are one program, which is wrong.
+        assert!(self.is_changed, "{why}"); // Both sides are one program, which is wrong.
+        self.passage.lost("lost");
     }
 
     fn abandon(self: Box<Self>) {

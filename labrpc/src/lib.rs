@@ -46,6 +46,8 @@
 //!    more, most of them by less.
 //! 8. The reply is counted, with its bytes.
 //!
+//! [`Network::add_fault`] adds faults of your own.
+//!
 //! # Between processes
 //!
 //! The same ends and services work over [`tcp`].
@@ -57,6 +59,7 @@
 //!
 //! Boundary: moves bytes between nodes. Does not know what the calls mean.
 
+mod arrival;
 mod call;
 mod codec;
 mod end;
@@ -67,6 +70,7 @@ mod passage;
 mod service;
 pub mod tcp;
 
+pub use arrival::Arrival;
 pub use codec::{DecodeError, decode, encode};
 pub use end::ClientEnd;
 pub use error::CallError;

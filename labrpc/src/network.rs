@@ -4,12 +4,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 
+use crate::arrival::{Arrival, Fault};
 use crate::call::Route;
 use crate::end::{ClientEnd, Way};
 use crate::observe::{Observer, Passing};
@@ -32,11 +33,33 @@ pub(crate) struct Shared {
     pub(crate) long_reordering: AtomicBool,
     pub(crate) traffic: Traffic,
     /// In the order in which they came.
-    observers: Mutex<Vec<Observer>>,
+    observers: Hooks<Observer>,
+    pub(crate) faults: Hooks<Fault>,
     /// Locked for a lookup, never while other code runs.
     servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
     /// Calls per directed pair of nodes: the n-th call has the n-th stream.
     pairs: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
+}
+
+/// A list that only grows, and so is read without a lock.
+pub(crate) struct Hooks<T>(OnceLock<Box<(T, Self)>>);
+
+impl<T> Default for Hooks<T> {
+    fn default() -> Self {
+        Self(OnceLock::new())
+    }
+}
+
+impl<T> Hooks<T> {
+    fn push(&self, hook: T) {
+        if let Err(refused) = self.0.set(Box::new((hook, Self::default()))) {
+            self.0.wait().1.push(refused.0);
+        }
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
+        std::iter::successors(self.0.get(), |entry| entry.1.0.get()).map(|entry| &entry.0)
+    }
 }
 
 impl fmt::Debug for Shared {
@@ -116,8 +139,8 @@ impl Network {
     /// An end with which `from` calls `to`. Calls get no reply once every clone of this network is
     /// dropped.
     pub fn end(&self, from: Node, to: Node) -> ClientEnd {
-        let drawn = Arc::clone(self.shared.pairs.lock().entry((from.id(), to.id())).or_default());
-        ClientEnd { way: Way::Links(Route { network: Arc::downgrade(&self.shared), from, to, drawn }) }
+        let calls = Arc::clone(self.shared.pairs.lock().entry((from.id(), to.id())).or_default());
+        ClientEnd { way: Way::Links(Route { network: Arc::downgrade(&self.shared), from, to, calls }) }
     }
 
     /// Reliable or not: in an unreliable network a request takes up to 27 ms,
@@ -171,7 +194,27 @@ impl Network {
     /// assert_eq!(outcome.result.unwrap(), 42);
     /// ```
     pub fn observe(&self, observer: impl Fn(&Passing<'_>) + Send + Sync + 'static) {
-        self.shared.observers.lock().push(Arc::new(observer));
+        self.shared.observers.push(Arc::new(observer));
+    }
+
+    /// Lets `fault` change or drop each message as it arrives. It runs on the receiver's thread, and must not wait.
+    ///
+    /// ```
+    /// use labrpc::{CallError, Network, Service};
+    /// use labsim::node::Node;
+    ///
+    /// labsim::check(|| {
+    ///     let (client, server) = (Node::new("client"), Node::new("server"));
+    ///     let network = Network::new();
+    ///     network.serve(server, Service::new().method("length", |text: String| text.len()));
+    ///     network.add_fault(|arrival| if arrival.bytes().len() > 1500 { arrival.lose() });
+    ///     let end = network.end(client, server);
+    ///     assert_eq!(end.call("length", &"x".repeat(10)), Ok(10_usize));
+    ///     assert_eq!(end.call::<_, usize>("length", &"x".repeat(2000)), Err(CallError::Lost));
+    /// });
+    /// ```
+    pub fn add_fault(&self, fault: impl Fn(&mut Arrival) + Send + Sync + 'static) {
+        self.shared.faults.push(Arc::new(fault));
     }
 
     /// Requests that `node` has begun to handle since it last began to serve.
@@ -182,10 +225,7 @@ impl Network {
 
 impl Shared {
     pub(crate) fn show(&self, passing: &Passing<'_>) {
-        // Taken out one by one, so that the list is free while they run.
-        for observer in (0..).map_while(|at| self.observers.lock().get(at).map(Arc::clone)) {
-            observer(passing);
-        }
+        self.observers.iter().for_each(|observer| observer(passing));
     }
 
     /// What `node` offers at present, even if it is down.

@@ -107,6 +107,7 @@
 //! Boundary: threads, time and machines. Knows no messages and no Raft.
 
 mod base;
+mod check;
 mod dispatch;
 #[doc(hidden)]
 pub mod interposed;
@@ -123,16 +124,20 @@ pub mod node;
 pub mod note;
 pub mod rand;
 pub mod record;
+pub mod std_like;
 pub mod sync;
 pub mod thread;
 pub mod time;
 pub mod watch;
 
-pub use base::config::{Config, Preemption};
+pub use base::config::Config;
 pub use base::failure::{Failure, FailureKind, ThreadStack};
 #[doc(hidden)]
 pub use base::load;
 pub use base::outcome::{Outcome, Trace, TraceStep};
+pub use base::rules::{LeftBehind, Rules};
+pub use base::scheduler::{Preemption, Scheduler};
+pub use check::{Check, check};
 pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};
 pub use sim::exit;

@@ -25,6 +25,7 @@ use std::time::Duration;
 
 use crate::base::clock::NodeClock;
 use crate::base::ids::{Down, Life};
+use crate::base::load;
 use crate::base::mode::{Mode, mode};
 use crate::disk::Disk;
 use crate::sim::{self, Core};
@@ -137,7 +138,9 @@ impl Node {
         name: impl Into<Cow<'static, str>>,
         body: impl FnOnce() -> T + Send + 'static,
     ) -> JoinHandle<T> {
-        thread::spawn_in(self.present_life(), delay, name.into(), std::panic::Location::caller(), thread::boxed(body))
+        thread::Builder::named(name)
+            .start(self.present_life(), delay, std::panic::Location::caller(), thread::boxed(body))
+            .expect(load::REFUSED)
     }
 
     /// Lets every thread that starts on the node from now on begin late, by a time drawn from

@@ -4,7 +4,7 @@
 
 use std::panic::Location;
 
-use crate::base::config::{Config, Preemption};
+use crate::base::config::Config;
 use crate::base::mode::{Mode, mode};
 use crate::base::outcome::Outcome;
 use crate::{dispatch, real, sim, thread};
@@ -36,8 +36,7 @@ use crate::{dispatch, real, sim, thread};
 /// If `config` allows no thread, or has a preemption rate of one in 0.
 #[track_caller]
 pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
-    assert!(config.thread_limit > 0, "a thread limit of 0 leaves no room for the first thread");
-    assert!(config.preemption != Some(Preemption::OneIn(0)), "OneIn(0) is no rate; Never is one");
+    config.assert_valid();
     dispatch::hook::install();
     // Only this line depends on the body's type, and is compiled for each body.
     sim::simulate(config, thread::boxed(body), Location::caller())

@@ -23,7 +23,7 @@ use std::hash::{Hash, Hasher};
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::sync::OnceLock;
 
-use crate::base::clock::Seconds;
+use crate::base::clock::{Seconds, nanos};
 use crate::base::mode::{Mode, mode};
 use crate::real;
 
@@ -44,7 +44,10 @@ pub use std::time::Duration;
 /// ```
 #[derive(Clone, Copy)]
 pub struct Instant {
+    /// How far it is from the start of its clock.
     nanos: u64,
+    /// It lies before that start.
+    is_before: bool,
     clock: Clock,
 }
 
@@ -71,41 +74,43 @@ impl Instant {
             }
             Mode::Real => {
                 real::check();
-                Self { nanos: real::clock_reading(machine_nanos()), clock: Clock::Machine }
+                Self { nanos: real::clock_reading(machine_nanos()), is_before: false, clock: Clock::Machine }
             }
-            Mode::Outside => Self { nanos: machine_nanos(), clock: Clock::Machine },
+            Mode::Outside => Self { nanos: machine_nanos(), is_before: false, clock: Clock::Machine },
         }
     }
 
-    /// How long after the start of its simulation this moment is. None on the machine's clock. No
-    /// step.
+    /// How long after the start of its simulation this moment is; zero if it lies before. None on the
+    /// machine's clock. No step.
     pub fn since_start(self) -> Option<Duration> {
-        (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.nanos))
+        (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.virtual_nanos()))
     }
 
     /// The moment `nanos` after the start of a simulation.
     pub(crate) fn at(nanos: u64) -> Self {
-        Self { nanos, clock: Clock::Virtual }
+        Self { nanos, is_before: false, clock: Clock::Virtual }
     }
 
     /// Nanoseconds from the start of a simulation to this moment of it.
     #[track_caller]
     pub(crate) fn virtual_nanos(self) -> u64 {
         self.same_clock(&Self::at(0));
-        self.nanos
+        if self.is_before { 0 } else { self.nanos }
     }
 
     /// The same moment of the machine's clock, as std has it.
     pub(crate) fn from_std(moment: std::time::Instant) -> Self {
-        let nanos = moment.saturating_duration_since(machine_origin()).as_nanos() as u64;
-        Self { nanos, clock: Clock::Machine }
+        let origin = machine_origin();
+        let nanos = (moment.max(origin) - moment.min(origin)).as_nanos() as u64;
+        Self { nanos, is_before: moment < origin, clock: Clock::Machine }
     }
 
     /// The same moment of the machine's clock, for std; nothing past its end.
     #[track_caller]
     pub(crate) fn to_std(self) -> Option<std::time::Instant> {
-        self.same_clock(&Self { nanos: 0, clock: Clock::Machine });
-        machine_origin().checked_add(Duration::from_nanos(self.nanos))
+        self.same_clock(&Self { nanos: 0, is_before: false, clock: Clock::Machine });
+        let (origin, apart) = (machine_origin(), Duration::from_nanos(self.nanos));
+        if self.is_before { origin.checked_sub(apart).or(Some(origin)) } else { origin.checked_add(apart) }
     }
 
     /// How long ago `earlier` was; zero if it lies ahead.
@@ -124,7 +129,8 @@ impl Instant {
     #[track_caller]
     pub fn checked_duration_since(&self, earlier: Instant) -> Option<Duration> {
         self.same_clock(&earlier);
-        self.nanos.checked_sub(earlier.nanos).map(Duration::from_nanos)
+        (self.signed() >= earlier.signed())
+            .then(|| Duration::from_nanos(nanos(self.signed().abs_diff(earlier.signed()))))
     }
 
     /// How long ago this moment was; zero if it lies ahead.
@@ -136,14 +142,22 @@ impl Instant {
     /// The moment `duration` later, or nothing past the end of the clock (584
     /// years).
     pub fn checked_add(&self, duration: Duration) -> Option<Instant> {
-        let nanos = self.nanos.checked_add(u64::try_from(duration.as_nanos()).ok()?)?;
-        Some(Self { nanos, ..*self })
+        self.moved(duration.as_nanos() as i128)
     }
 
-    /// The moment `duration` earlier, or nothing before the clock began.
+    /// The moment `duration` earlier, or nothing if that is a century before the clock began.
     pub fn checked_sub(&self, duration: Duration) -> Option<Instant> {
-        let nanos = self.nanos.checked_sub(u64::try_from(duration.as_nanos()).ok()?)?;
-        Some(Self { nanos, ..*self })
+        self.moved(-(duration.as_nanos() as i128))
+    }
+
+    fn signed(&self) -> i128 {
+        if self.is_before { -i128::from(self.nanos) } else { self.nanos.into() }
+    }
+
+    fn moved(&self, nanos: i128) -> Option<Self> {
+        const CENTURY_NANOS: i128 = 36_525 * 86_400 * 1_000_000_000;
+        let moved = Some(self.signed() + nanos).filter(|moved| *moved >= -CENTURY_NANOS)?;
+        Some(Self { nanos: moved.unsigned_abs().try_into().ok()?, is_before: moved < 0, clock: self.clock })
     }
 
     #[track_caller]
@@ -194,7 +208,7 @@ impl Ord for Instant {
     #[track_caller]
     fn cmp(&self, other: &Self) -> Ordering {
         self.same_clock(other);
-        self.nanos.cmp(&other.nanos)
+        self.signed().cmp(&other.signed())
     }
 }
 
@@ -217,7 +231,7 @@ impl Sub<Duration> for Instant {
     type Output = Instant;
     #[track_caller]
     fn sub(self, duration: Duration) -> Instant {
-        self.checked_sub(duration).expect("a moment before the run began")
+        self.checked_sub(duration).expect("a moment more than a century before the run began")
     }
 }
 
@@ -240,7 +254,7 @@ impl Sub for Instant {
 /// shown later than it was.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Seconds(self.nanos).fmt(f)
+        write!(f, "{}{}", if self.is_before { "-" } else { "" }, Seconds(self.nanos))
     }
 }
 

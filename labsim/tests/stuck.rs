@@ -235,7 +235,7 @@ fn a_run_may_limit_every_wait() {
 }
 
 fn assert_busy(program: impl Fn() + Send + 'static) {
-    let failure = failure(beside_heartbeat(Config::seed(1), program));
+    let failure = failure(beside_heartbeat(Config { rules: labsim::Rules::STRICT, ..Config::seed(1) }, program));
     assert_eq!(failure.kind, FailureKind::BusyLoop, "{failure}");
     assert_eq!((failure.thread.as_str(), failure.node.as_deref()), ("culprit", Some("S1")), "{failure}");
     assert!(failure.message.contains(" % `culprit` of S1 at "), "{failure}");

@@ -4,6 +4,9 @@
 
 use std::time::Duration;
 
+use super::rules::Rules;
+use super::scheduler::{Preemption, Scheduler};
+
 /// How a run is set up. Everything not fixed here is drawn from the seed.
 ///
 /// ```
@@ -21,9 +24,15 @@ use std::time::Duration;
 pub struct Config {
     /// The only entropy of a simulation.
     pub seed: u64,
-    /// How often a running thread may lose the processor where it could go on.
-    /// `None` draws one of [`Preemption::ALL`] from the seed.
+    /// How the next thread is chosen. `None` draws that from the seed.
+    pub scheduler: Option<Scheduler>,
+    /// Short for a `scheduler` with this [rate](Scheduler::Rate).
     pub preemption: Option<Preemption>,
+    /// How long threads may stand still in one run, all together, though they could go on: as on a busy machine. A
+    /// program whose time-outs have this much to spare does not notice.
+    pub delay_limit: Duration,
+    /// What is accepted of things that are legal on OS threads.
+    pub rules: Rules,
     /// The run fails if its clock gets past this: virtual time, or the machine's in a real world.
     pub time_limit: Duration,
     /// The run fails after this many steps: visible operations of threads, such as a lock, and
@@ -59,7 +68,7 @@ pub struct Config {
     /// not in this run ([`FailureKind::Deadlock`]).
     pub lock_order: bool,
     /// The run fails after this many steps without an idle moment, if they were
-    /// taken in a few source lines.
+    /// taken in a few source lines. See also [`Rules::messages_are_work`].
     pub busy_limit: u64,
     /// Put the stack of each thread into the failure.
     pub stacks: bool,
@@ -83,7 +92,10 @@ impl Config {
     pub fn seed(seed: u64) -> Self {
         Self {
             seed,
+            scheduler: None,
             preemption: None,
+            delay_limit: Duration::ZERO,
+            rules: Rules::default(),
             time_limit: Duration::from_secs(3600),
             step_limit: 1_000_000_000,
             stack_bytes: 256 * 1024,
@@ -103,6 +115,36 @@ impl Config {
         }
     }
 
+    /// The configuration of [`check`](fn@crate::check), for code that was written for OS threads: [`Rules::STD`], delays of
+    /// 50 ms, stacks of 2 MiB, and a year of virtual time. Long waits are no failure.
+    pub fn lenient(seed: u64) -> Self {
+        Self {
+            rules: Rules::STD,
+            delay_limit: Duration::from_millis(50),
+            stack_bytes: 2 << 20,
+            stuck_after: Duration::MAX,
+            time_limit: Duration::from_secs(365 * 24 * 3600),
+            step_limit: 200_000_000,
+            busy_limit: 50_000_000,
+            ..Self::seed(seed)
+        }
+    }
+
+    /// The scheduler of this run: the one that is fixed here, or the seed's.
+    pub fn chosen_scheduler(&self) -> Scheduler {
+        self.fixed_scheduler().unwrap_or_else(|| Scheduler::of_seed(self.seed, !self.delay_limit.is_zero()))
+    }
+
+    fn fixed_scheduler(&self) -> Option<Scheduler> {
+        self.scheduler.or(self.preemption.map(Scheduler::Rate))
+    }
+
+    #[track_caller]
+    pub(crate) fn assert_valid(&self) {
+        assert!(self.thread_limit > 0, "a thread limit of 0 leaves no room for the first thread");
+        assert!(!self.fixed_scheduler().is_some_and(Scheduler::has_rate_zero), "OneIn(0) is no rate; Never is one");
+    }
+
     /// The same with another limit on the clock.
     #[must_use]
     pub fn time_limit(self, time_limit: Duration) -> Self {
@@ -120,29 +162,4 @@ impl Config {
     pub fn record(self, record: bool) -> Self {
         Self { record, ..self }
     }
-}
-
-/// How often a running thread may be preempted at a visible operation.
-///
-/// No rate fits all bugs. A torn update of two neighbouring lines needs a switch at
-/// every point; a race between two long sections needs long stretches without one.
-/// So each run draws its rate, and a sweep of seeds tries them all.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Preemption {
-    /// At one visible operation in this many, on average. 1 means at each.
-    OneIn(u32),
-    /// Never: threads switch only where they must wait. It hides every
-    /// atomicity bug, so no seed draws it; it exists for comparisons.
-    Never,
-}
-
-impl Preemption {
-    /// The rates that a seed chooses from.
-    pub const ALL: [Preemption; 5] = [
-        Preemption::OneIn(1),
-        Preemption::OneIn(3),
-        Preemption::OneIn(10),
-        Preemption::OneIn(30),
-        Preemption::OneIn(100),
-    ];
 }

@@ -51,6 +51,8 @@ pub struct Failure {
     pub stacks: Vec<ThreadStack>,
     /// The payload that [`fail`](crate::fail) was given.
     pub payload: Option<Box<dyn Any + Send>>,
+    /// What may explain it: delays, earlier panics, uses of std that a simulation does not control.
+    pub remarks: Vec<String>,
     /// The stack as addresses. Turning them into text takes more stack than a
     /// simulated thread has left, so it is done when the run is over.
     pub(crate) addresses: Vec<usize>,
@@ -146,6 +148,7 @@ impl Failure {
             backtrace: None,
             stacks: Vec::new(),
             payload: None,
+            remarks: Vec::new(),
             addresses: Vec::new(),
             raw_stacks: Vec::new(),
         }
@@ -188,7 +191,8 @@ impl fmt::Display for Failure {
         if let Some(node) = &self.node {
             write!(f, " of {node}")?;
         }
-        write!(f, ", at {}", Seconds(nanos(self.at.as_nanos())))
+        write!(f, ", at {}", Seconds(nanos(self.at.as_nanos())))?;
+        self.remarks.iter().try_for_each(|remark| write!(f, "\n  note: {remark}"))
     }
 }
 

@@ -70,13 +70,6 @@ impl Stream {
     pub fn between(&mut self, range: Range<Duration>) -> Duration {
         between_with(range, |n| self.below(n))
     }
-
-    /// A number in `0..n` for the scheduler, which draws at every switch: one 32-bit draw, with a
-    /// bias below 2^-32 * n, which is negligible.
-    #[inline]
-    pub(crate) fn pick(&mut self, n: usize) -> usize {
-        ((u64::from(self.chacha.next_u32()) * n as u64) >> 32) as usize
-    }
 }
 
 /// Lemire's multiply-and-shift, with the few draws rejected that would make small numbers likelier.
@@ -109,8 +102,18 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
     range.start + Duration::from_nanos(below(width))
 }
 
+/// One round of SplitMix64: a permutation of the numbers, under which neighbours have nothing in common.
+#[inline]
+pub(crate) fn scramble(number: u64) -> u64 {
+    let bits = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
+}
+
 /// FNV-1a: spreads a name over 64 bits. It need not be strong, ChaCha is.
-fn fnv1a(bytes: &[u8]) -> u64 {
+#[inline]
+pub(crate) fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
 }
 

@@ -67,6 +67,9 @@ pub(super) trait Selectable {
     /// The threads that wait at that side.
     fn list(&self, side: Side) -> &WaitList;
 
+    /// The threads that wait only to learn that it is ready.
+    fn onlookers(&self) -> &WaitList;
+
     /// When a message will be there by itself, if that is known.
     fn due(&self) -> Option<u64>;
 }
@@ -89,6 +92,7 @@ impl Operation<'_> {
 pub(super) fn choose(
     core: &Core,
     operations: &[Operation<'_>],
+    is_biased: bool,
     until: Option<u64>,
     why: Why,
     place: CallSite,
@@ -99,10 +103,7 @@ pub(super) fn choose(
         if core.is_dying() && !operations.is_empty() {
             return Some((0, Claim::Closed)); // A dying thread exchanges no messages with the living.
         }
-        let ready = || (0..operations.len()).filter(|at| operations[*at].target.is_ready(core, operations[*at].side));
-        let count = ready().count();
-        let nth = if count > 1 { core.pick(count) } else { 0 };
-        let chosen = ready().nth(nth);
+        let chosen = pick(core, operations, is_biased, |operation| operation.target.is_ready(core, operation.side));
         let claim = chosen.map(|at| (at, operations[at].target.claim(core, operations[at].side, since)));
         if let Some(waiter) = last_wait.take() {
             leave_lists(core, operations, waiter, chosen);
@@ -115,7 +116,10 @@ pub(super) fn choose(
         }
 
         let waiter = core.next_wait();
-        operations.iter().map(Operation::list).for_each(|list| _ = list.add(core));
+        for operation in operations {
+            operation.list().add(core);
+            operation.target.onlookers().wake_all(core); // A channel without room is ready for the other side now.
+        }
         // If the thread dies when it has been woken, the wake-up is passed on.
         let unwound = OnDrop(|| {
             for Operation { target, side } in operations {
@@ -124,8 +128,7 @@ pub(super) fn choose(
                 }
             }
         });
-        let due = operations.iter().filter_map(|operation| operation.target.due()).min();
-        core.wait(why, place, [due, until].into_iter().flatten().min());
+        core.wait(why, place, wakes_at(operations, until));
         unwound.cancel();
 
         // A call is binding: the caller counts on this very thread.
@@ -134,11 +137,56 @@ pub(super) fn choose(
             Some((at, claim))
         });
         if let Some((at, claim)) = called {
+            // The same end may be in the list several times.
+            let is_same = |other: &Operation<'_>| std::ptr::eq(other.list(), operations[at].list());
+            let at = pick(core, operations, is_biased, is_same).unwrap_or(at);
             leave_lists(core, operations, waiter, Some(at));
             return Some((at, claim));
         }
         last_wait = Some(waiter);
     }
+}
+
+/// Waits until one of the operations is ready, until `until` at most. Claims nothing.
+pub(super) fn await_ready(
+    core: &Core,
+    operations: &[Operation<'_>],
+    is_biased: bool,
+    until: Option<u64>,
+    place: CallSite,
+) -> Option<usize> {
+    let lists = || operations.iter().map(|operation| operation.target.onlookers());
+    loop {
+        let is_ready = |operation: &Operation<'_>| core.is_dying() || operation.target.is_ready(core, operation.side);
+        let ready = pick(core, operations, is_biased, is_ready);
+        if ready.is_some() || until.is_some_and(|until| core.clock_now() >= until) {
+            return ready;
+        }
+        let waiter = core.next_wait();
+        lists().for_each(|list| _ = list.add(core));
+        let _leave = OnDrop(|| lists().for_each(|list| _ = list.remove(waiter)));
+        core.wait(Why::Select, place, wakes_at(operations, until));
+    }
+}
+
+/// One of the operations that fit: the first one, or the seed's.
+fn pick(
+    core: &Core,
+    operations: &[Operation<'_>],
+    is_biased: bool,
+    fits: impl Fn(&Operation<'_>) -> bool,
+) -> Option<usize> {
+    let fitting = || (0..operations.len()).filter(|at| fits(&operations[*at]));
+    let count = fitting().count();
+    fitting().nth(if count > 1 && !is_biased { core.pick(count) } else { 0 })
+}
+
+/// When a selection wakes by itself. As on Linux, timers that are due within 50 us of each other fire together.
+fn wakes_at(operations: &[Operation<'_>], until: Option<u64>) -> Option<u64> {
+    const SLACK_NANOS: u64 = 50_000;
+    let timers = || operations.iter().filter_map(|operation| operation.target.due());
+    let due = timers().min().and_then(|first| timers().filter(|due| due - first <= SLACK_NANOS).max());
+    due.into_iter().chain(until).min()
 }
 
 /// Takes a thread that runs again out of the lists that it waited in. A list

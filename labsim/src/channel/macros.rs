@@ -59,24 +59,24 @@
 #[macro_export]
 macro_rules! select {
     // The default arm.
-    (@read [$($arms:tt)*] [] default $(())? => $($rest:tt)*) => {
-        $crate::select!(@body [$($arms)*] [] [default try_select ()] $($rest)*)
+    (@read $new:ident [$($arms:tt)*] [] default $(())? => $($rest:tt)*) => {
+        $crate::select!(@body $new [$($arms)*] [] [default try_select ()] $($rest)*)
     };
-    (@read [$($arms:tt)*] [] default($timeout:expr $(,)?) => $($rest:tt)*) => {
-        $crate::select!(@body [$($arms)*] [] [default select_timeout ($timeout)] $($rest)*)
+    (@read $new:ident [$($arms:tt)*] [] default($timeout:expr $(,)?) => $($rest:tt)*) => {
+        $crate::select!(@body $new [$($arms)*] [] [default select_timeout ($timeout)] $($rest)*)
     };
-    (@read [$($arms:tt)*] [$($default:tt)+] default $($rest:tt)*) => {
+    (@read $new:ident [$($arms:tt)*] [$($default:tt)+] default $($rest:tt)*) => {
         ::core::compile_error!("there can be only one `default` arm in a `select!`")
     };
 
     // An operation.
-    (@read [$($arms:tt)*] [$($default:tt)*] recv($rx:expr $(,)?) -> $result:pat => $($rest:tt)*) => {
-        $crate::select!(@body [$($arms)*] [$($default)*] [recv Receiver end index ($rx) () ($result)] $($rest)*)
+    (@read $new:ident [$($arms:tt)*] [$($default:tt)*] recv($rx:expr $(,)?) -> $result:pat => $($rest:tt)*) => {
+        $crate::select!(@body $new [$($arms)*] [$($default)*] [recv Receiver end index ($rx) () ($result)] $($rest)*)
     };
-    (@read [$($arms:tt)*] [$($default:tt)*] send($tx:expr, $message:expr $(,)?) -> $result:pat => $($rest:tt)*) => {
-        $crate::select!(@body [$($arms)*] [$($default)*] [send Sender end index ($tx) ($message) ($result)] $($rest)*)
+    (@read $new:ident [$($arms:tt)*] [$($default:tt)*] send($tx:expr, $message:expr $(,)?) -> $result:pat => $($rest:tt)*) => {
+        $crate::select!(@body $new [$($arms)*] [$($default)*] [send Sender end index ($tx) ($message) ($result)] $($rest)*)
     };
-    (@read [$($arms:tt)*] [$($default:tt)*] $($rest:tt)+) => {
+    (@read $new:ident [$($arms:tt)*] [$($default:tt)*] $($rest:tt)+) => {
         ::core::compile_error!(
             "expected `recv(rx) -> result => body`, `send(tx, message) -> result => body`, `default => body` \
              or `default(timeout) => body`"
@@ -85,33 +85,33 @@ macro_rules! select {
 
     // Its body: a block needs no comma after it, and the last arm neither.
     // (One with a comma is matched first: as an expression, its braces would be called unnecessary.)
-    (@body [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:block, $($rest:tt)*) => {
-        $crate::select!(@keep [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
+    (@body $new:ident [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:block, $($rest:tt)*) => {
+        $crate::select!(@keep $new [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
     };
-    (@body [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:expr, $($rest:tt)*) => {
-        $crate::select!(@keep [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
+    (@body $new:ident [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:expr, $($rest:tt)*) => {
+        $crate::select!(@keep $new [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
     };
-    (@body [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:block $($rest:tt)*) => {
-        $crate::select!(@keep [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
+    (@body $new:ident [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:block $($rest:tt)*) => {
+        $crate::select!(@keep $new [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
     };
-    (@body [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:expr) => {
-        $crate::select!(@keep [$($arms)*] [$($default)*] [$($arm)* ($body)])
+    (@body $new:ident [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:expr) => {
+        $crate::select!(@keep $new [$($arms)*] [$($default)*] [$($arm)* ($body)])
     };
 
-    (@keep [$($arms:tt)*] [] [default $($arm:tt)*] $($rest:tt)*) => {
-        $crate::select!(@read [$($arms)*] [$($arm)*] $($rest)*)
+    (@keep $new:ident [$($arms:tt)*] [] [default $($arm:tt)*] $($rest:tt)*) => {
+        $crate::select!(@read $new [$($arms)*] [$($arm)*] $($rest)*)
     };
-    (@keep [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $($rest:tt)*) => {
-        $crate::select!(@read [$($arms)* [$($arm)*]] [$($default)*] $($rest)*)
+    (@keep $new:ident [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $($rest:tt)*) => {
+        $crate::select!(@read $new [$($arms)* [$($arm)*]] [$($default)*] $($rest)*)
     };
 
     // How long to wait.
     (@selected $select:ident ($($selected:tt)*) []) => {{
-        let selected = $select.select();
+        let selected = { $select }.select(); // Dropped here, so that an arm may drop or replace an end.
         $crate::select!(@finish selected $($selected)*)
     }};
     (@selected $select:ident ($($selected:tt)*) [$method:ident ($($timeout:expr)?) ($default:expr)]) => {
-        match $select.$method($($timeout)?) {
+        match { let selected = { $select }.$method($($timeout)?); selected } {
             Ok(selected) => $crate::select!(@finish selected $($selected)*),
             Err(_) => $default,
         }
@@ -130,24 +130,36 @@ macro_rules! select {
     };
 
     // All arms are read.
-    (@read
+    (@read $new:ident
         [$([$kind:ident $type:ident $end:ident $index:ident ($expr:expr) $message:tt $result:tt $body:tt])*]
         $default:tt
-    ) => {{
-        $(let $end: &$crate::channel::$type<_> = &$expr;)*
-        #[allow(unused_mut)] // There may be no arm but `default`.
-        let mut select = $crate::channel::Select::new();
-        $(let $index = select.$kind($end);)*
-        $crate::select!(@selected select
-            ($([$kind $type $end $index ($expr) $message $result $body])*)
-            $default
-        )
-    }};
+    ) => {
+        // Temporaries in the subject of a `match` live as long as its arms run.
+        match ($(::core::convert::identity::<&$crate::channel::$type<_>>(&$expr),)*) {
+            ($($end,)*) => {
+                #[allow(unused_mut)] // There may be no arm but `default`.
+                let mut select = $crate::channel::Select::$new();
+                $(let $index = select.$kind($end);)*
+                $crate::select!(@selected select
+                    ($([$kind $type $end $index ($expr) $message $result $body])*)
+                    $default
+                )
+            }
+        }
+    };
 
     () => {
         ::core::compile_error!("a `select!` without an arm would wait for ever")
     };
     ($($arms:tt)+) => {
-        $crate::select!(@read [] [] $($arms)+)
+        $crate::select!(@read new [] [] $($arms)+)
+    };
+}
+
+/// As [`select!`](crate::select), but of several arms that are ready it takes the first one.
+#[macro_export]
+macro_rules! select_biased {
+    ($($arms:tt)+) => {
+        $crate::select!(@read new_biased [] [] $($arms)+)
     };
 }

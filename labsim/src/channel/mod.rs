@@ -15,10 +15,11 @@
 //! Boundary: messages between threads of one world. Messages between nodes take
 //! [`links`](crate::links), and are bytes.
 
-use std::panic::Location;
+use std::panic::{Location, RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::choose::Side;
 use self::simulated::Channel;
 use crate::base::mode::{Mode, mode};
 use crate::sync::{Timeout, opaque};
@@ -26,7 +27,7 @@ use crate::time::Instant;
 use crate::{dispatch, sim};
 
 #[doc(inline)]
-pub use crate::select;
+pub use crate::{select, select_biased};
 pub use crossbeam_channel::{RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError};
 
 mod choose;
@@ -39,7 +40,9 @@ mod simulated;
 mod timers;
 
 pub use self::iter::{IntoIter, Iter, TryIter};
-pub use self::select::{Select, SelectTimeoutError, SelectedOperation, TrySelectError};
+pub use self::select::{
+    ReadyTimeoutError, Select, SelectTimeoutError, SelectedOperation, TryReadyError, TrySelectError,
+};
 pub use self::timers::{after, at, never, tick};
 
 /// A channel that holds any number of messages: `send` never waits.
@@ -103,7 +106,7 @@ fn mode_outside() -> Mode {
     mode
 }
 
-const MADE_OUTSIDE: &str = "a channel that was made outside of this simulation was used in it; make it inside";
+const MADE_OUTSIDE: &str = "a channel that was made outside of this simulation was used in it; make it inside, and return results from the body";
 
 /// The sending end. Clones send into the same channel.
 ///
@@ -293,7 +296,9 @@ impl<T> Receiver<T> {
     /// True if both take from the same channel.
     pub fn same_channel(&self, other: &Receiver<T>) -> bool {
         match (&self.0, &other.0) {
-            (ReceiverKind::Simulated(a), ReceiverKind::Simulated(b)) => Arc::ptr_eq(a, b),
+            (ReceiverKind::Simulated(a), ReceiverKind::Simulated(b)) => {
+                Arc::ptr_eq(a, b) || [a, b].iter().all(|channel| channel.queue.lock().is_never)
+            }
             (ReceiverKind::Real(a), ReceiverKind::Real(b)) => a.same_channel(b),
             (ReceiverKind::RealTimer(a, _), ReceiverKind::RealTimer(b, _)) => a.same_channel(b),
             _ => false,
@@ -338,38 +343,24 @@ impl<T> Clone for Receiver<T> {
 
 impl<T> Drop for Sender<T> {
     fn drop(&mut self) {
-        let SenderKind::Simulated(channel) = &self.0 else { return };
-        let mut queue = channel.queue.lock();
-        queue.senders -= 1;
-        let is_last = queue.senders == 0;
-        drop(queue);
-        // Dropped elsewhere, once its simulation is over, it wakes no thread.
-        if is_last && mode() == Mode::Simulated {
-            sim::with(|core| channel.receivers_waiting.wake_all(core));
+        if let SenderKind::Simulated(channel) = &self.0 {
+            channel.drop_end(Side::Send);
         }
     }
 }
 
 impl<T> Drop for Receiver<T> {
     fn drop(&mut self) {
-        let ReceiverKind::Simulated(channel) = &self.0 else { return };
-        let mut queue = channel.queue.lock();
-        queue.receivers -= 1;
-        if queue.receivers > 0 {
-            return;
+        if let ReceiverKind::Simulated(channel) = &self.0 {
+            channel.drop_end(Side::Receive);
         }
-        // These will never be received. They may own anything, this channel's other
-        // end included, so they are dropped when nothing is locked.
-        let unread = std::mem::take(&mut queue.messages);
-        drop(queue);
-        if mode() == Mode::Simulated {
-            sim::with(|core| {
-                channel.senders_waiting.wake_all(core);
-                channel.wake_offering(core);
-            });
-        }
-        drop(unread);
     }
 }
+
+// As crossbeam's: no panic leaves a channel half changed.
+impl<T> UnwindSafe for Sender<T> {}
+impl<T> RefUnwindSafe for Sender<T> {}
+impl<T> UnwindSafe for Receiver<T> {}
+impl<T> RefUnwindSafe for Receiver<T> {}
 
 opaque!(Sender<T>, Receiver<T>, Select<'a>, SelectedOperation<'a>);

@@ -82,6 +82,7 @@ impl<T> Channel<T> {
             // A receiver that was called is ready to run: the time-out does not apply to it.
             let until = if called.is_some() { None } else { until };
             let ticket = self.meet(called.map(|waiter| (Side::Receive, waiter)), Some(message));
+            self.onlookers.wake_all(core);
             match self.hand_over(core, ticket, until, place) {
                 None => return Ok(()),
                 Some(back) => message = back,

@@ -1,11 +1,7 @@
 //! Selection: one of several sends and receives, whichever can go on first.
 //!
 //! [`Select`] is the list of operations, [`SelectedOperation`] the one that was claimed for the
-//! thread, which has to finish it. In a simulation `choose.rs` claims; outside, crossbeam does,
-//! with the thread's cancellation as one more operation.
-//!
-//! Left out: crossbeam's `ready`, which finishes nothing, and its biased
-//! selection.
+//! thread, which has to finish it. In a simulation `choose.rs` claims; outside, crossbeam does.
 //!
 //! Boundary: the public interface. Channels carry the operations out.
 
@@ -13,45 +9,23 @@ use std::panic::Location;
 use std::time::Duration;
 
 use crossbeam_channel::{RecvError, SendError};
+use send_wrapper::SendWrapper;
 
-use super::choose::{Claim, Operation, Side, choose};
-use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind, mode_outside};
+use super::choose::{Claim, Operation, Side, await_ready, choose};
+use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
-use crate::real;
-use crate::sim::{self, Why};
+use crate::sim::{self, Core, Why};
 use crate::sync::Timeout;
 use crate::time::Instant;
+use crate::{dispatch, real};
 
-pub use crossbeam_channel::{SelectTimeoutError, TrySelectError};
+pub use crossbeam_channel::{ReadyTimeoutError, SelectTimeoutError, TryReadyError, TrySelectError};
 
-/// An end of a channel, of whatever type its messages are.
-pub(super) trait End {
-    /// Its operation in a simulation. If it was made outside there is none, and it is added to
-    /// `select`.
-    fn operation<'s>(&'s self, select: Option<&mut crossbeam_channel::Select<'s>>) -> Option<Operation<'s>>;
-}
+/// How often a thread of a real world checks, while it selects, whether it has died.
+const CHECK_EVERY: Duration = Duration::from_millis(10);
 
-impl<T> End for Sender<T> {
-    fn operation<'s>(&'s self, select: Option<&mut crossbeam_channel::Select<'s>>) -> Option<Operation<'s>> {
-        match &self.0 {
-            SenderKind::Simulated(channel) => return Some(Operation { target: &**channel, side: Side::Send }),
-            SenderKind::Real(tx) => select.map(|select| select.send(tx)),
-        };
-        None
-    }
-}
-
-impl<T> End for Receiver<T> {
-    fn operation<'s>(&'s self, select: Option<&mut crossbeam_channel::Select<'s>>) -> Option<Operation<'s>> {
-        match &self.0 {
-            ReceiverKind::Simulated(channel) => return Some(Operation { target: &**channel, side: Side::Receive }),
-            ReceiverKind::Real(rx) => select.map(|select| select.recv(rx)),
-            ReceiverKind::RealTimer(rx, _) => select.map(|select| select.recv(rx)),
-        };
-        None
-    }
-}
+const EMPTY: &str = "no operations have been added to `Select`";
 
 /// A list of sends and receives, of which the first that can go on is taken.
 ///
@@ -80,12 +54,13 @@ impl<T> End for Receiver<T> {
 /// ```
 #[derive(Clone, Default)]
 pub struct Select<'a> {
-    /// Each with the index that the caller knows it by.
-    ends: Vec<(usize, &'a dyn End)>,
+    /// The operations of simulated channels. All threads of a simulation are on one OS thread, where they may be used.
+    simulated: Vec<SendWrapper<Operation<'a>>>,
+    machine: crossbeam_channel::Select<'a>,
+    /// The indexes of the operations, with the address of each one's end.
+    ends: Vec<(usize, usize)>,
     added: usize,
-    /// In a real world, disconnected when the thread is cancelled: a thread that waits must notice
-    /// that.
-    cancelled: Option<crossbeam_channel::Receiver<()>>,
+    is_biased: bool,
 }
 
 impl<'a> Select<'a> {
@@ -94,18 +69,36 @@ impl<'a> Select<'a> {
         Self::default()
     }
 
+    /// The same, but of several operations that are ready the first one is taken.
+    pub fn new_biased() -> Self {
+        Self { machine: crossbeam_channel::Select::new_biased(), is_biased: true, ..Self::default() }
+    }
+
     /// Adds the sending of a message. Returns its index: 0 for the first
     /// operation, and so on.
     pub fn send<T>(&mut self, tx: &'a Sender<T>) -> usize {
-        self.add(tx)
+        match &tx.0 {
+            SenderKind::Simulated(channel) => {
+                self.simulated.push(SendWrapper::new(Operation { target: &**channel, side: Side::Send }))
+            }
+            SenderKind::Real(tx) => _ = self.machine.send(tx),
+        }
+        self.add(address(tx))
     }
 
     /// Adds the receiving of a message. Returns its index.
     pub fn recv<T>(&mut self, rx: &'a Receiver<T>) -> usize {
-        self.add(rx)
+        match &rx.0 {
+            ReceiverKind::Simulated(channel) => {
+                self.simulated.push(SendWrapper::new(Operation { target: &**channel, side: Side::Receive }))
+            }
+            ReceiverKind::Real(rx) => _ = self.machine.recv(rx),
+            ReceiverKind::RealTimer(rx, _) => _ = self.machine.recv(rx),
+        }
+        self.add(address(rx))
     }
 
-    fn add(&mut self, end: &'a dyn End) -> usize {
+    fn add(&mut self, end: usize) -> usize {
         self.ends.push((self.added, end));
         self.added += 1;
         self.added - 1
@@ -118,12 +111,14 @@ impl<'a> Select<'a> {
     /// If there is none under `index`.
     pub fn remove(&mut self, index: usize) {
         let at = self.ends.iter().position(|(known_as, _)| *known_as == index);
-        self.ends.remove(at.expect("no operation has this index"));
+        let at = at.expect("no operation has this index");
+        self.ends.remove(at);
+        if self.simulated.is_empty() { self.machine.remove(index) } else { drop(self.simulated.remove(at)) }
     }
 
     /// Takes an operation that is ready; fails if none is.
     #[track_caller]
-    pub fn try_select(&mut self) -> Result<SelectedOperation<'_>, TrySelectError> {
+    pub fn try_select(&mut self) -> Result<SelectedOperation<'a>, TrySelectError> {
         self.run(Timeout::Zero, Location::caller()).ok_or(TrySelectError)
     }
 
@@ -134,73 +129,113 @@ impl<'a> Select<'a> {
     ///
     /// If the list is empty.
     #[track_caller]
-    pub fn select(&mut self) -> SelectedOperation<'_> {
-        assert!(!self.ends.is_empty(), "no operations have been added to `Select`");
+    pub fn select(&mut self) -> SelectedOperation<'a> {
+        assert!(!self.ends.is_empty(), "{EMPTY}");
         self.run(Timeout::Never, Location::caller()).expect("a wait without end ends with an operation")
     }
 
     /// As [`select`](Self::select), but waits for `timeout` at most; then fails.
     #[track_caller]
-    pub fn select_timeout(&mut self, timeout: Duration) -> Result<SelectedOperation<'_>, SelectTimeoutError> {
+    pub fn select_timeout(&mut self, timeout: Duration) -> Result<SelectedOperation<'a>, SelectTimeoutError> {
         self.run(Timeout::After(timeout), Location::caller()).ok_or(SelectTimeoutError)
     }
 
     /// As [`select_timeout`](Self::select_timeout), until `deadline` at most.
     #[track_caller]
-    pub fn select_deadline(&mut self, deadline: Instant) -> Result<SelectedOperation<'_>, SelectTimeoutError> {
+    pub fn select_deadline(&mut self, deadline: Instant) -> Result<SelectedOperation<'a>, SelectTimeoutError> {
         self.select_timeout(deadline.saturating_duration_since(Instant::now()))
     }
 
-    fn run(&mut self, timeout: Timeout, place: CallSite) -> Option<SelectedOperation<'_>> {
-        match mode() {
-            Mode::Simulated => self.run_simulated(timeout, place),
-            Mode::Real | Mode::Outside => self.run_outside(timeout),
-        }
+    /// The index of an operation that is ready; fails if none is. Nothing is claimed: another thread may come first.
+    #[track_caller]
+    pub fn try_ready(&mut self) -> Result<usize, TryReadyError> {
+        self.find_ready(Timeout::Zero).ok_or(TryReadyError)
     }
 
-    fn run_simulated(&self, timeout: Timeout, place: CallSite) -> Option<SelectedOperation<'_>> {
+    /// As [`try_ready`](Self::try_ready), but waits for one. Panics if the list is empty.
+    #[track_caller]
+    pub fn ready(&mut self) -> usize {
+        assert!(!self.ends.is_empty(), "{EMPTY}");
+        self.find_ready(Timeout::Never).expect("a wait without end ends with an operation")
+    }
+
+    /// As [`ready`](Self::ready), but waits for `timeout` at most; then fails.
+    #[track_caller]
+    pub fn ready_timeout(&mut self, timeout: Duration) -> Result<usize, ReadyTimeoutError> {
+        self.find_ready(Timeout::After(timeout)).ok_or(ReadyTimeoutError)
+    }
+
+    /// As [`ready_timeout`](Self::ready_timeout), until `deadline` at most.
+    #[track_caller]
+    pub fn ready_deadline(&mut self, deadline: Instant) -> Result<usize, ReadyTimeoutError> {
+        self.find_ready(Timeout::at(deadline)).ok_or(ReadyTimeoutError)
+    }
+
+    #[track_caller]
+    fn find_ready(&mut self, timeout: Timeout) -> Option<usize> {
+        let place = Location::caller();
+        if mode() != Mode::Simulated {
+            let ready = self.on_machine(timeout, |select, time| select.ready_timeout(time).ok());
+            return real::stay(ready.map(|(Ok(index) | Err(index))| index));
+        }
         sim::with(|core| {
-            core.point(place);
-            let operation = |(_, end): &(usize, &'a dyn End)| end.operation(None).expect(MADE_OUTSIDE);
-            let operations: Vec<_> = self.ends.iter().map(operation).collect();
-            operations.iter().for_each(|operation| operation.target.bind(core, place));
-            if timeout != Timeout::Zero {
-                core.no_lock_held("selects", place); // As with a receive, even if an operation is ready.
-            }
-            let (at, claim) = choose(core, &operations, timeout.until(core), Why::Select, place)?;
-            let (index, end) = self.ends[at];
-            Some(SelectedOperation { index, state: Some(State::Simulated(end, claim)) })
+            let operations = self.operations(core, timeout, place);
+            await_ready(core, &operations, self.is_biased, timeout.until(core), place).map(|at| self.ends[at].0)
         })
     }
 
-    fn run_outside(&mut self, timeout: Timeout) -> Option<SelectedOperation<'_>> {
-        let mode = mode_outside();
-        real::check();
-        let cancelled = if mode == Mode::Real { real::cancellation() } else { crossbeam_channel::never() };
-        let cancelled = &*self.cancelled.insert(cancelled);
-        let mut select = crossbeam_channel::Select::new();
-        for (_, end) in &self.ends {
-            let is_simulated = end.operation(Some(&mut select)).is_some();
-            assert!(!is_simulated, "a channel that belongs to a simulation was selected outside of it");
-        }
-        let cancellation = select.recv(cancelled);
-        let ready = match timeout {
-            Timeout::Zero => select.try_select().ok()?,
-            Timeout::After(_) | Timeout::Never => match select.select_timeout(timeout.in_machine_time()) {
-                Ok(ready) => ready,
-                Err(_) => return real::stay(None),
-            },
+    fn run(&mut self, timeout: Timeout, place: CallSite) -> Option<SelectedOperation<'a>> {
+        let (index, state) = if mode() == Mode::Simulated {
+            sim::with(|core| {
+                let operations = self.operations(core, timeout, place);
+                let (at, claim) = choose(core, &operations, self.is_biased, timeout.until(core), Why::Select, place)?;
+                let (index, end) = self.ends[at];
+                Some((index, State::Simulated(end, operations[at], claim)))
+            })?
+        } else {
+            let select = |select: &mut crossbeam_channel::Select<'a>, time: Duration| {
+                if time.is_zero() { select.try_select().ok() } else { select.select_timeout(time).ok() }
+            };
+            match self.on_machine(timeout, select)? {
+                Ok(ready) => (ready.index(), State::Outside(ready, real::Finishing::begin())),
+                Err(index) => (index, State::Dead),
+            }
         };
-        if ready.index() == cancellation {
-            let _ = ready.recv(cancelled);
-            real::die();
-            // The caller is a destructor of a dead thread: every operation fails.
-            let index = self.ends.first()?.0;
-            return Some(SelectedOperation { index, state: Some(State::Dead) });
+        Some(SelectedOperation { index, state: Some(state) })
+    }
+
+    /// Takes the step of a selection, and checks that the thread may make it.
+    fn operations(&self, core: &Core, timeout: Timeout, place: CallSite) -> Vec<Operation<'a>> {
+        core.point(place);
+        assert!(self.simulated.len() == self.ends.len(), "{MADE_OUTSIDE}");
+        self.simulated.iter().for_each(|operation| operation.target.bind(core, place));
+        if timeout != Timeout::Zero {
+            core.no_lock_held("selects", place); // As with a receive, even if an operation is ready.
         }
-        let index = self.ends[ready.index()].0;
-        let finishing = real::Finishing::begin();
-        Some(SelectedOperation { index, state: Some(State::Outside(ready, finishing)) })
+        self.simulated.iter().map(|operation| **operation).collect()
+    }
+
+    /// Waits by crossbeam. In a destructor of a dead thread every operation fails: the error is the index of one.
+    fn on_machine<R>(
+        &mut self,
+        timeout: Timeout,
+        wait: impl Fn(&mut crossbeam_channel::Select<'a>, Duration) -> Option<R>,
+    ) -> Option<Result<R, usize>> {
+        assert!(self.simulated.is_empty(), "a channel that belongs to a simulation was selected outside of it");
+        let (begun, time) = (std::time::Instant::now(), timeout.in_machine_time());
+        let at_once = if mode() == Mode::Real { CHECK_EVERY } else { Duration::MAX };
+        loop {
+            real::check();
+            if dispatch::is_dying() {
+                return Some(Err(self.ends.first()?.0));
+            }
+            let left = time.saturating_sub(begun.elapsed());
+            match wait(&mut self.machine, left.min(at_once)) {
+                Some(ready) => return Some(Ok(ready)),
+                None if left <= at_once => return real::stay(None),
+                None => {}
+            }
+        }
     }
 }
 
@@ -219,7 +254,8 @@ pub struct SelectedOperation<'a> {
 }
 
 enum State<'a> {
-    Simulated(&'a dyn End, Claim),
+    /// With the address of the end that was added.
+    Simulated(usize, Operation<'a>, Claim),
     Outside(crossbeam_channel::SelectedOperation<'a>, real::Finishing),
     /// The thread is dying, and must not wait.
     Dead,
@@ -240,7 +276,7 @@ impl SelectedOperation<'_> {
     #[track_caller]
     pub fn send<T>(mut self, tx: &Sender<T>, message: T) -> Result<(), SendError<T>> {
         match (self.state.take().expect(FINISHED), &tx.0) {
-            (State::Simulated(end, claim), SenderKind::Simulated(channel)) if is_same(end, tx) => {
+            (State::Simulated(end, _, claim), SenderKind::Simulated(channel)) if end == address(tx) => {
                 let place = Location::caller();
                 let sent = sim::inside(place, |core| channel.finish_send(core, claim, message, place));
                 sent.map_err(|error| SendError(error.into_inner()))
@@ -261,7 +297,7 @@ impl SelectedOperation<'_> {
     #[track_caller]
     pub fn recv<T>(mut self, rx: &Receiver<T>) -> Result<T, RecvError> {
         match (self.state.take().expect(FINISHED), &rx.0) {
-            (State::Simulated(end, claim), ReceiverKind::Simulated(channel)) if is_same(end, rx) => {
+            (State::Simulated(end, _, claim), ReceiverKind::Simulated(channel)) if end == address(rx) => {
                 let place = Location::caller();
                 sim::inside(place, |core| channel.finish_receive(core, claim, None, place)).map_err(|_| RecvError)
             }
@@ -278,20 +314,16 @@ impl SelectedOperation<'_> {
     }
 }
 
-fn is_same<E>(added: &dyn End, passed: &E) -> bool {
-    std::ptr::addr_eq(std::ptr::from_ref(added), std::ptr::from_ref(passed))
+fn address<E>(end: &E) -> usize {
+    std::ptr::from_ref(end).addr()
 }
 
 impl Drop for SelectedOperation<'_> {
     fn drop(&mut self) {
         let Some(state) = self.state.take() else { return };
         match state {
-            State::Simulated(end, claim) => {
-                if mode() == Mode::Simulated
-                    && let Some(operation) = end.operation(None)
-                {
-                    sim::with(|core| operation.target.unclaim(core, operation.side, claim));
-                }
+            State::Simulated(_, Operation { target, side }, claim) => {
+                _ = dispatch::in_simulation(|core| target.unclaim(core, side, claim))
             }
             // Crossbeam's own would panic, and a second panic is an abort.
             State::Outside(ready, _finishing) => std::mem::forget(ready),

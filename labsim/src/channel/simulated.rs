@@ -14,6 +14,8 @@ use super::choose::{Claim, Operation, Selectable, Side, choose};
 use super::rendezvous::Meeting;
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
+use crate::base::unwinding::OnDrop;
+use crate::dispatch;
 use crate::sim::{self, Core, Home, WaitList, Waiter, Why};
 use crate::sync::{Timeout, wait_in};
 use crate::time::Instant;
@@ -29,6 +31,8 @@ pub(super) struct Channel<T> {
     pub(super) queue: Mutex<Queue<T>>,
     pub(super) receivers_waiting: WaitList,
     pub(super) senders_waiting: WaitList,
+    /// Threads that only want to know when it is ready. Every change wakes them all.
+    pub(super) onlookers: WaitList,
 }
 
 pub(super) struct Queue<T> {
@@ -43,6 +47,8 @@ pub(super) struct Queue<T> {
     /// In a channel without room: the messages that are being handed over.
     pub(super) meetings: Vec<Meeting<T>>,
     pub(super) tickets: u64,
+    /// It was made by `never`.
+    pub(super) is_never: bool,
 }
 
 /// A timer: the receiver stores only when the next message is there, and a thread that waits for it
@@ -61,6 +67,10 @@ impl<T> Queue<T> {
         self.tickets
     }
 
+    fn ends(&mut self, side: Side) -> &mut usize {
+        if side == Side::Send { &mut self.senders } else { &mut self.receivers }
+    }
+
     fn is_full(&self, capacity: Option<usize>) -> bool {
         let occupied = self.messages.len() + self.claimed.len() + self.rooms_claimed;
         capacity.is_some_and(|capacity| occupied >= capacity)
@@ -74,7 +84,7 @@ impl<T> Queue<T> {
     /// when the message of a timer came due, it does not delay the next one, though it runs a step
     /// or two later.
     fn pop(&mut self, core: &Core, since: u64) -> Option<T> {
-        let Some(clock) = &mut self.clock else { return self.messages.pop_front() };
+        let Some(clock) = &mut self.clock else { return self.messages.pop_front().inspect(|_| core.did_work()) };
         let due = clock.due.take_if(|due| *due <= core.clock_now())?;
         let nanos = clock.period.and_then(|period| u64::try_from(period.as_nanos()).ok());
         clock.due = nanos.and_then(|nanos| due.max(since).checked_add(nanos));
@@ -97,9 +107,50 @@ impl<T> Channel<T> {
             clock,
             meetings: Vec::new(),
             tickets: 0,
+            is_never: false,
         };
-        let (receivers_waiting, senders_waiting) = (WaitList::new(), WaitList::new());
-        Arc::new(Self { home, made, capacity, queue: Mutex::new(queue), receivers_waiting, senders_waiting })
+        let [receivers_waiting, senders_waiting, onlookers] = [const { WaitList::new() }; 3];
+        Arc::new(Self { home, made, capacity, queue: Mutex::new(queue), receivers_waiting, senders_waiting, onlookers })
+    }
+
+    /// There is one more message for the receivers, or room for one more.
+    #[inline]
+    fn became_ready(&self, core: &Core, side: Side) {
+        self.list(side).wake_one(core);
+        self.onlookers.wake_all(core);
+    }
+
+    /// One end is dropped.
+    pub(super) fn drop_end(&self, side: Side) {
+        let _also_if_killed = OnDrop(|| self.count_out(side));
+        dispatch::in_simulation(|core| {
+            if core.config.rules.preempts_disconnection && !core.must_not_switch() && *self.queue.lock().ends(side) == 1
+            {
+                core.point(self.made);
+            }
+        });
+    }
+
+    fn count_out(&self, side: Side) {
+        let mut queue = self.queue.lock();
+        *queue.ends(side) -= 1;
+        if *queue.ends(side) > 0 {
+            return;
+        }
+        // These will never be received. They may own anything, this channel's other
+        // end included, so they are dropped when nothing is locked.
+        let _unread = (side == Side::Receive).then(|| std::mem::take(&mut queue.messages));
+        drop(queue);
+        // Dropped elsewhere, once its simulation is over, it wakes no thread.
+        dispatch::in_simulation(|core| {
+            if self.home.is_in(core) {
+                self.list(side.other()).wake_all(core);
+                self.onlookers.wake_all(core);
+                if side == Side::Receive && self.is_rendezvous() {
+                    self.wake_offering(core);
+                }
+            }
+        });
     }
 
     /// How many messages there are to receive.
@@ -125,7 +176,7 @@ impl<T> Channel<T> {
         }
         queue.messages.push_back(message);
         drop(queue); // Waking borrows the table of threads.
-        self.receivers_waiting.wake_one(core);
+        self.became_ready(core, Side::Receive);
         Ok(())
     }
 
@@ -176,7 +227,7 @@ impl<T> Channel<T> {
     pub(super) fn receive(&self, core: &Core, until: Option<u64>, place: CallSite) -> Result<T, RecvTimeoutError> {
         if self.is_rendezvous() {
             let operation = Operation { target: self, side: Side::Receive };
-            let chosen = choose(core, &[operation], until, Why::Receive, place);
+            let chosen = choose(core, &[operation], false, until, Why::Receive, place);
             let (_, claim) = chosen.ok_or(RecvTimeoutError::Timeout)?;
             return self.finish_receive(core, claim, until, place);
         }
@@ -189,7 +240,7 @@ impl<T> Channel<T> {
             let (message, has_senders, due) = (queue.pop(core, since), queue.senders > 0, queue.due());
             drop(queue); // Waking borrows the table of threads.
             if let Some(message) = message {
-                self.senders_waiting.wake_one(core);
+                self.became_ready(core, Side::Send);
                 return Ok(message);
             }
             if !has_senders {
@@ -244,7 +295,7 @@ impl<T> Channel<T> {
                 let (_, message) = queue.claimed.remove(at.expect("what is claimed stays until it is finished"));
                 drop(queue); // Waking borrows the table of threads.
                 if !self.is_rendezvous() {
-                    self.senders_waiting.wake_one(core);
+                    self.became_ready(core, Side::Send);
                 }
                 Ok(message)
             }
@@ -303,7 +354,7 @@ impl<T> Selectable for Channel<T> {
         match claim {
             Claim::Room => {
                 self.queue.lock().rooms_claimed -= 1;
-                self.senders_waiting.wake_one(core);
+                self.became_ready(core, Side::Send);
             }
             // It was received, and ends with its receiver.
             Claim::Taken(_) => drop(self.finish_receive(core, claim, None, self.made)),
@@ -331,6 +382,10 @@ impl<T> Selectable for Channel<T> {
             Side::Send => &self.senders_waiting,
             Side::Receive => &self.receivers_waiting,
         }
+    }
+
+    fn onlookers(&self) -> &WaitList {
+        &self.onlookers
     }
 
     fn due(&self) -> Option<u64> {

@@ -83,7 +83,11 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
 pub fn never<T>() -> Receiver<T> {
     match mode() {
         // It counts a sender, which is never gone, and never sends.
-        Mode::Simulated => Receiver(ReceiverKind::Simulated(Channel::new(Some(0), None))),
+        Mode::Simulated => {
+            let channel = Channel::new(Some(0), None);
+            channel.queue.lock().is_never = true;
+            Receiver(ReceiverKind::Simulated(channel))
+        }
         Mode::Real | Mode::Outside => Receiver(ReceiverKind::Real(crossbeam_channel::never())),
     }
 }

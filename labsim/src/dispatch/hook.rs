@@ -23,11 +23,11 @@ pub(crate) fn install() {
         std::panic::set_hook(Box::new(move |info| match mode() {
             Mode::Outside => previous(info),
             Mode::Simulated => sim::with(|core| {
-                core.fail_with(describe(info));
+                core.panicked(describe(info));
                 // Rust aborts the process when a panic leaves a destructor that runs
                 // while its thread unwinds. On Unix that is caught as a signal,
                 // when std has let go of this hook; elsewhere the run ends here.
-                if cfg!(not(unix)) && (core.is_dying() || is_nested()) {
+                if cfg!(not(unix)) && (core.is_dying() || is_nested() && !core.config.rules.caught_panics) {
                     core.abandon("panicked in a destructor while it was unwound", std::panic::Location::caller());
                 }
             }),

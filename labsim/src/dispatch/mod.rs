@@ -128,3 +128,11 @@ pub fn is_simulated() -> bool {
 pub fn seed() -> Option<u64> {
     with_world(|world| world.seed)
 }
+
+/// True if the calling thread is unwinding because of a panic.
+///
+/// Unlike std's, it is false in a thread that is unwound by a crash or at the end of its run, and while another
+/// simulated thread unwinds.
+pub fn panicking() -> bool {
+    in_simulation(Core::is_unwinding).unwrap_or_else(|| std::thread::panicking() && !is_dying())
+}

@@ -21,7 +21,7 @@ use super::wait::Parker;
 use crate::base::clock::NodeClock;
 use crate::base::failure::Failure;
 use crate::base::ids::Life;
-use crate::base::mode::{Mode, set_mode};
+use crate::base::mode::{Mode, mode, set_mode};
 use crate::base::unwinding::{Dying, OnDrop};
 use crate::world::World;
 
@@ -116,7 +116,8 @@ impl RealThread {
 
 /// Runs `f` on the calling thread's own record; `None` outside of real worlds.
 pub(crate) fn with<R>(f: impl FnOnce(&RealThread) -> R) -> Option<R> {
-    CURRENT.with_borrow(|current| current.as_ref().map(f))
+    // The destructor of another thread-local may call this when `CURRENT` is gone.
+    (mode() == Mode::Real).then(|| CURRENT.with_borrow(|current| current.as_ref().map(f)))?
 }
 
 /// Keeps the calling thread for as long as its node is paused, and ends it if

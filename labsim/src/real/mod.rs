@@ -7,9 +7,9 @@
 //! what a call means.
 
 use std::any::Any;
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::thread::{Builder, ThreadId};
 use std::time::{Duration, Instant};
 
 use cpu_time::ProcessTime;
@@ -38,13 +38,18 @@ const STRAGGLERS_WAIT: Duration = Duration::from_secs(2);
 /// Starts an OS thread in `life`.
 ///
 /// `body` begins with [`begin`] and does not unwind.
-pub(crate) fn spawn(life: Option<Life>, name: Cow<'static, str>, body: Box<dyn FnOnce() + Send>) -> Ended {
+pub(crate) fn spawn(
+    life: Option<Life>,
+    builder: Builder,
+    body: Box<dyn FnOnce() + Send>,
+) -> (Ended, Parker, Option<ThreadId>) {
     let me = with(Clone::clone).expect("the caller runs in a real world");
     let (ended_tx, ended_rx) = crossbeam_channel::bounded::<()>(0);
     let thread = RealThread { reins: me.shared.reins_of(life), life, parker: Parker::default(), ..me };
     let shared = Arc::clone(&thread.shared);
     shared.threads.fetch_add(1, Ordering::SeqCst);
-    let started = std::thread::Builder::new().name(name.into_owned()).spawn(move || {
+    let parker = thread.parker.clone();
+    let started = builder.spawn(move || {
         let shared = Arc::clone(&thread.shared);
         enter(thread);
         body();
@@ -52,13 +57,13 @@ pub(crate) fn spawn(life: Option<Life>, name: Cow<'static, str>, body: Box<dyn F
         drop(ended_tx); // Joiners wait for this end of the channel to go.
         shared.threads.fetch_sub(1, Ordering::SeqCst);
     });
-    if let Err(error) = started {
+    if let Err(error) = &started {
         shared.threads.fetch_sub(1, Ordering::SeqCst);
         let message = format!("the operating system refuses another thread: {error}");
         fail(failure(FailureKind::Limit, message));
         check();
     }
-    Ended { gone: ended_rx }
+    (Ended { gone: ended_rx }, parker, started.ok().map(|started| started.thread().id()))
 }
 
 /// The beginning of a thread's body, on the thread.
@@ -111,7 +116,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
         reins: shared.reins_of(None),
         parker: Parker::default(),
     });
-    let ended = spawn(None, Cow::Borrowed("main"), body);
+    let (ended, ..) = spawn(None, Builder::new().name("main".to_owned()), body);
     leave();
 
     // A limit past the end of the machine's clock is no limit.

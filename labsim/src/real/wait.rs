@@ -82,7 +82,7 @@ impl Waiters {
 
     /// Releases the lock, waits, and takes it again. Returns whether the time was up. Ends the
     /// calling thread if it is to die.
-    pub(crate) fn wait<T>(&self, data: &mut parking_lot::MutexGuard<'_, T>, timeout: Option<Duration>) -> bool {
+    pub(crate) fn wait<T: ?Sized>(&self, data: &mut parking_lot::MutexGuard<'_, T>, timeout: Option<Duration>) -> bool {
         let (woken_tx, woken_rx) = crossbeam_channel::bounded(1);
         let cancelled = cancellation();
         // On the list before the lock is released: a notification after that finds this thread.

@@ -3,8 +3,8 @@
 //! Boundary: reads the table of threads and writes fields. The same in words is in `threads.rs`.
 
 use super::causes::Causes;
-use super::core::{Core, Held, Why};
-use super::table::{Slot, Status};
+use super::core::Core;
+use super::slot::{Held, Slot, Status, Why};
 use crate::base::event::{Class, Field, Value};
 use crate::base::failure::Failure;
 use crate::base::ids::Life;
@@ -16,7 +16,7 @@ const THREADS_MAX: usize = 100;
 impl Core {
     /// Adds the event, with `further` fields, unless the run has failed before.
     pub(super) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
-        if self.config.record && !self.world.has_failed() {
+        if self.config.record && !self.world.has_failed() && !self.world.ignores(failure) {
             let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], further()].concat();
             self.emit(Class::Milestone, "fail", Causes::Last, fields);
         }

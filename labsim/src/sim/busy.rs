@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::core::Core;
+use super::core::{Core, Samples};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 
@@ -21,10 +21,6 @@ const PLACES: usize = 8;
 /// .. which account for this share, in hundredths.
 const SHARE: u32 = 95;
 
-/// The samples since the run began to look busy: a thread's serial number and slot with the line
-/// that it was at, and how often.
-pub(super) type Samples = BTreeMap<(u32, u32, &'static str, u32), (u32, CallSite)>;
-
 impl Core {
     /// The world was idle for a moment.
     #[inline]
@@ -32,6 +28,14 @@ impl Core {
         self.busy_from.set(self.steps.get());
         if self.busy_samples.replace(0) > 0 {
             self.busy.borrow_mut().clear();
+        }
+    }
+
+    /// A thread has got a message or a notification.
+    #[inline]
+    pub(crate) fn did_work(&self) {
+        if self.config.rules.messages_are_work {
+            self.was_idle();
         }
     }
 
@@ -85,6 +89,7 @@ impl Core {
             let _ = write!(message, "\n  {share:2} % {} at {place}", self.full_name(*slot));
         }
         message += "\n  wait with a Condvar, a channel or a sleep";
+        self.world.remark("if this is honest work, raise Config::busy_limit".to_owned());
         let running = self.current.replace(*slot);
         self.fail(FailureKind::BusyLoop, message, Some(place));
         self.current.set(running);

@@ -7,9 +7,9 @@
 
 use std::time::Duration;
 
-use super::core::{Core, Why};
+use super::core::Core;
+use super::slot::{Notified, Waiter, Why};
 use super::table::Schedule;
-use super::waiters::Waiter;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
 use crate::base::ids::{CallSite, Life};
 
@@ -21,13 +21,6 @@ pub(crate) enum Causes<'a> {
     Aside,
     /// These events. The new event then becomes the thread's last one.
     These(&'a [u64]),
-}
-
-/// A thread that was notified by the holder of a lock, and the cause that it got.
-pub(super) struct Notified {
-    slot: u32,
-    serial: u32,
-    cause: u64,
 }
 
 impl Core {

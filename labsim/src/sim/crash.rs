@@ -12,18 +12,11 @@
 //!
 //! Boundary: knows threads and lives. Does not know that nodes restart.
 
-use std::sync::mpsc::Receiver;
-use std::time::Duration;
-
-use super::core::{Core, Why};
-use super::ending;
-use super::spawn::NewThread;
-use super::table::{Schedule, Status, ThreadKey};
-use super::watchdog::Fate;
-use crate::base::failure::{Failure, FailureKind};
+use super::core::Core;
+use super::slot::{Status, ThreadKey, Why};
+use super::table::Schedule;
 use crate::base::ids::{CallSite, Life};
-use crate::base::stack;
-use crate::base::unwinding::{self, Dying, OnDrop};
+use crate::base::unwinding::{Dying, OnDrop};
 
 /// How many calls a destructor may make while its thread unwinds.
 const UNWINDING_STEPS_MAX: u32 = 100_000;
@@ -46,12 +39,13 @@ impl Core {
                     self.kills_pending.set(true);
                 }
             }
-            ready.retain(|slot| slots[*slot as usize].status == Status::Ready);
+            ready.retain(|slot| slots[slot as usize].status == Status::Ready);
             if self.config.record {
                 schedule.pass_cause_to_dying(self.current.get(), life);
             }
         }
         self.mix(u64::from(life.number));
+        self.countdown.set(1);
         if self.kills_pending.get() && !self.must_not_switch() {
             self.suspend();
         }
@@ -71,32 +65,6 @@ impl Core {
         }
     }
 
-    /// Ends the run: every thread that is left is unwound.
-    pub(super) fn tear_down(&self) {
-        {
-            let mut schedule = self.schedule.borrow_mut();
-            schedule.ready.clear();
-            for slot in &mut schedule.slots {
-                if slot.status != Status::Free {
-                    slot.status = Status::Dying;
-                }
-            }
-        }
-        self.kills_pending.set(true);
-        self.unwind_dying_threads();
-        // Observers may own objects of this simulation, so they are dropped before it ends. Not
-        // here at the root, where nothing can wait or be unwound.
-        let watchers = std::mem::take(&mut *self.world.watchers.lock());
-        if watchers.is_empty() {
-            return;
-        }
-        // Instead they belong to a thread that is killed before its first step.
-        if self.spawn(NewThread::of_the_world("watchers"), move || drop(watchers)).is_some() {
-            self.schedule.borrow_mut().threads_made -= 1; // No thread of the program: it does not count.
-            self.tear_down();
-        }
-    }
-
     /// Unwinds one thread. Called at the root, or while another thread is unwound that needs a lock
     /// of this one.
     fn unwind(&self, slot: u32) {
@@ -104,8 +72,9 @@ impl Core {
         let Some(mut fiber) = fiber else {
             return; // It is being unwound already: this call is nested in that.
         };
-        let outer = (self.current.get(), self.dying.get(), self.next_due.get());
+        let outer = (self.current.get(), self.dying.get(), self.next_due.get(), self.draws.get());
         self.current.set(slot);
+        self.draws.set(self.schedule.borrow().slots[slot as usize].draws);
         self.dying.set(true);
         self.next_due.set(0); // Sends every `point` into its slow path.
         self.unwinding_steps.set(0);
@@ -116,6 +85,7 @@ impl Core {
         self.current.set(outer.0);
         self.dying.set(outer.1);
         self.next_due.set(outer.2);
+        self.draws.set(outer.3);
     }
 
     /// A thread that holds the lock `serial`, and where it took it.
@@ -176,7 +146,7 @@ impl Core {
     /// observer.
     #[inline]
     pub(crate) fn must_not_switch(&self) -> bool {
-        self.dying.get() || self.observing.get() || std::thread::panicking()
+        self.dying.get() || self.observing.get() || std::thread::panicking() && !self.config.rules.caught_panics
     }
 
     /// Sets whether the running thread visits a node, and returns whether it did.
@@ -188,6 +158,11 @@ impl Core {
     /// True if the running thread visits a node, and may be unwound for that.
     pub(crate) fn may_end_visit(&self) -> bool {
         !self.must_not_switch() && self.schedule.borrow().slots[self.current.get() as usize].visits
+    }
+
+    /// False if a critical section ends unfinished, or within an observer.
+    pub(crate) fn may_observe(&self) -> bool {
+        !self.must_not_switch() && !self.is_unwinding()
     }
 
     /// Runs an observer: no other thread runs until it has returned.
@@ -274,77 +249,5 @@ impl Core {
             _ => "waits in a destructor".to_owned(),
         };
         self.abandon(&format!("{what}, while it is unwound"), place);
-    }
-
-    /// Fails the run for a panic that the hook has not seen. It is not known where the panic began,
-    /// only where the thread was `spawned`.
-    #[cold]
-    pub(crate) fn report_silent_panic(&self, payload: &(dyn std::any::Any + Send), spawned: CallSite) {
-        if payload.is::<Dying>() || self.dying.get() || self.world.has_failed() {
-            return;
-        }
-        self.fail(FailureKind::Panic, unwinding::silent(payload, spawned), None);
-    }
-
-    /// Ends the run from within the running thread. Its threads are never unwound, and its OS
-    /// thread never returns.
-    #[cold]
-    pub(crate) fn abandon(&self, what: &str, place: CallSite) -> ! {
-        let message = format!("thread `{}` {what}", self.current_name());
-        self.fail(FailureKind::Panic, message, Some(place));
-        self.send_outcome(Fate::Abandoned);
-        park_for_ever()
-    }
-
-    /// The running thread did something that no simulation can control. Ends the
-    /// run, and does not return.
-    #[cold]
-    pub(crate) fn leave_world(&self, what: &str) -> ! {
-        self.fail_outside(format!("thread `{}` {what}", self.current_name()));
-        self.send_outcome(Fate::Abandoned);
-        park_for_ever()
-    }
-
-    /// The running thread ends the process, but must wait for the result to say that it may, and with
-    /// which code. The outcome of the run is sent first.
-    #[cold]
-    pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
-        self.fail_outside(format!("thread `{}` ended the program by process::exit({status})", self.current_name()));
-        let may_go = ending::leave();
-        self.send_outcome(Fate::Fatal);
-        may_go
-    }
-
-    fn fail_outside(&self, message: String) {
-        let addresses = stack::addresses();
-        self.fail_with(Failure { addresses, ..self.failure(FailureKind::OutsideWorld, message) });
-    }
-
-    pub(super) fn send_failure(&self, message: &str) {
-        let at = Duration::from_nanos(self.now.get());
-        let message = format!("the simulator could not go on: {message}");
-        self.world.fail(Failure::new(FailureKind::Panic, message, at, "scheduler"));
-        self.send_outcome(Fate::Ends);
-    }
-
-    /// Sends the outcome to the thread that waits for it, from the run's own OS thread.
-    pub(super) fn send_outcome(&self, fate: Fate) {
-        self.publish_position();
-        self.pulse.send_outcome(fate, None, |outcome| {
-            outcome.timer_events = self.timer_events.get();
-            outcome.threads = self.schedule.try_borrow().map_or(0, |schedule| schedule.threads_made.into());
-            outcome.trace = self.trace.take();
-            outcome.cpu = self.begun.elapsed() + self.pulse.others_cpu();
-            if let Err(failure) = &mut outcome.result {
-                failure.raw_stacks = self.stacks.take();
-            }
-        });
-    }
-}
-
-/// The calling thread can neither go on nor end.
-pub(super) fn park_for_ever() -> ! {
-    loop {
-        std::thread::park();
     }
 }

@@ -7,33 +7,40 @@
 //!
 //! Boundary: the switch to the inner run, and back. The inner run itself is like any other.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use super::core::Core;
+use super::current::with;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode, set_mode};
 use crate::base::outcome::Outcome;
 use crate::base::unwinding::OnDrop;
 
-/// Makes a run. If the calling thread is in a simulation, that one waits meanwhile.
-pub(super) fn run_inside(place: CallSite, run: impl FnOnce() -> Outcome<()>) -> Outcome<()> {
+/// Makes a run, which gets the ids of the simulations that the calling thread is in. These wait meanwhile.
+pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<()>) -> Outcome<()> {
     if mode() != Mode::Simulated {
-        return run();
+        return run(Vec::new());
     }
-    let outer = super::with(|core| {
+    with(|core| {
         // An observer that only starts simulations takes no step, so it must obey here.
         if core.obey_watchdog(Some(place)) {
             core.stop_here(place);
         }
-        Arc::clone(&core.pulse)
-    });
-    let set_waiting = |waits| {
-        outer.waits_for_another.store(waits, Ordering::Relaxed);
-        set_mode(if waits { Mode::Outside } else { Mode::Simulated });
-    };
-    set_waiting(true);
-    let _back = OnDrop(|| set_waiting(false));
-    let inner = run();
-    outer.account(&inner);
-    inner
+        let inner = core.wait_for_another(|| run([&core.outer[..], &[core.id]].concat()));
+        core.pulse.account(&inner);
+        inner
+    })
+}
+
+impl Core {
+    /// Runs `wait`, which waits for another run, as an ordinary thread of the program.
+    pub(super) fn wait_for_another<R>(&self, wait: impl FnOnce() -> R) -> R {
+        let set_waiting = |waits| {
+            self.pulse.waits_for_another.store(waits, Ordering::Relaxed);
+            set_mode(if waits { Mode::Outside } else { Mode::Simulated });
+        };
+        set_waiting(true);
+        let _back = OnDrop(|| set_waiting(false));
+        wait()
+    }
 }

@@ -7,11 +7,9 @@
 //! Boundary: knows threads and lives, and moves the timers of a node whose clock has changed.
 //! `clock.rs` computes what clocks show.
 
-use std::cmp::Reverse;
-
-use super::core::{Core, Why};
-use super::table::{Schedule, Status};
-use super::waiters::Waiter;
+use super::core::Core;
+use super::slot::{Status, Waiter, Why};
+use super::table::{Schedule, Timer};
 use crate::base::clock::NodeClock;
 use crate::base::ids::{CallSite, Life, NodeId};
 
@@ -66,7 +64,7 @@ impl Schedule {
         for slot in slots.iter_mut().filter(|slot| slot.life == Some(life) && slot.status == Status::Ready) {
             slot.status = Status::Paused;
         }
-        ready.retain(|slot| slots[*slot as usize].status == Status::Ready);
+        ready.retain(|slot| slots[slot as usize].status == Status::Ready);
     }
 
     fn thaw(&mut self, life: Life) {
@@ -75,7 +73,7 @@ impl Schedule {
         for (number, slot) in (0..).zip(slots) {
             if slot.life == Some(life) && slot.status == Status::Paused {
                 slot.status = Status::Ready;
-                ready.push(number);
+                ready.push(number, ready.rank(&mut slot.standing, &mut slot.draws));
             }
         }
     }
@@ -92,11 +90,10 @@ impl Schedule {
             && !self
                 .timers
                 .iter()
-                .any(|Reverse((_, _, waiter))| Self::is_waiting(&self.slots, *waiter) && !self.is_frozen(waiter.slot))
+                .any(|timer| Self::is_waiting(&self.slots, timer.waiter()) && !self.is_frozen(timer.waiter().slot))
     }
 
-    /// Moves the timers that go by the clock of `node`. Those that are due at the same time stay in
-    /// the order in which they were set.
+    /// Moves the timers that go by the clock of `node`.
     fn move_timers(&mut self, node: NodeId, moved: impl Fn(u64) -> u64) {
         let slots = &self.slots;
         let goes_by_it = |waiter: Waiter| {
@@ -108,9 +105,9 @@ impl Schedule {
         };
         let timers = std::mem::take(&mut self.timers).into_iter();
         self.timers = timers
-            .map(|Reverse((due, number, waiter))| {
-                Reverse((if goes_by_it(waiter) { moved(due) } else { due }, number, waiter))
-            })
+            .map(
+                |timer| if goes_by_it(timer.waiter()) { Timer::new(moved(timer.due()), timer.waiter()) } else { timer },
+            )
             .collect();
     }
 }

@@ -1,48 +1,38 @@
 //! The loop that picks the next thread.
 //!
-//! It takes the timers that are due, picks one of the ready threads by the seed, and switches to it
+//! It takes the timers that are due, picks the ready thread with the lowest rank, and switches to it
 //! until it waits, ends, or is preempted. If no thread is ready it moves the clock to the next timer. If
 //! there is none, nothing can ever happen again: that is a deadlock. The loop runs on the stack of the
 //! OS thread itself, the *root*, and every simulated thread on a fiber of its own.
 //!
+//! Read on in `ready.rs` (how threads get their ranks), `point.rs` (how a running thread is preempted), and
+//! `waiters.rs` (which waiting thread is woken).
+//!
 //! Boundary: knows threads and timers, but not what threads wait for.
 
 use std::borrow::Cow;
-use std::cmp::Reverse;
 
-use super::core::{Core, Why};
-use super::fiber;
+use super::core::Core;
+use super::slot::{Slot, Status, Why};
 use super::spawn::NewThread;
-use super::table::{Slot, Status};
-use super::watchdog::Fate;
+use super::table::Timer;
 use crate::base::clock::Seconds;
-use crate::base::config::Preemption;
 use crate::base::failure::FailureKind;
-use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, set_mode};
 use crate::base::outcome::TraceStep;
-use crate::base::{stack, unwinding};
+use crate::base::unwinding;
 
 impl Core {
-    /// Runs the whole simulation, and reports how it ended.
+    /// Runs the whole simulation.
     pub(super) fn run(&self, body: Box<dyn FnOnce()>) {
-        set_mode(Mode::Simulated);
         let main = self.spawn(NewThread::of_the_world("main"), body);
-        let main = main.expect("the first thread is below the limit").slot;
+        let mut main = Some(main.expect("the first thread is below the limit").slot);
         while !self.stopping.get() {
             let Some(slot) = self.next_thread() else { break };
-            let ended = self.switch_to(slot);
-            if ended && slot == main {
-                self.stopping.set(true);
+            if self.switch_to(slot) && main.take_if(|main| *main == slot).is_some() {
+                self.main_has_returned();
             }
         }
-
-        if self.config.stacks && self.stopping.get() {
-            *self.stacks.borrow_mut() = self.collect_stacks();
-        }
-        self.tear_down();
-        set_mode(Mode::Outside);
-        self.send_outcome(Fate::Ends);
+        self.end();
     }
 
     /// Picks the next thread. Moves the clock if it must; `None` ends the run.
@@ -57,10 +47,8 @@ impl Core {
             }
             self.fire_due_timers();
             let mut schedule = self.schedule.borrow_mut();
-            let count = schedule.ready.len();
-            if count > 0 {
-                let at = if count == 1 { 0 } else { schedule.draws.pick(count) };
-                let slot = schedule.ready.swap_remove(at);
+            schedule.ready.set_time(self.now.get());
+            if let Some(slot) = schedule.ready.pop() {
                 drop(schedule);
                 return if self.seems_busy() && self.sample_busy(slot, None) { None } else { Some(slot) };
             }
@@ -71,11 +59,11 @@ impl Core {
             self.next_due.set(due);
             drop(schedule); // Reports and checks read the table.
             if due == u64::MAX {
-                self.report_deadlock();
+                self.all_wait_for_ever();
                 return None;
             }
             self.was_idle();
-            self.now.set(due);
+            self.now.set(self.drains_until.get().map_or(due, |(end, _)| due.min(end)));
             if self.check_waits() {
                 return None;
             }
@@ -87,9 +75,10 @@ impl Core {
             return;
         }
         let mut schedule = self.schedule.borrow_mut();
+        schedule.ready.set_time(self.now.get());
         let mut fired = 0;
         while schedule.next_due() <= self.now.get() {
-            let Some(Reverse((_, _, waiter))) = schedule.timers.pop() else { break };
+            let Some(waiter) = schedule.timers.pop().map(Timer::waiter) else { break };
             if schedule.wake(waiter) {
                 schedule.slots[waiter.slot as usize].timed_out = true;
                 fired += 1;
@@ -114,17 +103,22 @@ impl Core {
                 let thread = &mut schedule.slots[slot as usize];
                 thread.status = Status::Running;
                 thread.why = Why::Ready;
+                self.draws.set(thread.draws);
                 thread.fiber.take()
             };
             let mut fiber = fiber.expect("a thread that is not running has its fiber in its slot");
             unwinding::forget_nesting();
+            self.some_thread_unwinds.set(std::thread::panicking());
             if fiber.resume() {
                 self.finish(slot, fiber);
                 self.unwind_dying_threads();
                 return true;
             }
-            if let empty @ None = &mut self.schedule.borrow_mut().slots[slot as usize].fiber {
-                *empty = Some(fiber); // A plain assignment would also check what it drops.
+            {
+                let thread = &mut self.schedule.borrow_mut().slots[slot as usize];
+                thread.fiber = Some(fiber);
+                thread.draws = self.draws.get();
+                thread.draws.next(); // That one is for the step that picks the next thread.
             }
             // Crashes are carried out here, on the root's stack, which is never unwound. The thread
             // that asked for a crash goes on at once: it is not preempted.
@@ -151,105 +145,12 @@ impl Core {
         trace.steps.push(TraceStep { hash: self.hash.get(), nanos: self.now.get(), thread: *thread, place });
     }
 
-    /// The end of `point`: it is time for a timer, or for another thread.
-    #[cold]
-    #[inline(never)]
-    pub(super) fn point_slow(&self, place: CallSite) {
-        let may_preempt = self.countdown.get() == 0;
-        if may_preempt {
-            self.draw_countdown();
-        }
-        self.beat(); // Destructors take steps too, and may be many.
-        if self.must_not_switch() {
-            self.throw_if_revived(place);
-            self.count_unwinding(place);
-            return;
-        }
-        if self.obey_watchdog(Some(place)) {
-            self.stop_here(place);
-        }
-        if self.is_past_limit() {
-            self.stop_here(place);
-        }
-        if self.seems_busy() && self.sample_busy(self.current.get(), Some(place)) {
-            self.stop_here(place);
-        }
-        if self.stopping.get() {
-            self.stop_here(place); // It caught its own panic, which has failed the run.
-        }
-        self.fire_due_timers();
-        if self.kills_pending.get() {
-            self.suspend();
-        }
-        if may_preempt && self.preemption != Preemption::Never {
-            self.give_way(place);
-        }
-    }
-
-    /// Puts the running thread among the ready ones, if there are others.
-    fn give_way(&self, place: CallSite) {
-        if self.schedule.borrow().ready.is_empty() {
-            return;
-        }
-        self.queue_up(place);
-        if self.config.record {
-            self.record_preemption(place);
-        }
-        self.suspend();
-    }
-
-    /// Gives the processor to another ready thread, or keeps it if there is none.
-    pub(crate) fn yield_now(&self, place: CallSite) {
-        if self.must_not_switch() {
-            self.throw_if_revived(place);
-            self.count_unwinding(place);
-            return;
-        }
-        if self.kills_pending.get() {
-            self.suspend();
-        }
-        self.queue_up(place);
-        self.suspend();
-    }
-
-    /// Puts the running thread, which is at `place`, among the ready ones.
-    pub(super) fn queue_up(&self, place: CallSite) {
-        let mut schedule = self.schedule.borrow_mut();
-        let current = self.current.get();
-        schedule.make_ready(current);
-        let thread = &mut schedule.slots[current as usize];
-        thread.place = place;
-        thread.since = self.now.get();
-    }
-
-    /// Suspends the running thread. Returns when the scheduler picks it again, or unwinds it if it
-    /// was killed meanwhile.
+    /// Fails the run if it is past one of its limits. Returns whether it is over.
     #[inline]
-    pub(super) fn suspend(&self) {
-        fiber::suspend();
-        while self.showing_stack.get() {
-            *self.shown_stack.borrow_mut() = stack::addresses();
-            fiber::suspend();
+    pub(super) fn is_past_limit(&self) -> bool {
+        if self.is_drained() {
+            return true;
         }
-        if self.dying.get() {
-            self.throw();
-        }
-    }
-
-    /// Waits for the end of the run, which has failed: the root will unwind this thread. Returns
-    /// only if the thread must not wait.
-    pub(crate) fn stop_here(&self, place: CallSite) {
-        if self.must_not_switch() {
-            return;
-        }
-        loop {
-            self.wait(Why::Failed, place, None);
-        }
-    }
-
-    /// Fails the run if it is past one of its limits. Returns whether it is.
-    #[inline]
-    fn is_past_limit(&self) -> bool {
         let is_past = self.now.get() > self.time_limit || self.steps.get() > self.config.step_limit;
         if is_past {
             self.fail_limit();

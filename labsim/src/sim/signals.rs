@@ -21,6 +21,7 @@ use std::ptr;
 use std::sync::Once;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
+use super::current::with;
 use super::fiber;
 use super::trap::Caught;
 use crate::base::mode::{Mode, mode};
@@ -138,9 +139,7 @@ extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context
 /// Allocates nothing, takes no lock and makes no system call, so that `errno`
 /// stays: reads thread-locals that need no initialisation, and writes atomics.
 fn note(caught: Caught) {
-    // At the end of the process they may be gone.
-    let _ = super::CORE.try_with(|core| {
-        let Some(core) = core.get() else { return };
+    with(|core| {
         let trap = &core.pulse.trap;
         if !trap.begin(caught) {
             // A fatal signal comes twice if noting it has caused a fault: then the

@@ -9,18 +9,22 @@ use std::sync::atomic::{Ordering, compiler_fence};
 use corosensei::stack::DefaultStack;
 
 use super::core::Core;
+use super::current::with;
+use super::draws::Draws;
 use super::fiber::Fiber;
-use super::table::{Slot, Status, ThreadKey};
-use super::waiters::Waiter;
+use super::slot::{Slot, Status, ThreadKey, Waiter};
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, Life};
 
 /// The arguments of `Core::spawn`, except the body.
 pub(crate) struct NewThread {
+    /// If it is empty, the thread is named by its number.
     pub(crate) name: Cow<'static, str>,
     pub(crate) life: Option<Life>,
     /// Virtual nanoseconds until it may take its first step.
     pub(crate) delay_nanos: u64,
+    /// The least size of its stack.
+    pub(crate) stack_bytes: usize,
     pub(crate) place: CallSite,
 }
 
@@ -28,7 +32,13 @@ impl NewThread {
     /// One that belongs to no node.
     #[track_caller]
     pub(super) fn of_the_world(name: &'static str) -> Self {
-        Self { name: Cow::Borrowed(name), life: None, delay_nanos: 0, place: std::panic::Location::caller() }
+        Self {
+            name: Cow::Borrowed(name),
+            life: None,
+            delay_nanos: 0,
+            stack_bytes: 0,
+            place: std::panic::Location::caller(),
+        }
     }
 }
 
@@ -39,15 +49,25 @@ fn discard(thrown: std::thread::Result<()>) {
     }
 }
 
+fn name_by_number(serial: u32) -> String {
+    format!("#{}", serial - 1)
+}
+
 impl Core {
+    /// The name that the running thread was spawned with; empty if there was none.
+    pub(crate) fn given_name(&self) -> Cow<'static, str> {
+        let name = self.current_name();
+        if name.starts_with('#') && name == name_by_number(self.current_serial()) { Cow::default() } else { name }
+    }
+
     /// Makes a thread. `None` if there are too many, which fails the run.
     pub(crate) fn spawn(&self, new: NewThread, body: impl FnOnce() + 'static) -> Option<ThreadKey> {
-        let stack = self.stack_for_a_thread(new.place)?;
+        let stack = self.stack_for_a_thread(new.stack_bytes, new.place)?;
         // The panic hook has reported a student's panic already. The payload that arrives here is
         // not needed any more, but may own something whose destructor panics.
         let fiber = Fiber::new(stack, move || {
             discard(catch_unwind(AssertUnwindSafe(move || {
-                super::with(|core| {
+                with(|core| {
                     // Killed before its first step: what it owns is dropped as on any
                     // other dying thread, while this stack unwinds.
                     if core.dying.get() {
@@ -57,15 +77,15 @@ impl Core {
                 });
                 body();
             })));
+            with(Core::drop_locals);
         });
         Some(self.add_thread(new, fiber))
     }
 
     /// Takes a stack. `None` if there are too many threads, which fails the run.
-    fn stack_for_a_thread(&self, place: CallSite) -> Option<DefaultStack> {
+    fn stack_for_a_thread(&self, bytes: usize, place: CallSite) -> Option<DefaultStack> {
         let mut schedule = self.schedule.borrow_mut();
-        let alive = schedule.slots.len() - schedule.free.len();
-        if alive >= self.config.thread_limit {
+        if schedule.count() >= self.config.thread_limit {
             let limit = self.config.thread_limit;
             let crowd = schedule.most_common_name();
             drop(schedule); // Failing reads names.
@@ -76,7 +96,7 @@ impl Core {
             self.fail(FailureKind::Limit, message, Some(place));
             return None;
         }
-        let stack = schedule.stacks.take();
+        let stack = if bytes > self.config.stack_bytes { DefaultStack::new(bytes) } else { schedule.stacks.take() };
         drop(schedule);
         let failed = |error| {
             let message = format!("no memory for the stack of one more thread: {error}");
@@ -87,6 +107,10 @@ impl Core {
 
     fn add_thread(&self, new: NewThread, fiber: Fiber) -> ThreadKey {
         let mut schedule = self.schedule.borrow_mut();
+        let (cause, draws) = match schedule.slots.get_mut(self.current.get() as usize) {
+            Some(parent) => (parent.cause, parent.children.add(self.draws.get(), &new.name, new.life)),
+            None => (0, Draws::new(self.draw(Draws::next))),
+        };
         let slot = schedule.free.pop().unwrap_or_else(|| {
             // A signal handler reads the table if it is not borrowed, so it must
             // see the table change only within the borrow.
@@ -98,19 +122,11 @@ impl Core {
         schedule.threads_made += 1;
         let serial = schedule.threads_made;
         let now = self.now.get();
-        let cause = schedule.slots.get(self.current.get() as usize).map_or(0, |parent| parent.cause);
         let thread = &mut schedule.slots[slot as usize];
-        *thread = Slot {
-            fiber: Some(fiber),
-            epoch: thread.epoch,
-            serial,
-            name: new.name,
-            life: new.life,
-            since: now,
-            held: std::mem::take(&mut thread.held), // Empty, with room for some.
-            cause,
-            ..Slot::empty(new.place)
-        };
+        thread.name = if new.name.is_empty() { name_by_number(serial).into() } else { new.name };
+        (thread.fiber, thread.has_own_stack) = (Some(fiber), new.stack_bytes > self.config.stack_bytes);
+        (thread.serial, thread.life, thread.place, thread.since) = (serial, new.life, new.place, now);
+        (thread.cause, thread.draws) = (cause, draws);
         if new.delay_nanos == 0 {
             schedule.make_ready(slot);
         } else {
@@ -127,11 +143,11 @@ impl Core {
         let stack = fiber.into_stack();
         self.record_end();
         let mut schedule = self.schedule.borrow_mut();
-        schedule.stacks.give(stack);
+        if !schedule.slots[slot as usize].has_own_stack {
+            schedule.stacks.give(stack);
+        }
         let thread = &mut schedule.slots[slot as usize];
-        thread.status = Status::Free;
-        thread.epoch = thread.epoch.wrapping_add(1);
-        thread.held.clear();
+        thread.clear();
         let joiners = std::mem::take(&mut thread.joiners);
         schedule.free.push(slot);
         for joiner in joiners {

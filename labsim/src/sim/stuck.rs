@@ -9,9 +9,8 @@
 //!
 //! Boundary: finds such waits. `threads.rs` describes them.
 
-use super::core::{Core, Why};
-use super::table::Status;
-use super::waiters::Waiter;
+use super::core::Core;
+use super::slot::{Status, Waiter, Why};
 use crate::base::clock::nanos;
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
@@ -40,7 +39,9 @@ impl Core {
                 }
                 let waited = now - thread.since;
                 let too_long = match thread.why {
-                    Why::Lock(_) | Why::BehindWriter(_) => waited >= stuck_after.min(wait_limit),
+                    Why::Lock(_) | Why::BehindWriter(_) if !self.config.rules.waits_with_lock => {
+                        waited >= stuck_after.min(wait_limit)
+                    }
                     Why::Failed => false,
                     _ => waited >= wait_limit,
                 };

@@ -5,9 +5,9 @@
 
 use std::fmt::Write;
 
-use super::core::{Core, Why};
+use super::core::Core;
 use super::fiber::Fiber;
-use super::table::{Slot, Status};
+use super::slot::{Slot, Status, Why};
 use crate::base::clock::Seconds;
 use crate::base::failure::{Failure, FailureKind, RawStack};
 use crate::base::ids::{CallSite, Life, NodeId};
@@ -35,12 +35,27 @@ impl Core {
         self.fail(FailureKind::Deadlock, message, None);
     }
 
+    /// Fails the run if some threads wait for each other in a circle.
+    pub(super) fn report_cycle(&self) {
+        let is_blocked = |slot: &u32| {
+            let thread = &self.schedule.borrow().slots[*slot as usize];
+            thread.status == Status::Waiting && thread.waits_for_ever
+        };
+        let is_closed = |chain: &Vec<u32>| {
+            chain.iter().all(is_blocked) && chain.last().is_some_and(|last| self.waits_on(*last).is_some())
+        };
+        let alive = self.schedule.borrow().alive();
+        if let Some(cycle) = alive.into_iter().map(|slot| self.involved(slot)).find(is_closed) {
+            self.current.set(cycle[0]);
+            let message = self.describe("deadlock: threads that were left behind wait for each other", &cycle);
+            self.fail(FailureKind::Deadlock, message, None);
+        }
+    }
+
     /// A thread takes a lock that it holds already: it would wait for ever.
     #[cold]
     pub(crate) fn report_relock(&self, serial: u32, place: CallSite) {
-        let holders = self.schedule.borrow().holders(serial);
-        let mine = holders.into_iter().find(|(holder, _)| *holder == self.current.get());
-        let Some((_, taken)) = mine else { return };
+        let Some(taken) = self.where_taken(serial) else { return };
         if self.must_not_switch() {
             return;
         }
@@ -94,7 +109,11 @@ impl Core {
     fn waits_on(&self, slot: u32) -> Option<u32> {
         let why = self.schedule.borrow().slots[slot as usize].why;
         match why {
-            Why::Lock(serial) | Why::BehindWriter(serial) => self.holder(serial).map(|(holder, _)| holder),
+            Why::Lock(serial) | Why::BehindWriter(serial) => {
+                // A reader that upgrades waits for the other holders.
+                let holders = self.schedule.borrow().holders(serial);
+                holders.into_iter().map(|(holder, _)| holder).min_by_key(|holder| *holder == slot)
+            }
             Why::Join(serial) | Why::Once(serial) => self.schedule.borrow().slot_of(serial),
             _ => None,
         }

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use super::core::{Core, Why};
-use super::table::{Schedule, Status, ThreadKey};
-use super::waiters::Waiter;
+use super::core::Core;
+use super::slot::{Status, ThreadKey, Waiter, Why};
+use super::table::Schedule;
 use crate::base::clock::nanos;
 use crate::base::ids::CallSite;
 
@@ -77,6 +77,9 @@ impl Core {
             self.record_wait_end(event);
         }
         let timed_out = self.schedule.borrow().slots[current as usize].timed_out;
+        if !timed_out && !matches!(why, Why::Lock(_) | Why::BehindWriter(_)) {
+            self.did_work();
+        }
         if timed_out && self.config.record {
             self.record_timer(why, since, place);
         }

@@ -2,21 +2,15 @@
 //!
 //! An entry whose wait was ended by a time-out or a crash is recognised by its epoch, and skipped.
 //!
-//! Boundary: an unordered list. The things waited for are in `sync` and
+//! Boundary: a list, the oldest waiter first. The things waited for are in `sync` and
 //! `channel`; the scheduler picks the next thread.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-use super::Core;
-
-/// A simulated thread in one particular wait.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Waiter {
-    pub(super) slot: u32,
-    pub(super) epoch: u32,
-}
+use super::core::Core;
+use super::slot::Waiter;
 
 #[derive(Debug, Default)]
 pub(crate) struct WaitList {
@@ -37,6 +31,12 @@ impl WaitList {
         self.len.load(Ordering::Relaxed) == 0
     }
 
+    /// Forgets the waiters of an earlier run.
+    pub(crate) fn clear(&self) {
+        self.entries.lock().clear();
+        self.len.store(0, Ordering::Relaxed);
+    }
+
     /// Adds the calling thread's next wait.
     pub(crate) fn add(&self, core: &Core) -> Waiter {
         let waiter = core.next_wait();
@@ -52,7 +52,7 @@ impl WaitList {
         let Some(at) = entries.iter().rposition(|entry| *entry == waiter) else {
             return false;
         };
-        entries.swap_remove(at);
+        entries.remove(at);
         self.len.store(entries.len(), Ordering::Relaxed);
         true
     }
@@ -64,10 +64,21 @@ impl WaitList {
 
     /// As [`wake_one`](Self::wake_one). Returns the waiter.
     pub(crate) fn call_one(&self, core: &Core) -> Option<Waiter> {
+        self.call(core, |count| core.pick(count))
+    }
+
+    /// Wakes the thread that has waited longest, for a fair lock. Returns its serial number.
+    pub(crate) fn call_oldest(&self, core: &Core) -> Option<u32> {
+        self.call(core, |_| 0).map(|waiter| core.schedule.borrow().slots[waiter.slot as usize].serial)
+    }
+
+    /// `choose` gets the number of waiters, and returns the index of one.
+    #[inline]
+    fn call(&self, core: &Core, choose: impl Fn(usize) -> usize) -> Option<Waiter> {
         while !self.is_empty() {
             let mut entries = self.entries.lock();
-            let at = if entries.len() == 1 { 0 } else { core.pick(entries.len()) };
-            let waiter = entries.swap_remove(at);
+            let at = if entries.len() == 1 { 0 } else { choose(entries.len()) };
+            let waiter = entries.remove(at);
             self.len.store(entries.len(), Ordering::Relaxed);
             drop(entries); // Waking borrows the table of threads.
             if core.wake(waiter) {
@@ -83,12 +94,12 @@ impl WaitList {
     }
 
     /// Wakes all waiters. Returns how many there were.
+    #[inline]
     pub(crate) fn wake_all(&self, core: &Core) -> usize {
         if self.is_empty() {
             return 0;
         }
-        let entries = std::mem::take(&mut *self.entries.lock());
         self.len.store(0, Ordering::Relaxed);
-        entries.into_iter().filter(|waiter| core.wake(*waiter)).count()
+        self.entries.lock().drain(..).filter(|waiter| core.wake(*waiter)).count()
     }
 }

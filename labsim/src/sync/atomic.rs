@@ -21,65 +21,154 @@
 //!
 //! Boundary: single words. For more than one, use a lock.
 
+use std::fmt;
 use std::panic::Location;
 
-use crate::dispatch::step;
+use super::anew::{Word, on_copy, stored_outside};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::base::statics;
+use crate::dispatch;
+use crate::sim::Point;
 
-pub use std::sync::atomic::Ordering;
+pub use std::sync::atomic::{Ordering, compiler_fence, fence};
+
+/// Applies `operation`: to the run's own copy, if the word is a static.
+#[inline]
+fn apply<W: Word, R>(word: &W, operation: impl Fn(&W) -> R) -> R {
+    if mode() == Mode::Simulated
+        && let Some(address) = statics::address_of(word)
+    {
+        return on_copy(word, address, operation);
+    }
+    operation(word)
+}
+
+#[inline]
+fn step(place: CallSite) {
+    dispatch::in_simulation(|core| {
+        core.has_used_atomics.set(true);
+        core.point_of(Point::Atomic, place);
+    })
+    .unwrap_or_else(dispatch::check);
+}
 
 /// Methods that take a step, and then do what std's of the same name do.
 macro_rules! steps {
-    ($($(#[$doc:meta])* fn $name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {$(
+    ($value:ty: $($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*
+        /// Returns the value before.
         #[inline]
         #[track_caller]
-        pub fn $name(&self, $($argument: $type),*) $(-> $result)? {
+        pub fn $name(&self, value: $value, order: Ordering) -> $value {
             step(Location::caller());
-            self.word.$name($($argument),*)
+            apply(&self.word, |word| word.$name(value, order))
         }
     )*};
 }
 
-macro_rules! atomics {
-    ($($(#[$doc:meta])* $name:ident($value:ty);)*) => {$(
-        $(#[$doc])*
-        #[derive(Debug, Default)]
-        pub struct $name {
-            word: std::sync::atomic::$name,
+macro_rules! atomic {
+    ($name:ident $(<$t:ident>)?, $value:ty, $to_bits:expr, $of_bits:expr) => {
+        #[doc = concat!("As [`std::sync::atomic::", stringify!($name), "`].")]
+        #[repr(transparent)]
+        pub struct $name$(<$t>)? {
+            word: std::sync::atomic::$name$(<$t>)?,
         }
 
-        impl $name {
+        impl$(<$t>)? Word for std::sync::atomic::$name$(<$t>)? {
+            fn bits(&self) -> u64 {
+                $to_bits(self.load(Ordering::SeqCst))
+            }
+
+            fn of_bits(bits: u64) -> Self {
+                Self::new($of_bits(bits))
+            }
+        }
+
+        impl$(<$t>)? $name$(<$t>)? {
             /// An atomic that holds `value`.
             pub const fn new(value: $value) -> Self {
                 Self { word: std::sync::atomic::$name::new(value) }
             }
 
-            steps! {
-                /// The value.
-                fn load(order: Ordering) -> $value;
+            /// The value.
+            #[inline]
+            #[track_caller]
+            pub fn load(&self, order: Ordering) -> $value {
+                step(Location::caller());
+                apply(&self.word, |word| word.load(order))
+            }
 
+            /// Sets the value.
+            #[inline]
+            #[track_caller]
+            pub fn store(&self, value: $value, order: Ordering) {
+                step(Location::caller());
+                apply(&self.word, |word| word.store(value, order));
+                stored_outside(&self.word);
+            }
+
+            steps! { $value:
                 /// Sets the value.
-                fn store(value: $value, order: Ordering);
+                swap;
+            }
 
-                /// Sets the value and returns the one before.
-                fn swap(value: $value, order: Ordering) -> $value;
+            /// Sets the value to `new` if it is `current`; if it is another, that is the error.
+            #[inline]
+            #[track_caller]
+            pub fn compare_exchange(
+                &self, current: $value, new: $value, success: Ordering, failure: Ordering
+            ) -> Result<$value, $value> {
+                step(Location::caller());
+                apply(&self.word, |word| word.compare_exchange(current, new, success, failure))
+            }
 
-                /// Sets the value to `new` if it is `current`; if it is another, that is the error.
-                fn compare_exchange(
-                    current: $value, new: $value, success: Ordering, failure: Ordering
-                ) -> Result<$value, $value>;
+            /// The same as [`compare_exchange`](Self::compare_exchange): it never fails without a reason.
+            #[inline]
+            #[track_caller]
+            pub fn compare_exchange_weak(
+                &self, current: $value, new: $value, success: Ordering, failure: Ordering
+            ) -> Result<$value, $value> {
+                self.compare_exchange(current, new, success, failure)
+            }
 
-                /// As [`compare_exchange`](Self::compare_exchange). Outside of simulations it fails now
-                /// and then without a reason.
-                fn compare_exchange_weak(
-                    current: $value, new: $value, success: Ordering, failure: Ordering
-                ) -> Result<$value, $value>;
+            /// Sets the value to `new` if it is `current`. Returns the value before.
+            #[deprecated(note = "as in std: use `compare_exchange`")]
+            #[track_caller]
+            pub fn compare_and_swap(&self, current: $value, new: $value, _order: Ordering) -> $value {
+                self.compare_exchange(current, new, Ordering::SeqCst, Ordering::SeqCst).unwrap_or_else(|found| found)
+            }
 
-                /// Changes the value by `update`, all at once, unless that returns `None`, which is an
-                /// error. Returns the value found.
-                fn fetch_update(
-                    set_order: Ordering, fetch_order: Ordering, update: impl FnMut($value) -> Option<$value>
-                ) -> Result<$value, $value>;
+            /// Changes the value by `update`, all at once, unless that returns `None`, which is an
+            /// error. Returns the value found.
+            #[track_caller]
+            pub fn fetch_update(
+                &self, set_order: Ordering, fetch_order: Ordering, mut update: impl FnMut($value) -> Option<$value>
+            ) -> Result<$value, $value> {
+                let mut found = self.load(fetch_order);
+                while let Some(new) = update(found) {
+                    match apply(&self.word, |word| word.compare_exchange(found, new, set_order, fetch_order)) {
+                        Ok(found) => return Ok(found),
+                        Err(other) => found = other,
+                    }
+                }
+                Err(found)
+            }
+
+            /// The same as [`fetch_update`](Self::fetch_update).
+            #[track_caller]
+            pub fn try_update(
+                &self, set_order: Ordering, fetch_order: Ordering, update: impl FnMut($value) -> Option<$value>
+            ) -> Result<$value, $value> {
+                self.fetch_update(set_order, fetch_order, update)
+            }
+
+            /// Changes the value by `update`, all at once. Returns the value before.
+            #[track_caller]
+            pub fn update(
+                &self, set_order: Ordering, fetch_order: Ordering, mut update: impl FnMut($value) -> $value
+            ) -> $value {
+                self.fetch_update(set_order, fetch_order, |found| Some(update(found))).unwrap_or_else(|found| found)
             }
 
             /// The value, with no need to be atomic.
@@ -87,60 +176,120 @@ macro_rules! atomics {
                 self.word.get_mut()
             }
 
+            /// The address of the value. An access through it is no step.
+            pub const fn as_ptr(&self) -> *mut $value {
+                self.word.as_ptr()
+            }
+
             /// Consumes the atomic and returns the value.
-            pub fn into_inner(self) -> $value {
+            pub const fn into_inner(self) -> $value {
                 self.word.into_inner()
             }
         }
-    )*};
+
+        impl$(<$t>)? Default for $name$(<$t>)? {
+            fn default() -> Self {
+                Self { word: Default::default() }
+            }
+        }
+
+        impl$(<$t>)? From<$value> for $name$(<$t>)? {
+            fn from(value: $value) -> Self {
+                Self::new(value)
+            }
+        }
+
+        impl$(<$t>)? fmt::Debug for $name$(<$t>)? {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                apply(&self.word, |word| word.load(Ordering::Relaxed)).fmt(f)
+            }
+        }
+    };
 }
 
-atomics! {
-    /// A flag.
-    AtomicBool(bool);
-    /// A signed 32-bit word.
-    AtomicI32(i32);
-    /// A signed 64-bit word.
-    AtomicI64(i64);
-    /// A 32-bit word.
-    AtomicU32(u32);
-    /// A 64-bit word.
-    AtomicU64(u64);
-    /// A word the size of an index.
-    AtomicUsize(usize);
+macro_rules! logic {
+    ($value:ty) => {
+        steps! { $value:
+            /// "And" with `value`.
+            fetch_and;
+            /// "Not and" with `value`.
+            fetch_nand;
+            /// "Or" with `value`.
+            fetch_or;
+            /// "Exclusive or" with `value`.
+            fetch_xor;
+        }
+    };
 }
 
-impl AtomicBool {
-    steps! {
-        /// "And" with `value`. Returns the value before.
-        fn fetch_and(value: bool, order: Ordering) -> bool;
-
-        /// "Or" with `value`. Returns the value before.
-        fn fetch_or(value: bool, order: Ordering) -> bool;
-
-        /// "Exclusive or" with `value`. Returns the value before.
-        fn fetch_xor(value: bool, order: Ordering) -> bool;
-    }
-}
-
-macro_rules! arithmetic {
+macro_rules! integers {
     ($($name:ident($value:ty))*) => {$(
+        atomic!($name, $value, |value| value as u64, |bits| bits as $value);
+
         impl $name {
-            steps! {
-                /// Adds, wrapping around, and returns the value before.
-                fn fetch_add(value: $value, order: Ordering) -> $value;
-
-                /// Subtracts, wrapping around, and returns the value before.
-                fn fetch_sub(value: $value, order: Ordering) -> $value;
-
-                /// Keeps the greater of two values and returns the one before.
-                fn fetch_max(value: $value, order: Ordering) -> $value;
-
-                /// Keeps the lesser of two values and returns the one before.
-                fn fetch_min(value: $value, order: Ordering) -> $value;
+            logic!($value);
+            steps! { $value:
+                /// Adds, wrapping around.
+                fetch_add;
+                /// Subtracts, wrapping around.
+                fetch_sub;
+                /// Keeps the greater of two values.
+                fetch_max;
+                /// Keeps the lesser of two values.
+                fetch_min;
             }
         }
     )*};
 }
 
-arithmetic!(AtomicI32(i32) AtomicI64(i64) AtomicU32(u32) AtomicU64(u64) AtomicUsize(usize));
+integers!(AtomicI8(i8) AtomicI16(i16) AtomicI32(i32) AtomicI64(i64) AtomicIsize(isize));
+integers!(AtomicU8(u8) AtomicU16(u16) AtomicU32(u32) AtomicU64(u64) AtomicUsize(usize));
+atomic!(AtomicBool, bool, u64::from, |bits| bits != 0);
+atomic!(AtomicPtr<T>, *mut T, |value: *mut T| value.expose_provenance() as u64, |bits| {
+    std::ptr::with_exposed_provenance_mut(bits as usize)
+});
+
+impl AtomicBool {
+    logic!(bool);
+
+    /// Negates the value. Returns the value before.
+    #[track_caller]
+    pub fn fetch_not(&self, order: Ordering) -> bool {
+        self.fetch_xor(true, order)
+    }
+
+    /// Applies `operation` without a step.
+    pub(crate) fn quietly<R>(&self, operation: impl Fn(&std::sync::atomic::AtomicBool) -> R) -> R {
+        apply(&self.word, operation)
+    }
+}
+
+macro_rules! moves {
+    ($($(#[$doc:meta])* $name:ident: $moved:expr;)*) => {
+        impl<T> AtomicPtr<T> {$(
+            $(#[$doc])*
+            /// Returns the pointer before.
+            #[track_caller]
+            pub fn $name(&self, value: usize, order: Ordering) -> *mut T {
+                self.update(order, Ordering::Relaxed, |pointer| $moved(pointer, value))
+            }
+        )*}
+    };
+}
+
+moves! {
+    /// Moves forward by `value` elements.
+    fetch_ptr_add: <*mut T>::wrapping_add;
+    /// Moves back by `value` elements.
+    fetch_ptr_sub: <*mut T>::wrapping_sub;
+    /// Moves forward by `value` bytes.
+    fetch_byte_add: <*mut T>::wrapping_byte_add;
+    /// Moves back by `value` bytes.
+    fetch_byte_sub: <*mut T>::wrapping_byte_sub;
+    /// "And" of the address with `value`.
+    fetch_and: |pointer: *mut T, value| pointer.map_addr(|address| address & value);
+    /// "Or" of the address with `value`.
+    fetch_or: |pointer: *mut T, value| pointer.map_addr(|address| address | value);
+    /// "Exclusive or" of the address with `value`.
+    fetch_xor: |pointer: *mut T, value| pointer.map_addr(|address| address ^ value);
+}

@@ -7,8 +7,10 @@
 //!
 //! Boundary: waits and wakes in each world. Its owner decides what the state means.
 
+use std::panic::RefUnwindSafe;
+
 use super::Condvar;
-use super::waiting::{enter, wait_in};
+use super::waiting::wait_in;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Core, Why};
@@ -27,7 +29,7 @@ impl<S> Changing<S> {
     /// Takes a step, and checks that the object belongs to this world.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
-        enter(&self.changed.home, place);
+        self.changed.enter(place);
     }
 
     /// Runs `f` on the state. `f` must not call a student's code.
@@ -80,3 +82,7 @@ impl<S> Changing<S> {
         self.changed.wake_all();
     }
 }
+
+// No panic leaves these half changed.
+impl<S> RefUnwindSafe for Changing<S> {}
+impl RefUnwindSafe for Condvar {}

@@ -7,15 +7,20 @@
 //! Boundary: one condition. Its lock is in `mutex.rs`.
 
 use std::panic::Location;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use super::mutex::MutexGuard;
-use super::waiting::{Chosen, Timeout, enter};
+use super::exclusive::Exclusive;
+use super::guard::{HELD, Observable};
+use super::hold::{FREE, Hold, MappedGuard, Wanted};
+use super::mutex::{Locked, MutexGuard, Unobserved};
+use super::opaque;
+use super::waiting::{Chosen, Timeout};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
-use crate::real;
 use crate::sim::{self, Home, WaitList, Why};
 use crate::time::Instant;
+use crate::{dispatch, real};
 
 /// A condition variable, as `parking_lot::Condvar`.
 ///
@@ -36,11 +41,13 @@ use crate::time::Instant;
 /// });
 /// assert_eq!(outcome.result.unwrap(), 3);
 /// ```
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Condvar {
-    pub(super) home: Home,
+    home: Home,
     /// Simulated threads that wait.
     pub(super) waiters: WaitList,
+    /// The number of the lock that they have released.
+    lock: AtomicU32,
     /// Threads of a real world that wait.
     real_waiters: real::Waiters,
     /// Threads outside of any world that wait.
@@ -50,7 +57,7 @@ pub struct Condvar {
 /// Whether a wait ended because its time was up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct WaitTimeoutResult {
-    timed_out: bool,
+    pub(crate) timed_out: bool,
 }
 
 impl WaitTimeoutResult {
@@ -66,6 +73,7 @@ impl Condvar {
         Self {
             home: Home::new(),
             waiters: WaitList::new(),
+            lock: AtomicU32::new(0),
             real_waiters: real::Waiters::new(),
             condvar: parking_lot::Condvar::new(),
         }
@@ -73,20 +81,20 @@ impl Condvar {
 
     /// Releases the lock, waits to be notified, and takes the lock again.
     #[track_caller]
-    pub fn wait<T>(&self, guard: &mut MutexGuard<'_, T>) {
+    pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
         self.wait_timeout(guard, None, Location::caller());
     }
 
     /// As [`wait`](Self::wait), but waits no longer than `timeout`. Taking the
     /// lock again may take longer.
     #[track_caller]
-    pub fn wait_for<T>(&self, guard: &mut MutexGuard<'_, T>, timeout: Duration) -> WaitTimeoutResult {
+    pub fn wait_for<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, timeout: Duration) -> WaitTimeoutResult {
         self.wait_timeout(guard, Some(timeout), Location::caller())
     }
 
     /// As [`wait`](Self::wait), but waits no longer than until `deadline`.
     #[track_caller]
-    pub fn wait_until<T>(&self, guard: &mut MutexGuard<'_, T>, deadline: Instant) -> WaitTimeoutResult {
+    pub fn wait_until<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, deadline: Instant) -> WaitTimeoutResult {
         // The clock is read without a step: waiting is one.
         let now = match mode() {
             Mode::Simulated => Instant::at(sim::with(sim::Core::clock_now)),
@@ -97,7 +105,7 @@ impl Condvar {
 
     /// Waits for as long as `condition` holds of the data.
     #[track_caller]
-    pub fn wait_while<T>(&self, guard: &mut MutexGuard<'_, T>, mut condition: impl FnMut(&mut T) -> bool) {
+    pub fn wait_while<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, mut condition: impl FnMut(&mut T) -> bool) {
         let place = Location::caller();
         if mode() != Mode::Simulated {
             while condition(guard) {
@@ -111,12 +119,14 @@ impl Condvar {
                 let since = core.now();
                 // The last check has found that the condition does not hold any more.
                 let mut is_fulfilled = false;
-                self.wait_simulated(guard, None, place, Why::Condition, &mut |data| {
+                let MutexGuard { lock, held } = &mut *guard;
+                let mut check = |data: &mut T| {
                     let was_fulfilled = std::mem::replace(&mut is_fulfilled, !condition(data));
                     if was_fulfilled && is_fulfilled {
                         core.report_lost_wake_up(since, place);
                     }
-                });
+                };
+                self.wait_with(&lock.inner, held, &|data| lock.end_section(data), None, place, Some(&mut check));
             }
         });
     }
@@ -124,7 +134,7 @@ impl Condvar {
     /// As [`wait_while`](Self::wait_while), for `timeout` in all at most. The
     /// result shows whether the condition still held then.
     #[track_caller]
-    pub fn wait_while_for<T>(
+    pub fn wait_while_for<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
         condition: impl FnMut(&mut T) -> bool,
@@ -136,7 +146,7 @@ impl Condvar {
 
     /// As [`wait_while_for`](Self::wait_while_for), until `deadline` at most.
     #[track_caller]
-    pub fn wait_while_until<T>(
+    pub fn wait_while_until<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
         condition: impl FnMut(&mut T) -> bool,
@@ -145,7 +155,7 @@ impl Condvar {
         self.wait_while_deadline(guard, condition, Some(deadline), Location::caller())
     }
 
-    fn wait_while_deadline<T>(
+    fn wait_while_deadline<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
         mut condition: impl FnMut(&mut T) -> bool,
@@ -184,7 +194,7 @@ impl Condvar {
         if is_simulated && sim::with(|core| core.is_muted(place)) {
             return R::default();
         }
-        enter(&self.home, place);
+        self.enter(place);
         let woken = wake();
         if is_simulated {
             sim::with(|core| core.point(place));
@@ -202,7 +212,7 @@ impl Condvar {
     }
 
     /// Waits on an OS thread, in the way of `mode`. Returns whether the time was up.
-    pub(super) fn wait_outside<T>(
+    pub(super) fn wait_outside<T: ?Sized>(
         &self,
         mode: Mode,
         data: &mut parking_lot::MutexGuard<'_, T>,
@@ -215,42 +225,84 @@ impl Condvar {
         self.condvar.wait_for(data, timeout.unwrap_or(for_ever)).timed_out()
     }
 
-    fn wait_timeout<T>(
+    fn wait_timeout<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
         timeout: Option<Duration>,
         place: CallSite,
     ) -> WaitTimeoutResult {
-        let timed_out = match mode() {
-            Mode::Simulated => self.wait_simulated(guard, timeout, place, Why::Condvar, &mut |_| {}),
-            mode => {
-                self.home.outside();
-                guard.mutex.observe(guard);
-                // Not in the guard: a thread that is killed while it waits is in no critical
-                // section.
-                let mut data = guard.data.take().expect("the guard's own thread waits");
-                let timed_out = self.wait_outside(mode, &mut data, timeout);
-                guard.data = Some(data);
-                timed_out
+        let MutexGuard { lock, held } = guard;
+        self.assert_one_lock(&lock.inner.state, place);
+        self.wait_with(&lock.inner, held, &|data| lock.end_section(data), timeout, place, None)
+    }
+
+    /// Panics as parking_lot does, where the rules are those of OS threads.
+    fn assert_one_lock(&self, lock: &Exclusive, place: CallSite) {
+        dispatch::in_simulation(|core| {
+            if core.config.rules.caught_panics {
+                self.home.enter(core, place, || self.waiters.clear());
+                let serial = lock.serial(core, place);
+                let is_other = self.lock.load(Ordering::Relaxed) != serial && self.waiters.has_waiter(core);
+                assert!(!is_other, "attempted to use a condition variable with more than one mutex, at {place}");
+                self.lock.store(serial, Ordering::Relaxed);
             }
-        };
+        });
+    }
+
+    /// Takes a step, and checks that the condition belongs to the caller's world.
+    #[track_caller]
+    pub(super) fn enter(&self, place: CallSite) {
+        dispatch::step(place);
+        match mode() {
+            Mode::Simulated => _ = sim::with(|core| self.home.enter(core, place, || self.waiters.clear())),
+            Mode::Real | Mode::Outside => self.home.outside(),
+        }
+    }
+
+    /// Releases `held`, waits, and takes it again. In a simulation `check` is called now and then meanwhile, with no other
+    /// thread running; see `sim/stuck.rs`.
+    pub(crate) fn wait_with<'a, T: ?Sized>(
+        &self,
+        lock: &'a Unobserved<T>,
+        held: &mut Locked<'a, T>,
+        end_section: &dyn Fn(&T),
+        timeout: Option<Duration>,
+        place: CallSite,
+        mut check: Option<&mut dyn FnMut(&mut T)>,
+    ) -> WaitTimeoutResult {
+        // Taken out of the guard: a thread that is killed while it waits is in no critical section.
+        let mut leave_section = || held.take().inspect(|own| end_section(own)).expect(HELD);
+        let mode = mode();
+        if mode != Mode::Simulated {
+            self.home.outside();
+            let mut own = leave_section();
+            let timed_out = self.wait_outside(mode, &mut own.data, timeout);
+            *held = Some(own);
+            return WaitTimeoutResult { timed_out };
+        }
+        let why = if check.is_some() { Why::Condition } else { Why::Condvar };
+        let mut check_alone = || _ = check.as_mut().zip(lock.data.try_lock()).map(|(check, mut data)| check(&mut data));
+        let waited =
+            self.wait_simulated(&lock.state, &mut || leave_section().hold, timeout, place, why, &mut check_alone);
+        let Some((hold, timed_out)) = waited else { return WaitTimeoutResult { timed_out: true } };
+        *held = Some(MappedGuard { data: lock.data.try_lock().expect(FREE), hold });
         WaitTimeoutResult { timed_out }
     }
 
-    /// Waits. `check` is called now and then while a thread waits without a time-out, with the lock
-    /// held and no other thread running; see `sim/stuck.rs`. Returns whether the time was up.
-    fn wait_simulated<T>(
+    /// Returns the lock, and whether the time was up; `None` if the thread has kept its lock.
+    fn wait_simulated<'a>(
         &self,
-        guard: &mut MutexGuard<'_, T>,
+        lock: &'a Exclusive,
+        leave_section: &mut dyn FnMut() -> Hold<'a>,
         timeout: Option<Duration>,
         place: CallSite,
         why: Why,
-        check: &mut dyn FnMut(&mut T),
-    ) -> bool {
+        check: &mut dyn FnMut(),
+    ) -> Option<(Hold<'a>, bool)> {
         sim::with(|core| {
-            self.home.in_simulation(core, place);
+            self.home.enter(core, place, || self.waiters.clear());
             if core.is_muted(place) && timeout.is_some() {
-                return true; // A destructor of a dead thread must not wait.
+                return None; // A destructor of a dead thread must not wait.
             }
             // A thread that changes the condition without the lock, and notifies,
             // may do so just now, and wake no thread.
@@ -258,9 +310,7 @@ impl Condvar {
             // Between here and `wait` no other thread runs: a notification that comes after the
             // lock is released finds this one in the list.
             let mut chosen = Chosen::new(&self.waiters, core);
-            let mutex = guard.mutex;
-            let data = guard.data.take().expect("the guard's own thread waits");
-            mutex.unlock_simulated(core, data);
+            leave_section().release(core, false);
             let until = timeout.and_then(|timeout| core.deadline(timeout));
             let since = core.now();
             let timed_out = loop {
@@ -272,22 +322,21 @@ impl Condvar {
                 // run, and none runs until this one waits again: no notification
                 // can come meanwhile, and be missed.
                 chosen.settle(true);
-                core.observe(|| mutex.check_alone(check));
+                core.observe(&mut *check);
                 if core.has_failed() {
                     core.stop_here(place);
                 }
                 chosen = Chosen::new(&self.waiters, core);
             };
+            let take = || Wanted::Plain(lock).acquire(core, place, Timeout::Never).map(|hold| (hold, timed_out));
             if timed_out {
                 chosen.settle(true);
-                guard.data = mutex.lock_simulated(core, place, Timeout::Never);
-            } else {
-                // A thread that dies before it has the lock passes its
-                // notification on.
-                guard.data = mutex.lock_simulated(core, place, Timeout::Never);
-                chosen.settle(false);
+                return take();
             }
-            timed_out
+            // A thread that dies before it has the lock passes its notification on.
+            take().inspect(|_| chosen.settle(false))
         })
     }
 }
+
+opaque!(Condvar);

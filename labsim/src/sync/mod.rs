@@ -4,9 +4,10 @@
 //! | | like | |
 //! |---|---|---|
 //! | [`Mutex`], [`Condvar`] | parking_lot | one thread at a time, and waiting for a change |
+//! | [`FairMutex`], [`ReentrantMutex`] | parking_lot | first come, first served; a lock that can be taken twice |
 //! | [`RwLock`] | parking_lot | many readers or one writer |
 //! | [`Once`] | parking_lot | initialisation that runs once |
-//! | [`OnceLock`] | std | a value that is made once |
+//! | [`OnceLock`], [`LazyLock`] | std | a value that is made once |
 //! | [`Barrier`] | std | threads that wait for each other |
 //! | [`mod@atomic`], [`Arc`] | std | single words, and shared ownership |
 //!
@@ -14,24 +15,40 @@
 //! may take over. Outside they are parking_lot's and std's own, behind one
 //! thread-local read.
 //!
+//! # Statics
+//!
+//! On Linux, a static of one of these types begins anew with each run. There is one exception: the data of a lock can
+//! be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`, or an `Option` or `Vec` of
+//! one of these. With other data the second run fails, and says to put the lock into a [`LazyLock`].
+//!
+//! Runs that use static locks take turns. An atomic begins with the last value that an OS thread has given it, and OS
+//! threads see the operations of all runs.
+//!
 //! Boundary: shared state between threads of one world. Threads are in
 //! [`thread`](crate::thread), messages in [`channel`](crate::channel).
 
+mod anew;
 pub mod atomic;
 mod barrier;
 mod changing;
 mod condvar;
+mod exclusive;
+mod guard;
+mod hold;
+mod lazy;
 mod mutex;
 mod once;
 mod rwlock;
+mod shared;
+mod variants;
 mod waiting;
 
-pub use std::sync::Arc;
+pub use std::sync::{Arc, Weak};
 
 /// Types of which a report shows only the name: what they hold need not be `Debug`.
 macro_rules! opaque {
-    ($($name:ident<$($parameter:tt),*>),*) => {$(
-        impl<$($parameter),*> std::fmt::Debug for $name<$($parameter),*> {
+    ($($name:ident $(<$($parameter:tt),+>)?),*) => {$(
+        impl$(<$($parameter),+>)? std::fmt::Debug for $name$(<$($parameter),+>)? {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                 f.debug_struct(stringify!($name)).finish_non_exhaustive()
             }
@@ -40,45 +57,28 @@ macro_rules! opaque {
 }
 pub(crate) use opaque;
 
-/// What a lock has in common with the others: it owns a value.
-macro_rules! owns_value {
-    ($lock:ident) => {
-        impl<T> $lock<T> {
-            /// The value, with no need to lock: there is no other reference to the lock.
-            pub fn get_mut(&mut self) -> &mut T {
-                self.data.get_mut()
-            }
-
-            /// Consumes the lock and returns the value.
-            pub fn into_inner(self) -> T {
-                self.data.into_inner()
-            }
-        }
-
-        impl<T: Default> Default for $lock<T> {
-            fn default() -> Self {
-                Self::new(T::default())
-            }
-        }
-
-        impl<T> From<T> for $lock<T> {
-            fn from(value: T) -> Self {
-                Self::new(value)
-            }
-        }
-
-        impl<T: std::fmt::Debug> std::fmt::Debug for $lock<T> {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                self.data.fmt(f)
-            }
-        }
-    };
-}
-use owns_value;
-
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
-pub use self::mutex::{Mutex, MutexGuard, assert_no_lock_held, locks_held};
-pub use self::once::{Once, OnceLock, OnceState};
-pub use self::rwlock::{RwLock, RwLockGuard, RwLockReadGuard, RwLockWriteGuard};
+pub use self::hold::{MappedGuard, assert_no_lock_held, locks_held};
+pub use self::lazy::{LazyLock, OnceLock};
+pub(crate) use self::mutex::{Locked, Unobserved};
+pub use self::mutex::{MappedMutexGuard, Mutex, MutexGuard};
+pub use self::once::{Once, OnceState};
+pub use self::rwlock::{
+    MappedRwLockReadGuard, MappedRwLockWriteGuard, RwLock, RwLockGuard, RwLockReadGuard, RwLockUpgradableReadGuard,
+    RwLockWriteGuard,
+};
+pub use self::variants::{
+    FairMutex, FairMutexGuard, MappedFairMutexGuard, MappedReentrantMutexGuard, ReentrantMutex, ReentrantMutexGuard,
+};
 pub(crate) use self::waiting::{Timeout, wait_in};
+
+macro_rules! constructors {
+    ($($name:ident: $lock:ident),*) => {$(
+        #[doc = concat!("The same as [`", stringify!($lock), "::new`].")]
+        pub const fn $name<T>(value: T) -> $lock<T> {
+            $lock::new(value)
+        }
+    )*};
+}
+constructors!(const_mutex: Mutex, const_fair_mutex: FairMutex, const_reentrant_mutex: ReentrantMutex, const_rwlock: RwLock);

@@ -1,4 +1,4 @@
-//! Initialisation that runs once, and values that are made once.
+//! Initialisation that runs once.
 //!
 //! The initialiser runs with no lock held. In a simulation it may sleep, receive
 //! and be preempted, and threads that need its result wait in virtual time. If its
@@ -10,6 +10,7 @@
 use std::fmt;
 use std::panic::Location;
 
+use super::anew::PerRun;
 use super::changing::Changing;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
@@ -19,6 +20,8 @@ use crate::sim::{self, Why};
 
 pub use parking_lot::OnceState;
 
+const POISONED: &str = "Once instance has previously been poisoned: an earlier initialiser panicked";
+
 /// How far the initialisation has got.
 #[derive(Debug)]
 struct Stage {
@@ -27,9 +30,70 @@ struct Stage {
     runner: u32,
 }
 
-impl Stage {
-    const fn new(state: OnceState) -> Changing<Self> {
-        Changing::new(Self { state, runner: 0 })
+/// One initialisation.
+pub(super) struct Progress(Changing<Stage>);
+
+impl Progress {
+    pub(super) const fn new(state: OnceState) -> Self {
+        Self(Changing::new(Stage { state, runner: 0 }))
+    }
+
+    /// The state, without a step.
+    pub(super) fn peek(&self) -> OnceState {
+        self.0.with(|stage| stage.state)
+    }
+
+    #[track_caller]
+    pub(super) fn state(&self) -> OnceState {
+        self.0.enter(Location::caller());
+        self.peek()
+    }
+
+    /// Waits until an initialiser has returned. Panics if one has panicked, unless it `retries`.
+    #[track_caller]
+    pub(super) fn wait(&self, retries: bool) {
+        self.0.enter(Location::caller());
+        let is_done = self.0.wait_until(Location::caller(), |stage| match stage.state {
+            OnceState::Done => Ok(true),
+            OnceState::Poisoned if !retries => Ok(false),
+            OnceState::InProgress => Err(Why::Once(stage.runner)),
+            OnceState::New | OnceState::Poisoned => Err(Why::Condvar),
+        });
+        assert!(is_done, "{POISONED}");
+    }
+
+    #[track_caller]
+    pub(super) fn run(&self, retries: bool, place: CallSite, initialise: impl FnOnce(OnceState)) {
+        self.0.enter(place);
+        let me = match mode() {
+            Mode::Simulated => sim::with(sim::Core::current_serial),
+            Mode::Real | Mode::Outside => 0,
+        };
+        let found = self.0.wait_until(place, |progress| {
+            let found = progress.state;
+            if found == OnceState::InProgress {
+                return Err(Why::Once(progress.runner));
+            }
+            if found == OnceState::New || (found == OnceState::Poisoned && retries) {
+                *progress = Stage { state: OnceState::InProgress, runner: me };
+            }
+            Ok(found)
+        });
+        match found {
+            OnceState::Done => return,
+            OnceState::Poisoned if !retries => panic!("{POISONED}"),
+            _ => {}
+        }
+        let end = |state| {
+            self.0.with(|progress| progress.state = state);
+            self.0.wake_all();
+        };
+        // If it dies in a crash, a living thread takes over.
+        let unwound = OnDrop(|| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
+        initialise(found);
+        unwound.cancel();
+        end(OnceState::Done);
+        dispatch::step(place); // Others may go on now.
     }
 }
 
@@ -54,15 +118,12 @@ impl Stage {
 /// });
 /// assert_eq!(outcome.result.unwrap(), [1, 1]);
 /// ```
-#[derive(Debug)]
-pub struct Once {
-    progress: Changing<Stage>,
-}
+pub struct Once(PerRun<Progress>);
 
 impl Once {
     /// Nothing has been done yet.
     pub const fn new() -> Self {
-        Self { progress: Stage::new(OnceState::New) }
+        Self(PerRun::new(Progress::new(OnceState::New)))
     }
 
     /// Runs `initialise`, unless an initialiser has run. If one is running on
@@ -76,14 +137,14 @@ impl Once {
     /// reported at once as a deadlock.
     #[track_caller]
     pub fn call_once(&self, initialise: impl FnOnce()) {
-        self.run(false, Location::caller(), |_| initialise());
+        self.progress().run(false, Location::caller(), |_| initialise());
     }
 
     /// As [`call_once`](Self::call_once), but tries again after a panic. The
     /// argument shows whether there was one.
     #[track_caller]
     pub fn call_once_force(&self, initialise: impl FnOnce(OnceState)) {
-        self.run(true, Location::caller(), initialise);
+        self.progress().run(true, Location::caller(), initialise);
     }
 
     /// True once an initialiser has returned.
@@ -95,42 +156,27 @@ impl Once {
     /// How far the initialisation has got at this moment.
     #[track_caller]
     pub fn state(&self) -> OnceState {
-        self.progress.enter(Location::caller());
-        self.progress.with(|progress| progress.state)
+        self.progress().state()
     }
 
+    /// Waits until an initialiser has returned.
+    ///
+    /// # Panics
+    ///
+    /// If one panics instead.
     #[track_caller]
-    fn run(&self, retries: bool, place: CallSite, initialise: impl FnOnce(OnceState)) {
-        self.progress.enter(place);
-        let me = match mode() {
-            Mode::Simulated => sim::with(sim::Core::current_serial),
-            Mode::Real | Mode::Outside => 0,
-        };
-        let found = self.progress.wait_until(place, |progress| {
-            let found = progress.state;
-            if found == OnceState::InProgress {
-                return Err(Why::Once(progress.runner));
-            }
-            if found == OnceState::New || (found == OnceState::Poisoned && retries) {
-                *progress = Stage { state: OnceState::InProgress, runner: me };
-            }
-            Ok(found)
-        });
-        match found {
-            OnceState::Done => return,
-            OnceState::Poisoned if !retries => panic!("an earlier initialiser panicked; call_once_force tries again"),
-            _ => {}
-        }
-        let end = |state| {
-            self.progress.with(|progress| progress.state = state);
-            self.progress.wake_all();
-        };
-        // If it dies in a crash, a living thread takes over.
-        let unwound = OnDrop(|| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
-        initialise(found);
-        unwound.cancel();
-        end(OnceState::Done);
-        dispatch::step(place); // Others may go on now.
+    pub fn wait(&self) {
+        self.progress().wait(false);
+    }
+
+    /// As [`wait`](Self::wait), but waits on after a panic.
+    #[track_caller]
+    pub fn wait_force(&self) {
+        self.progress().wait(true);
+    }
+
+    fn progress(&self) -> &Progress {
+        self.0.get(|| Progress::new(OnceState::New))
     }
 }
 
@@ -140,101 +186,8 @@ impl Default for Once {
     }
 }
 
-/// A value that is made once, as `std::sync::OnceLock`.
-///
-/// ```
-/// use labsim::sync::{Arc, OnceLock};
-/// use labsim::{Config, simulate, thread, time::Duration};
-/// let outcome = simulate(Config::seed(1), || {
-///     let leader = Arc::new(OnceLock::new());
-///     let theirs = Arc::clone(&leader);
-///     let slow = thread::spawn("slow", move || {
-///         *theirs.get_or_init(|| {
-///             thread::sleep(Duration::from_millis(5));
-///             "S1"
-///         })
-///     });
-///     thread::sleep(Duration::from_millis(1));
-///     (*leader.get_or_init(|| "S2"), slow.join().unwrap(), leader.set("S3"))
-/// });
-/// assert_eq!(outcome.result.unwrap(), ("S1", "S1", Err("S3")));
-/// ```
-pub struct OnceLock<T> {
-    once: Once,
-    value: std::sync::OnceLock<T>,
-}
-
-impl<T> OnceLock<T> {
-    /// No value yet.
-    pub const fn new() -> Self {
-        Self { once: Once::new(), value: std::sync::OnceLock::new() }
-    }
-
-    /// The value, if it has been made. Does not wait.
-    #[track_caller]
-    pub fn get(&self) -> Option<&T> {
-        self.once.progress.enter(Location::caller());
-        self.value.get()
-    }
-
-    /// Makes `value` the value, waiting for an initialiser that runs.
-    ///
-    /// # Errors
-    ///
-    /// Returns `value` if there is a value already.
-    #[track_caller]
-    pub fn set(&self, value: T) -> Result<(), T> {
-        let mut value = Some(value);
-        self.init(Location::caller(), || value.take().expect("an initialiser runs once"));
-        value.map_or(Ok(()), Err)
-    }
-
-    /// The value; if there is none, `make` makes it. If another thread is making
-    /// it, waits for that.
-    ///
-    /// If `make` panics there is still no value, and the next caller makes it. The
-    /// same holds if its node crashes. A simulated `make` that needs the value
-    /// itself is reported at once as a deadlock.
-    #[track_caller]
-    pub fn get_or_init(&self, make: impl FnOnce() -> T) -> &T {
-        self.init(Location::caller(), make);
-        self.value.get().expect("an initialiser has returned")
-    }
-
-    #[track_caller]
-    fn init(&self, place: CallSite, make: impl FnOnce() -> T) {
-        self.once.run(true, place, |_| {
-            let made = make();
-            assert!(self.value.set(made).is_ok(), "two initialisers ran at once");
-        });
-    }
-
-    /// The value, with no need to wait: there is no other reference to the lock.
-    pub fn get_mut(&mut self) -> Option<&mut T> {
-        self.value.get_mut()
-    }
-
-    /// Consumes the lock and returns the value.
-    pub fn into_inner(self) -> Option<T> {
-        self.value.into_inner()
-    }
-}
-
-impl<T> Default for OnceLock<T> {
-    fn default() -> Self {
-        Self::new()
-    }
-}
-
-impl<T> From<T> for OnceLock<T> {
-    /// The value is there from the start.
-    fn from(value: T) -> Self {
-        Self { once: Once { progress: Stage::new(OnceState::Done) }, value: std::sync::OnceLock::from(value) }
-    }
-}
-
-impl<T: fmt::Debug> fmt::Debug for OnceLock<T> {
+impl fmt::Debug for Once {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.value.fmt(f)
+        f.debug_struct("Once").field("state", &self.progress().peek()).finish()
     }
 }

@@ -1,33 +1,21 @@
 //! Read-write locks: many readers or one writer.
 //!
-//! As in `mutex.rs`, the data lies in a parking_lot lock in every world, and a simulated thread
-//! only ever tries it. This file decides which threads wait, which are woken, and which go first:
-//!
-//! - A reader that comes while a writer waits, waits too. Else readers that keep
-//!   coming would keep the writer out for ever.
-//! - When a writer is done and both sorts wait, the seed chooses: all of the
-//!   readers that wait by then, or one of the writers. The readers so chosen may
-//!   overtake the writers that still wait. They are finitely many, so neither
-//!   sort starves.
-//! - When the last reader is done, it is a writer's turn.
-//!
-//! Boundary: one lock. The one without readers is in `mutex.rs`.
+//! Boundary: the interface of one lock. Which threads get it is decided in `shared.rs`.
 
-use std::cell::Cell;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
-use std::panic::Location;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
 use std::time::Duration;
 
-use super::mutex::ENDLESS;
-use super::owns_value;
-use super::waiting::{Timeout, enter, take};
-use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
-use crate::base::unwinding::OnDrop;
-use crate::real;
-use crate::sim::{self, Core, Home, WaitList, Why};
+use parking_lot::RwLock as Inner;
+
+use super::anew::reset_data;
+use super::guard::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::hold::{ENDLESS, MappedGuard, Wanted};
+use super::shared::{Access, Shared};
+use super::waiting::Timeout;
+use crate::time::Instant;
+use crate::{dispatch, real};
 
 /// A lock that many threads may have for reading, or one for writing, as
 /// `parking_lot::RwLock`: no poisoning.
@@ -39,7 +27,7 @@ use crate::sim::{self, Core, Home, WaitList, Why};
 /// what it has for reading, that is reported at once.
 ///
 /// Either sort counts as a held lock: a thread that sleeps, receives or makes a
-/// call while it holds one fails the run.
+/// call while it holds one fails the run, unless the [`Rules`](crate::Rules) allow that.
 ///
 /// ```
 /// use labsim::sync::{Arc, RwLock};
@@ -55,202 +43,93 @@ use crate::sim::{self, Core, Home, WaitList, Why};
 /// });
 /// assert_eq!(outcome.result.unwrap(), ("S2", "S2"));
 /// ```
-pub struct RwLock<T> {
-    home: Home,
-    /// Simulated threads that wait to read.
-    readers: WaitList,
-    /// Simulated threads that wait to write, except those that were just woken.
-    writers: WaitList,
-    /// Simulated threads that want to write and had to wait for it: all of
-    /// `writers`, and those that were just woken.
-    writers_pending: AtomicUsize,
-    data: parking_lot::RwLock<T>,
+pub struct RwLock<T: ?Sized> {
+    state: Shared,
+    pub(crate) data: Inner<T>,
 }
 
 impl<T> RwLock<T> {
     /// A lock that is free.
     pub const fn new(value: T) -> Self {
-        Self {
-            home: Home::new(),
-            readers: WaitList::new(),
-            writers: WaitList::new(),
-            writers_pending: AtomicUsize::new(0),
-            data: parking_lot::RwLock::new(value),
-        }
-    }
-
-    /// Takes the lock for reading, waiting as long as that takes.
-    #[inline]
-    #[track_caller]
-    pub fn read(&self) -> RwLockReadGuard<'_, T> {
-        self.take_read(Timeout::Never).expect(ENDLESS)
-    }
-
-    /// Takes the lock for writing, waiting as long as that takes.
-    #[inline]
-    #[track_caller]
-    pub fn write(&self) -> RwLockWriteGuard<'_, T> {
-        self.take_write(Timeout::Never).expect(ENDLESS)
-    }
-
-    /// Takes the lock for reading if no thread writes or waits to write.
-    #[inline]
-    #[track_caller]
-    pub fn try_read(&self) -> Option<RwLockReadGuard<'_, T>> {
-        self.take_read(Timeout::Zero)
-    }
-
-    /// Takes the lock for writing if it is free.
-    #[inline]
-    #[track_caller]
-    pub fn try_write(&self) -> Option<RwLockWriteGuard<'_, T>> {
-        self.take_write(Timeout::Zero)
-    }
-
-    /// Takes the lock for reading if it can within `timeout`.
-    #[track_caller]
-    pub fn try_read_for(&self, timeout: Duration) -> Option<RwLockReadGuard<'_, T>> {
-        self.take_read(Timeout::After(timeout))
-    }
-
-    /// Takes the lock for writing if it becomes free within `timeout`.
-    #[track_caller]
-    pub fn try_write_for(&self, timeout: Duration) -> Option<RwLockWriteGuard<'_, T>> {
-        self.take_write(Timeout::After(timeout))
-    }
-
-    #[inline]
-    #[track_caller]
-    fn take_read(&self, timeout: Timeout) -> Option<RwLockReadGuard<'_, T>> {
-        let place = Location::caller();
-        enter(&self.home, place);
-        let data = match timeout {
-            _ if mode() == Mode::Simulated => sim::with(|core| self.read_simulated(core, place, timeout)),
-            Timeout::Zero => self.data.try_read(),
-            _ => real::stay(self.data.try_read_for(timeout.in_machine_time())),
-        };
-        Some(RwLockGuard { lock: self, data: Some(data?) })
-    }
-
-    #[inline]
-    #[track_caller]
-    fn take_write(&self, timeout: Timeout) -> Option<RwLockWriteGuard<'_, T>> {
-        let place = Location::caller();
-        enter(&self.home, place);
-        let data = match timeout {
-            _ if mode() == Mode::Simulated => sim::with(|core| self.write_simulated(core, place, timeout)),
-            Timeout::Zero => self.data.try_write(),
-            _ => real::stay(self.data.try_write_for(timeout.in_machine_time())),
-        };
-        Some(RwLockGuard { lock: self, data: Some(data?) })
-    }
-
-    fn read_simulated(
-        &self,
-        core: &Core,
-        place: CallSite,
-        timeout: Timeout,
-    ) -> Option<parking_lot::RwLockReadGuard<'_, T>> {
-        let serial = self.home.in_simulation(core, place);
-        let is_its_turn = Cell::new(false);
-        let try_take = || {
-            // A thread that may not wait cannot wait behind a writer either.
-            let goes_behind = !is_its_turn.get() && !core.must_not_switch() && self.has_pending_writers();
-            let data = if goes_behind { None } else { self.data.try_read() };
-            data.inspect(|_| core.lock_shared(serial, place))
-        };
-        let wait = |until: Option<u64>| {
-            let is_written = self.data.is_locked_exclusive();
-            if is_written && until.is_none() {
-                core.report_relock(serial, place);
-            }
-            let why = if is_written { Why::Lock(serial) } else { Why::BehindWriter(serial) };
-            let timed_out = self.wait_simulated(core, &self.readers, why, place, until);
-            is_its_turn.set(!timed_out);
-        };
-        take(core, serial, place, timeout, try_take, wait)
-    }
-
-    fn write_simulated(
-        &self,
-        core: &Core,
-        place: CallSite,
-        timeout: Timeout,
-    ) -> Option<parking_lot::RwLockWriteGuard<'_, T>> {
-        let serial = self.home.in_simulation(core, place);
-        // From its first wait until it has the lock, or gives up, or dies: readers that come now let
-        // it go first.
-        let mut pending = None;
-        let try_take = || self.data.try_write().inspect(|_| core.lock_taken(serial, place));
-        let wait = |until: Option<u64>| {
-            if until.is_none() {
-                core.report_relock(serial, place);
-            }
-            pending.get_or_insert_with(|| {
-                self.writers_pending.fetch_add(1, Ordering::Relaxed);
-                OnDrop(|| {
-                    self.writers_pending.fetch_sub(1, Ordering::Relaxed);
-                    // Unless it has the lock now, those behind it need not wait any longer.
-                    self.pass_on(core, false);
-                })
-            });
-            self.wait_simulated(core, &self.writers, Why::Lock(serial), place, until);
-        };
-        take(core, serial, place, timeout, try_take, wait)
-    }
-
-    /// Waits in `list`. Returns whether the time was up.
-    #[cold]
-    fn wait_simulated(&self, core: &Core, list: &WaitList, why: Why, place: CallSite, until: Option<u64>) -> bool {
-        let waiter = list.add(core);
-        // If the thread dies, it may have been woken: then another one is woken instead.
-        let unwound = OnDrop(|| {
-            list.remove(waiter);
-            self.pass_on(core, false);
-        });
-        let timed_out = core.wait(why, place, until);
-        unwound.cancel();
-        if timed_out {
-            list.remove(waiter);
-        }
-        timed_out
-    }
-
-    #[inline]
-    fn has_pending_writers(&self) -> bool {
-        self.writers_pending.load(Ordering::Relaxed) > 0
-    }
-
-    /// Wakes the threads whose turn it is, by the lock's present state. Waking too
-    /// many does no harm, since each of them tries again. But as long as a thread
-    /// waits for the lock, another one must hold it or be about to try.
-    #[inline]
-    fn pass_on(&self, core: &Core, was_written: bool) {
-        if !self.readers.is_empty() || !self.writers.is_empty() {
-            self.wake_next(core, was_written);
-        }
-    }
-
-    #[cold]
-    fn wake_next(&self, core: &Core, was_written: bool) {
-        if self.data.is_locked_exclusive() {
-            return; // Its holder will pass it on.
-        }
-        let has_writers = self.has_pending_writers();
-        if self.data.is_locked() {
-            if !has_writers {
-                self.readers.wake_all(core); // A writer gave up.
-            }
-            return; // Else the last reader passes it on.
-        }
-        let readers_go = !has_writers || (was_written && !self.readers.is_empty() && core.pick(2) == 0);
-        // Entries of waits that are over wake no thread. Writers that are pending
-        // but not in the list are about to try.
-        if !readers_go || self.readers.wake_all(core) == 0 {
-            self.writers.wake_one(core);
-        }
+        Self { state: Shared::new(), data: Inner::new(value) }
     }
 }
+
+impl<T: ?Sized> RwLock<T> {
+    ways_to_take! {
+        /// Takes the lock for reading, when no thread writes or waits to write.
+        take_read -> RwLockReadGuard:
+            read, try_read, try_read_for, try_read_until
+    }
+
+    #[track_caller]
+    fn take_read(&self, timeout: Timeout) -> Option<MappedGuard<'_, parking_lot::RwLockReadGuard<'_, T>>> {
+        self.take(Access::Read, timeout, Inner::try_read, Inner::try_read_for)
+    }
+
+    ways_to_take! {
+        /// Takes the lock for writing, when it is free.
+        take_write -> RwLockWriteGuard:
+            write, try_write, try_write_for, try_write_until
+    }
+
+    #[track_caller]
+    fn take_write(&self, timeout: Timeout) -> Option<MappedGuard<'_, parking_lot::RwLockWriteGuard<'_, T>>> {
+        self.take(Access::Write, timeout, Inner::try_write, Inner::try_write_for)
+    }
+
+    ways_to_take! {
+        /// Takes the lock for reading, and joins other readers even if a writer waits.
+        take_recursive -> RwLockReadGuard:
+            read_recursive, try_read_recursive, try_read_recursive_for, try_read_recursive_until
+    }
+
+    #[track_caller]
+    fn take_recursive(&self, timeout: Timeout) -> Option<MappedGuard<'_, parking_lot::RwLockReadGuard<'_, T>>> {
+        self.take(Access::Recursive, timeout, Inner::try_read_recursive, Inner::try_read_recursive_for)
+    }
+
+    ways_to_take! {
+        /// Takes the lock for reading, as the only reader that may go on to write.
+        take_upgradable -> RwLockUpgradableReadGuard:
+            upgradable_read, try_upgradable_read, try_upgradable_read_for, try_upgradable_read_until
+    }
+
+    #[track_caller]
+    fn take_upgradable(
+        &self,
+        timeout: Timeout,
+    ) -> Option<MappedGuard<'_, parking_lot::RwLockUpgradableReadGuard<'_, T>>> {
+        self.take(Access::Upgradable, timeout, Inner::try_upgradable_read, Inner::try_upgradable_read_for)
+    }
+
+    /// True if a thread holds the lock at this moment, in any way.
+    #[track_caller]
+    pub fn is_locked(&self) -> bool {
+        Wanted::Shared(&self.state, Access::Write).is_taken(|| self.data.is_locked())
+    }
+
+    /// True if a thread holds the lock for writing at this moment.
+    #[track_caller]
+    pub fn is_locked_exclusive(&self) -> bool {
+        Wanted::Shared(&self.state, Access::Read).is_taken(|| self.data.is_locked_exclusive())
+    }
+
+    #[inline]
+    #[track_caller]
+    fn take<'a, D>(
+        &'a self,
+        access: Access,
+        timeout: Timeout,
+        at_once: fn(&'a Inner<T>) -> Option<D>,
+        within: fn(&'a Inner<T>, Duration) -> Option<D>,
+    ) -> Option<MappedGuard<'a, D>> {
+        let lock = |time: Option<Duration>| time.map_or_else(|| at_once(&self.data), |time| within(&self.data, time));
+        Wanted::Shared(&self.state, access).take(timeout, lock, &|| reset_data(self.data.try_write()))
+    }
+}
+
+impl<T: ?Sized> Observable<T> for RwLock<T> {}
 
 /// Read access to the data of an [`RwLock`].
 pub type RwLockReadGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockReadGuard<'a, T>>;
@@ -258,51 +137,148 @@ pub type RwLockReadGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockReadGuar
 /// Write access to the data of an [`RwLock`].
 pub type RwLockWriteGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockWriteGuard<'a, T>>;
 
+/// Read access to the data of an [`RwLock`], which can become write access with no writer in between.
+pub type RwLockUpgradableReadGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockUpgradableReadGuard<'a, T>>;
+
 /// Access to the data of an [`RwLock`]. Dropping it releases the lock.
 #[must_use = "if unused the lock is released at once"]
-pub struct RwLockGuard<'a, T, D> {
+pub struct RwLockGuard<'a, T: ?Sized, D> {
     lock: &'a RwLock<T>,
-    /// Empty while the guard is dropped.
-    data: Option<D>,
+    held: Option<MappedGuard<'a, D>>,
 }
 
-const DROPPED: &str = "a guard is used only before it is dropped";
+impl<'a, T: ?Sized, D> RwLockGuard<'a, T, D> {
+    #[track_caller]
+    fn downgrade_by<E>(guard: Self, to: Access, downgrade: fn(D) -> E) -> RwLockGuard<'a, T, E> {
+        let MappedGuard { data, mut hold } = guard.held.expect(HELD);
+        hold.downgrade(to);
+        let guard = RwLockGuard { lock: guard.lock, held: Some(MappedGuard { data: downgrade(data), hold }) };
+        dispatch::step(Location::caller());
+        guard
+    }
+}
 
-impl<T, D: Deref<Target = T>> Deref for RwLockGuard<'_, T, D> {
+impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
+    /// Goes on as a reader, with no writer in between.
+    #[track_caller]
+    pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
+        Self::downgrade_by(guard, Access::Read, parking_lot::RwLockWriteGuard::downgrade)
+    }
+
+    /// Goes on as the upgradable reader, with no writer in between.
+    #[track_caller]
+    pub fn downgrade_to_upgradable(guard: Self) -> RwLockUpgradableReadGuard<'a, T> {
+        Self::downgrade_by(guard, Access::Upgradable, parking_lot::RwLockWriteGuard::downgrade_to_upgradable)
+    }
+}
+
+impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
+    /// Goes on as an ordinary reader.
+    #[track_caller]
+    pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
+        Self::downgrade_by(guard, Access::Read, parking_lot::RwLockUpgradableReadGuard::downgrade)
+    }
+
+    /// Goes on as the writer, when the other readers are done.
+    #[track_caller]
+    pub fn upgrade(guard: Self) -> RwLockWriteGuard<'a, T> {
+        Self::upgrade_within(guard, Timeout::Never).ok().expect(ENDLESS)
+    }
+
+    /// Upgrades while `f` runs.
+    #[track_caller]
+    pub fn with_upgraded<R, F: FnOnce(&mut T) -> R>(&mut self, f: F) -> R {
+        Self::upgraded_within(self, Timeout::Never, f).expect(ENDLESS)
+    }
+
+    /// As [`upgrade`](Self::upgrade), if that need not wait. Else the guard comes back as the error.
+    #[track_caller]
+    pub fn try_upgrade(guard: Self) -> Result<RwLockWriteGuard<'a, T>, Self> {
+        Self::upgrade_within(guard, Timeout::Zero)
+    }
+
+    /// As [`with_upgraded`](Self::with_upgraded), if that need not wait.
+    #[track_caller]
+    pub fn try_with_upgraded<R, F: FnOnce(&mut T) -> R>(&mut self, f: F) -> Option<R> {
+        Self::upgraded_within(self, Timeout::Zero, f)
+    }
+
+    /// As [`upgrade`](Self::upgrade), within `timeout`. Else the guard comes back as the error.
+    #[track_caller]
+    pub fn try_upgrade_for(guard: Self, timeout: Duration) -> Result<RwLockWriteGuard<'a, T>, Self> {
+        Self::upgrade_within(guard, Timeout::After(timeout))
+    }
+
+    /// As [`with_upgraded`](Self::with_upgraded), within `timeout`.
+    #[track_caller]
+    pub fn try_with_upgraded_for<R, F: FnOnce(&mut T) -> R>(&mut self, timeout: Duration, f: F) -> Option<R> {
+        Self::upgraded_within(self, Timeout::After(timeout), f)
+    }
+
+    /// As [`upgrade`](Self::upgrade), before `deadline`. Else the guard comes back as the error.
+    #[track_caller]
+    pub fn try_upgrade_until(guard: Self, deadline: Instant) -> Result<RwLockWriteGuard<'a, T>, Self> {
+        Self::upgrade_within(guard, Timeout::at(deadline))
+    }
+
+    /// As [`with_upgraded`](Self::with_upgraded), before `deadline`.
+    #[track_caller]
+    pub fn try_with_upgraded_until<R, F: FnOnce(&mut T) -> R>(&mut self, deadline: Instant, f: F) -> Option<R> {
+        Self::upgraded_within(self, Timeout::at(deadline), f)
+    }
+
+    #[track_caller]
+    fn upgrade_within(mut guard: Self, timeout: Timeout) -> Result<RwLockWriteGuard<'a, T>, Self> {
+        if !guard.held.as_mut().expect(HELD).hold.upgrade(Location::caller(), timeout) {
+            return Err(guard);
+        }
+        let (lock, MappedGuard { data, hold }) = (guard.lock, guard.held.expect(HELD));
+        real::stay(match parking_lot::RwLockUpgradableReadGuard::try_upgrade_for(data, timeout.in_machine_time()) {
+            Ok(data) => Ok(RwLockGuard { lock, held: Some(MappedGuard { data, hold }) }),
+            Err(data) => Err(RwLockGuard { lock, held: Some(MappedGuard { data, hold }) }),
+        })
+    }
+
+    #[track_caller]
+    fn upgraded_within<R>(guard: &mut Self, timeout: Timeout, f: impl FnOnce(&mut T) -> R) -> Option<R> {
+        let upgraded = Self::upgrade_within(Self { lock: guard.lock, held: guard.held.take() }, timeout);
+        let mut writer = upgraded.map_err(|reader| *guard = reader).ok()?;
+        let result = catch_unwind(AssertUnwindSafe(|| f(&mut writer)));
+        *guard = RwLockWriteGuard::downgrade_to_upgradable(writer);
+        Some(result.unwrap_or_else(|payload| resume_unwind(payload)))
+    }
+}
+
+impl<T: ?Sized, D: Deref<Target = T>> Deref for RwLockGuard<'_, T, D> {
     type Target = T;
     #[inline]
     fn deref(&self) -> &T {
-        self.data.as_ref().expect(DROPPED)
+        self.held.as_ref().expect(HELD)
     }
 }
 
-impl<T, D: DerefMut<Target = T>> DerefMut for RwLockGuard<'_, T, D> {
+impl<T: ?Sized, D: DerefMut<Target = T>> DerefMut for RwLockGuard<'_, T, D> {
     #[inline]
     fn deref_mut(&mut self) -> &mut T {
-        self.data.as_mut().expect(DROPPED)
+        self.held.as_mut().expect(HELD)
     }
 }
 
-impl<T, D> Drop for RwLockGuard<'_, T, D> {
-    #[inline]
-    fn drop(&mut self) {
-        let RwLock { home, data, .. } = self.lock;
-        let was_written = data.is_locked_exclusive();
-        drop(self.data.take());
-        if mode() == Mode::Simulated {
-            sim::with(|core| {
-                let taken = core.lock_released(home.in_simulation(core, Location::caller()));
-                self.lock.pass_on(core, was_written);
-                core.point(taken);
-            });
-        }
-    }
-}
-
-owns_value!(RwLock);
-
-impl<T: fmt::Debug, D: Deref<Target = T>> fmt::Debug for RwLockGuard<'_, T, D> {
+impl<T: ?Sized + fmt::Debug, D: Deref<Target = T>> fmt::Debug for RwLockGuard<'_, T, D> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         (**self).fmt(f)
     }
 }
+
+impl<T: ?Sized + fmt::Display, D: Deref<Target = T>> fmt::Display for RwLockGuard<'_, T, D> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (**self).fmt(f)
+    }
+}
+
+owns_value!(RwLock, data);
+ways_to_release!(RwLockReadGuard, rwlock -> RwLock, take_read);
+ways_to_release!(RwLockWriteGuard, rwlock -> RwLock, take_write);
+ways_to_release!(RwLockUpgradableReadGuard, rwlock -> RwLock, take_upgradable);
+mapped_guard!(RwLock, RwLockReadGuard -> MappedRwLockReadGuard);
+mapped_guard!(RwLock, RwLockWriteGuard -> MappedRwLockWriteGuard, mut);

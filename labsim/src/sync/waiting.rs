@@ -2,12 +2,13 @@
 //!
 //! Boundary: the thread that waits. The lock, condition or channel that it waits for wakes it.
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
-use crate::sim::{self, Core, Home, WaitList, Waiter, Why};
-use crate::{dispatch, real};
+use crate::real;
+use crate::sim::{Core, WaitList, Waiter, Why};
+use crate::time::Instant;
 
 /// How long an operation may wait.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,6 +19,11 @@ pub(crate) enum Timeout {
 }
 
 impl Timeout {
+    #[track_caller]
+    pub(crate) fn at(deadline: Instant) -> Self {
+        Self::After(deadline.saturating_duration_since(Instant::now()))
+    }
+
     /// What the running thread's clock shows when its wait ends; `None` if no clock ever does.
     #[inline]
     pub(crate) fn until(self, core: &Core) -> Option<u64> {
@@ -29,23 +35,13 @@ impl Timeout {
     }
 
     /// How long an OS thread waits: no machine counts to the greatest `Duration`.
+    #[inline]
     pub(crate) fn in_machine_time(self) -> Duration {
         match self {
             Timeout::Zero => Duration::ZERO,
             Timeout::After(timeout) => real::machine_time(timeout),
             Timeout::Never => Duration::MAX,
         }
-    }
-}
-
-/// Takes a step with an object, and checks that it belongs to the caller's world.
-#[inline]
-#[track_caller]
-pub(super) fn enter(home: &Home, place: CallSite) {
-    dispatch::step(place);
-    match mode() {
-        Mode::Simulated => _ = sim::with(|core| home.in_simulation(core, place)),
-        Mode::Real | Mode::Outside => home.outside(),
     }
 }
 
@@ -90,31 +86,53 @@ pub(crate) fn wait_in(list: &WaitList, core: &Core, why: Why, place: CallSite, u
 
 /// Takes the lock with the number `serial`: tries, and waits in between until a time at most.
 #[inline]
-pub(super) fn take<D>(
+pub(super) fn take(
     core: &Core,
     serial: u32,
     place: CallSite,
     timeout: Timeout,
-    mut try_take: impl FnMut() -> Option<D>,
+    mut try_take: impl FnMut() -> bool,
     mut wait: impl FnMut(Option<u64>),
-) -> Option<D> {
+) -> bool {
     let until = timeout.until(core);
     loop {
-        if let Some(data) = try_take() {
-            if timeout == Timeout::Never {
-                core.check_order(place); // A thread that gives up in time blocks no other for ever.
-            }
-            return Some(data);
+        if try_take() {
+            return true;
         }
         let must_not_wait = core.must_not_switch();
         let is_over = must_not_wait || until.is_some_and(|until| core.clock_now() >= until);
         if is_over && timeout != Timeout::Never {
-            return None;
+            return false;
         }
         if must_not_wait {
             core.lock_while_unwinding(serial, place);
         } else {
             wait(until);
+        }
+    }
+}
+
+/// The thread to which a fair unlock has promised a lock, by its serial number; 0 if there is none.
+pub(super) struct Heir(AtomicU32);
+
+impl Heir {
+    pub(super) const fn none() -> Self {
+        Self(AtomicU32::new(0))
+    }
+
+    pub(super) fn set(&self, heir: Option<u32>) {
+        self.0.store(heir.unwrap_or(0), Ordering::Relaxed);
+    }
+
+    #[inline]
+    pub(super) fn is_awaited(&self) -> bool {
+        self.0.load(Ordering::Relaxed) != 0
+    }
+
+    /// The wait of the running thread is over, or it dies: if it is the heir, no other thread waits for it any more.
+    pub(super) fn arrive(&self, core: &Core) {
+        if self.0.load(Ordering::Relaxed) == core.current_serial() {
+            self.set(None);
         }
     }
 }

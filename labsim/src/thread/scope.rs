@@ -8,23 +8,27 @@
 //! goes down when a body and all that it owned is dropped, and whatever happens to the thread of
 //! the scope, its frame stays until the count is 0.
 //!
-//! Boundary: lifetimes. How threads start, end and die is in `thread.rs` and below.
+//! Boundary: lifetimes. How threads start, end and die is in `start.rs` and below.
 
 use std::any::Any;
 use std::borrow::Cow;
+use std::io;
 use std::marker::PhantomData;
-use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, Location, RefUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-use super::{End, JoinHandle, Result, run_body, spawn_in};
+use super::identity::{Handle, Named, Thread, Unnamed};
+use super::start::{Builder, JoinHandle, Result, run_body};
 use crate::base::ids::{CallSite, Life};
+use crate::base::load;
 use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::{Dying, OnDrop};
 use crate::sim::{self, Home, ThreadKey};
+use crate::sync::opaque;
 use crate::{dispatch, real};
 
 /// Runs `body`, which may spawn threads that borrow what the caller owns, and
@@ -61,8 +65,14 @@ pub fn scope<'env, F, T>(body: F) -> T
 where
     F: for<'scope> FnOnce(&'scope Scope<'scope, 'env>) -> T,
 {
+    open_scope(body)
+}
+
+#[track_caller]
+pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope<'scope, 'env, N>) -> T) -> T {
     let place = Location::caller();
     let scope = Scope {
+        naming: PhantomData,
         home: Home::new(),
         mode: mode(),
         life: dispatch::life(),
@@ -93,7 +103,8 @@ where
 }
 
 /// Where scoped threads are spawned. See [`scope`].
-pub struct Scope<'scope, 'env: 'scope> {
+pub struct Scope<'scope, 'env: 'scope, N = Named> {
+    naming: PhantomData<N>,
     home: Home,
     mode: Mode,
     /// The life of the thread that opened the scope: the scope's threads live no longer.
@@ -133,18 +144,45 @@ impl<'scope> Scope<'scope, '_> {
         F: FnOnce() -> T + Send + 'scope,
         T: Send + 'scope,
     {
-        let place = Location::caller();
-        self.enter(place);
-        let packet = Arc::new(Packet { result: Mutex::new(None), data: Arc::clone(&self.data) });
-        let child = Child { body, packet: Arc::clone(&packet), running: Running::new(&self.data), place };
-        let handle =
-            spawn_in(Ok(self.life), Duration::ZERO, name.into(), place, erase_lifetime(Box::new(move || child.run())));
-        if let End::Simulated(key) = &handle.end {
-            self.add_child(*key);
-        }
-        ScopedJoinHandle { handle, packet, scope: PhantomData }
+        Builder::named(name).spawn_scoped(self, body).expect(load::REFUSED)
     }
+}
 
+impl<'scope> Scope<'scope, '_, Unnamed> {
+    /// Starts a thread of the scope, without a name.
+    #[track_caller]
+    pub fn spawn<F: FnOnce() -> T + Send + 'scope, T: Send + 'scope>(
+        &'scope self,
+        body: F,
+    ) -> ScopedJoinHandle<'scope, T, Unnamed> {
+        Builder::new().spawn_scoped(self, body).expect(load::REFUSED)
+    }
+}
+
+impl<N> Builder<N> {
+    /// As [`spawn`](Self::spawn), in a scope.
+    #[track_caller]
+    pub fn spawn_scoped<'scope, F: FnOnce() -> T + Send + 'scope, T: Send + 'scope>(
+        self,
+        scope: &'scope Scope<'scope, '_, N>,
+        body: F,
+    ) -> io::Result<ScopedJoinHandle<'scope, T, N>> {
+        let place = Location::caller();
+        scope.enter(place);
+        let packet = Arc::new(Packet { result: Mutex::new(None), data: Arc::clone(&scope.data) });
+        let child = Child { body, packet: Arc::clone(&packet), running: Running::new(&scope.data), place };
+        let handle =
+            self.start(Ok(scope.life), Duration::ZERO, place, erase_lifetime(Box::new(move || child.run())))?;
+        if let Handle::Simulated(key) = &handle.thread().handle {
+            scope.add_child(*key);
+        }
+        Ok(ScopedJoinHandle { handle, packet, scope: PhantomData })
+    }
+}
+
+impl<N> RefUnwindSafe for Scope<'_, '_, N> {}
+
+impl<N> Scope<'_, '_, N> {
     /// Claims the scope for the caller's world, or checks that it belongs to it.
     #[track_caller]
     fn enter(&self, place: CallSite) {
@@ -247,6 +285,7 @@ impl<F: FnOnce() -> T, T> Child<F, T> {
     fn run(self) {
         let Child { body, packet, running, place } = self;
         *packet.result.lock() = Some(run_body(place, body));
+        dispatch::in_simulation(|core| core.hand_over_panic(core.current_key())); // The scope passes it on.
         // If no join takes the result, this drops it. Its destructor may panic: then `running` is
         // dropped all the same, and after it.
         drop(packet);
@@ -308,13 +347,13 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     //   count (OS threads). The handles that are left own at most a result, and
     //   cannot get out of `'scope`.
     // - Panic in the scope's body: caught, and thrown again below the check.
-    //   In a simulation the run has failed; see its end, below.
+    //   If that has failed a simulated run, see its end, below.
     // - Panic in a child: caught in `Child::run`. One from the destructor of its
     //   result unwinds `run`, and drops `running` on its way.
     // - A spawn that fails (no memory for a stack, too many threads, the
     //   operating system refuses) drops the body, and `Running` with it, before it
     //   returns or throws. So does one that never starts, since its life is over
-    //   or the caller is dying: `spawn_in` drops the body before it returns.
+    //   or the caller is dying: `start` drops the body before it returns.
     // - A thread that is killed before its first step drops the body unrun, on
     //   its own stack, like any thread that is unwound.
     // - Crash of the node, simulated: all of the scope's threads are in the life
@@ -330,7 +369,7 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     //   Parent and child are fibers of this one OS thread, so neither of them
     //   runs again, and neither stack is ever freed.
     // - End of the run: `tear_down` marks every thread as dead, and goes as in a
-    //   crash. If the scheduler itself fails, its fibers are leaked as they are,
+    //   crash. Without a `tear_down`, all fibers are leaked as they are,
     //   since dropping a `Fiber` leaks its coroutine.
     // - The waiting itself fails, because `scope` was called where no thread may
     //   wait (a destructor during a panic, an observer of a lock): `abandon`, by
@@ -344,19 +383,24 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     //   parent's frame with it.
     // - `abort` and `exit` end all threads together.
     //
-    // After its `Running` has gone, a child's stack holds only what `spawn_in`
+    // After its `Running` has gone, a child's stack holds only what `start`
     // has put there, which is `'static`.
     unsafe { std::mem::transmute::<Box<dyn FnOnce() + Send + 'scope>, Box<dyn FnOnce() + Send + 'static>>(body) }
 }
 
 /// Waits for the end of a scoped thread. Dropping it leaves that to the scope.
-pub struct ScopedJoinHandle<'scope, T> {
-    handle: JoinHandle<()>,
+pub struct ScopedJoinHandle<'scope, T, N = Named> {
+    handle: JoinHandle<(), N>,
     packet: Arc<Packet<T>>,
     scope: PhantomData<&'scope ()>,
 }
 
-impl<T> ScopedJoinHandle<'_, T> {
+impl<T, N> ScopedJoinHandle<'_, T, N> {
+    /// The thread itself.
+    pub fn thread(&self) -> &Thread<N> {
+        self.handle.thread()
+    }
+
     /// Waits for the thread to end and returns its value.
     ///
     /// # Errors
@@ -380,3 +424,5 @@ impl<T> ScopedJoinHandle<'_, T> {
         self.handle.is_finished()
     }
 }
+
+opaque!(Scope<'scope, 'env, N>, ScopedJoinHandle<'scope, T, N>);

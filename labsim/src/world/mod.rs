@@ -10,7 +10,7 @@
 use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ use self::links::LinkTable;
 use self::nodes::NodeTable;
 use self::recorder::Recorder;
 use self::watchers::WatchTable;
-use crate::base::failure::Failure;
+use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{Life, NodeId};
 use crate::base::note::Note;
 use crate::base::outcome::{Outcome, Trace};
@@ -35,6 +35,8 @@ pub(crate) mod watchers;
 
 /// The values of a world, or of the process; the newest last.
 pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
+
+const REMARKS_KEPT: usize = 4;
 
 /// How long a table may stay locked when the run is over.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
@@ -59,6 +61,10 @@ pub(crate) struct World {
     /// Some node's clock does not show the world's time.
     pub(crate) own_clocks: AtomicBool,
     failure: Mutex<Option<Failure>>,
+    /// The last ones; they go with the failure.
+    pub(crate) remarks: Mutex<VecDeque<String>>,
+    /// The run is over and its threads are unwound, which some of them may take for a panic.
+    pub(crate) ignores_panics: AtomicBool,
 }
 
 impl World {
@@ -77,6 +83,8 @@ impl World {
             entropy: Mutex::new(Stream::new(seed, "entropy", 0, 0)),
             own_clocks: AtomicBool::new(false),
             failure: Mutex::new(None),
+            remarks: Mutex::default(),
+            ignores_panics: AtomicBool::new(false),
         }
     }
 
@@ -95,9 +103,22 @@ impl World {
     /// Keeps the first failure of a run; later ones are consequences.
     pub(crate) fn fail(&self, failure: Failure) {
         let mut first = self.failure.lock();
-        if first.is_none() {
+        if first.is_none() && !self.ignores(&failure) {
             *first = Some(failure);
         }
+    }
+
+    pub(crate) fn ignores(&self, failure: &Failure) -> bool {
+        failure.kind == FailureKind::Panic && self.ignores_panics.load(Ordering::Relaxed)
+    }
+
+    /// Notes something that may explain a later failure.
+    pub(crate) fn remark(&self, remark: String) {
+        let mut remarks = self.remarks.lock();
+        if remarks.len() == REMARKS_KEPT {
+            remarks.pop_front();
+        }
+        remarks.push_back(remark);
     }
 
     /// A node's name; its number if the table is locked, which the panic hook may find.
@@ -115,7 +136,9 @@ impl World {
     /// What these tables know of a run that is over. A thread that was stopped for good may have one
     /// locked, which is then left out.
     pub(crate) fn outcome(&self) -> Outcome<()> {
-        let failure = self.failure.lock().take();
+        let remarks =
+            self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default().into();
+        let failure = self.failure.lock().take().map(|failure| Failure { remarks, ..failure });
         let notes = self.notes.try_lock_for(FREE_WITHIN).map(|mut notes| std::mem::take(&mut *notes));
         let record = self.record.try_lock_for(FREE_WITHIN).map(|mut record| record.take(failure.as_ref()));
         let mut record = record.unwrap_or_default();

@@ -20,8 +20,7 @@ use std::time::Duration;
 use self::pulse::{Order, Progress, RUN_BEGAN, RUNS};
 use self::usage::memory_in_use;
 use super::core::Core;
-use super::crash::park_for_ever;
-use super::ending;
+use super::exit::{self, park_for_ever};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::load::{Load, REFUSED, Usage};
@@ -55,13 +54,14 @@ fn watch() {
     let mut load = Load::of_this_process();
     loop {
         let mut runs = RUNS.lock();
-        while runs.is_empty() {
+        // A short run is over before this thread is awake. It goes on all the same: else each of them would wake it.
+        if runs.is_empty() {
             RUN_BEGAN.wait(&mut runs);
         }
         drop(runs);
         std::thread::sleep(CHECK_EVERY);
         let passed = load.wait(CHECK_EVERY);
-        ending::pass(passed);
+        exit::pass(passed);
         let runs = RUNS.lock();
         for pulse in runs.iter() {
             pulse.check(&load, passed);
@@ -92,7 +92,8 @@ impl Pulse {
             return;
         }
         let Some(id) = self.thread_id() else { return };
-        let usage = load.thread(id);
+        let usage = load.thread(id).map(|usage| Usage { cpu: usage.cpu.saturating_sub(self.cpu_before), ..*usage });
+        let usage = usage.as_ref();
         if usage.is_none() && cfg!(target_os = "linux") {
             return; // It has begun since the load was sampled.
         }

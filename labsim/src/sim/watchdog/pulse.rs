@@ -6,7 +6,7 @@
 //! Boundary: stores and sends. The verdicts are in `verdict.rs` and `slow.rs`.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
@@ -18,23 +18,28 @@ use crate::base::ids::NodeId;
 use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;
 use crate::load::Load;
-use crate::sim::ending;
 use crate::sim::signals::OsThread;
 use crate::sim::trap::{Catch, Caught, Trap};
+use crate::sim::{exit, lease};
 use crate::world::World;
 
 /// How long the watchdog waits for a thread to answer where it is.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 
 pub(in crate::sim) struct Pulse {
+    id: u32,
     world: Arc<World>,
+    /// CPU time that its OS thread had used for earlier runs.
+    pub(super) cpu_before: Duration,
     pub(super) stall_limit: Duration,
     pub(super) memory_limit: u64,
-    /// Published by the run at each switch.
+    /// Published by the run at each step.
     pub(super) steps: AtomicU64,
     // Published by its signal handlers and at its end, when it is known exactly.
     pub(super) nanos: AtomicU64,
     pub(super) hash: AtomicU64,
+    /// Time, steps and hash before its threads were unwound.
+    pub(in crate::sim) last_position: OnceLock<(u64, u64, u64)>,
     /// The outcome has been sent; the run must not go on.
     over: AtomicBool,
     /// The run has got its only order.
@@ -42,8 +47,9 @@ pub(in crate::sim) struct Pulse {
     /// That order, until it is taken out to be carried out.
     order: Mutex<Option<Order>>,
     pub(in crate::sim) trap: Trap,
-    /// The thread that takes this out sends the outcome.
-    ended: Mutex<Option<Ended>>,
+    /// The thread that sets this sends the outcome.
+    is_taken: AtomicBool,
+    ended: Ended,
     /// The run's OS thread, as long as it may be asked.
     thread: Mutex<Option<OsThread>>,
     /// It waits for a simulation that it has started.
@@ -81,6 +87,8 @@ pub(in crate::sim) type Ended = mpsc::Sender<(Fate, Outcome<()>)>;
 /// The fate of a run's OS thread when its outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::sim) enum Fate {
+    /// It is as good as new, and waits for the next run.
+    Stays,
     /// It ends.
     Ends,
     /// It sleeps or spins for as long as the process lives.
@@ -118,12 +126,17 @@ pub(super) static RUN_BEGAN: Condvar = Condvar::new();
 impl Pulse {
     /// The calling OS thread begins a run. Its outcome goes to `ended`.
     pub(in crate::sim) fn begin(
+        id: u32,
         config: &Config,
         world: Arc<World>,
-        ended: mpsc::Sender<(Fate, Outcome<()>)>,
+        cpu_before: Duration,
+        ended: Ended,
     ) -> Arc<Self> {
         let pulse = Arc::new(Self {
+            id,
             world,
+            cpu_before,
+            last_position: OnceLock::new(),
             stall_limit: config.stall_limit,
             memory_limit: config.memory_limit,
             steps: AtomicU64::default(),
@@ -133,7 +146,8 @@ impl Pulse {
             has_order: AtomicBool::default(),
             order: Mutex::default(),
             trap: Trap::new(),
-            ended: Mutex::new(Some(ended)),
+            is_taken: AtomicBool::default(),
+            ended,
             thread: Mutex::new(Some(OsThread::current())),
             waits_for_another: AtomicBool::default(),
             others: Mutex::default(),
@@ -150,42 +164,45 @@ impl Pulse {
         pulse
     }
 
-    /// The run is over and its OS thread about to end.
+    /// The run is over: the watchdog leaves its OS thread alone.
     pub(in crate::sim) fn end(&self) {
         RUNS.lock().retain(|pulse| !std::ptr::eq(&**pulse, self));
         *self.thread.lock() = None;
     }
 
-    /// Sends the outcome, unless it was sent before: the run's own OS thread and the watchdog may
-    /// both try. Unless its OS thread ends by itself, the run is over from now on. `failure` counts
-    /// if the run has not failed before; `complete` fills in what only the caller knows.
-    pub(in crate::sim) fn send_outcome(
-        &self,
-        fate: Fate,
-        failure: Option<Failure>,
-        complete: impl FnOnce(&mut Outcome<()>),
-    ) {
-        let Some(listener) = self.ended.lock().take() else { return };
+    /// Takes the outcome, unless it was taken before: the run's own OS thread and the watchdog may both try. Unless its
+    /// OS thread ends by itself, the run is over from now on. `failure` counts if the run has not failed before.
+    pub(in crate::sim) fn take_outcome(&self, fate: Fate, failure: Option<Failure>) -> Option<Outcome<()>> {
+        if self.is_taken.swap(true, Ordering::SeqCst) {
+            return None;
+        }
+        lease::release(self.id);
+        self.world.ignores_panics.fetch_and(fate != Fate::Fatal, Ordering::Relaxed);
         self.over.store(fate != Fate::Ends, Ordering::Relaxed);
         if let Some(failure) = failure {
             self.world.fail(failure); // A panic in a destructor comes before the abort that it leads to.
         }
         let others = self.others.lock();
-        let mut outcome = Outcome {
-            elapsed: Duration::from_nanos(self.nanos.load(Ordering::Relaxed)),
-            steps: self.steps.load(Ordering::Relaxed),
-            hash: self.hash.load(Ordering::Relaxed),
+        let [nanos, steps, hash] = [&self.nanos, &self.steps, &self.hash].map(|number| number.load(Ordering::Relaxed));
+        let (nanos, steps, hash) = self.last_position.get().copied().unwrap_or((nanos, steps, hash));
+        let outcome = Outcome {
+            elapsed: Duration::from_nanos(nanos),
+            steps,
+            hash,
             abandoned: fate != Fate::Ends || others.abandoned,
             fatal: fate == Fate::Fatal || others.fatal,
             ..self.world.outcome()
         };
         drop(others);
         if fate == Fate::Fatal {
-            ending::note_fatal(outcome.result.as_ref().err());
+            exit::note_fatal(outcome.result.as_ref().err());
         }
-        complete(&mut outcome);
+        Some(outcome)
+    }
+
+    pub(in crate::sim) fn send(&self, fate: Fate, outcome: Outcome<()>) {
         // There is no receiver only if the caller of `simulate` is gone with its process.
-        let _ = listener.send((fate, outcome));
+        let _ = self.ended.send((fate, outcome));
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -193,7 +210,7 @@ impl Pulse {
     }
 
     #[inline]
-    pub(super) fn has_orders(&self) -> bool {
+    pub(in crate::sim) fn has_orders(&self) -> bool {
         self.over.load(Ordering::Relaxed) | self.has_order.load(Ordering::Relaxed)
     }
 

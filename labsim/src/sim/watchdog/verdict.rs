@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::pulse::{ANSWER_WITHIN, Fate, Order, Progress, Pulse, is_fatal, name_of};
 use super::usage::{is_traced, memory_in_use};
 use crate::base::failure::{Failure, FailureKind};
+use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;
 use crate::sim::trap::{Catch, Caught};
 
@@ -24,7 +25,9 @@ impl Pulse {
     /// Sends the outcome of a run that cannot send it itself.
     pub(super) fn give_up(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
         let fate = if is_fatal { Fate::Fatal } else { Fate::Abandoned };
-        self.send_outcome(fate, Some(failure), |ended| ended.cpu = threads_cpu + self.others_cpu());
+        if let Some(outcome) = self.take_outcome(fate, Some(failure)) {
+            self.send(fate, Outcome { cpu: threads_cpu + self.others_cpu(), ..outcome });
+        }
     }
 
     /// A signal handler has caught the run's OS thread for good.

@@ -259,7 +259,15 @@ fn attempt(test: &'static LabTest, seed: u64, way: Way) -> (RunResult, Trace, Re
     let cpu_limit = if way.record { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(seed) }.time_limit(TIME_LIMIT);
     let busy_limit = if has_clients { limits.busy_limit } else { BUSY_LIMIT };
-    let config = Config { busy_limit, lock_order: true, trace: way.trace, record: way.record, stacks, ..limits };
+    let config = Config {
+        rules: labsim::Rules::STRICT,
+        busy_limit,
+        lock_order: true,
+        trace: way.trace,
+        record: way.record,
+        stacks,
+        ..limits
+    };
     let begun = Instant::now();
     let ran = catch_unwind(AssertUnwindSafe(|| {
         if real { labsim::run_real(config, body) } else { labsim::simulate(config, body) }

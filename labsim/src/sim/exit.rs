@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::crash::park_for_ever;
 use super::signals;
 use super::watchdog::is_traced;
 use crate::base::failure::Failure;
@@ -65,5 +64,12 @@ pub(super) fn pass(time: Duration) {
         let _ = leaving.send(None);
     } else if !is_traced() {
         signals::end_at_once(&format!("{report}\nand the process could not go on after that\n"), 101);
+    }
+}
+
+/// The calling thread can neither go on nor end.
+pub(super) fn park_for_ever() -> ! {
+    loop {
+        std::thread::park();
     }
 }

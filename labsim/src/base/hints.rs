@@ -1,0 +1,88 @@
+//! Lines of a source file that use std where a simulation needs labsim.
+//!
+//! Nothing shows at run time that a program has used std's thread-locals or thread ids: it gets a wrong value, and an
+//! assertion fails somewhere else. So the file of that assertion is searched, and the report says what to write.
+//!
+//! Boundary: words in lines; it parses no Rust. A hint changes no verdict.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use parking_lot::Mutex;
+
+/// A part of a line, the words of which one must follow it, and the advice. The first row that fits counts.
+const ADVICE: [(&str, &[&str], &str); 9] = [
+    ("std::thread", &["sleep"], "std's sleep does not move the virtual clock; write labsim::thread::sleep"),
+    ("std::thread", &["current"], "all simulated threads are one thread to std; write labsim::thread::current"),
+    ("std::thread", &["spawn", "scope", "Builder", "park"], THREADS),
+    ("use std::", &["thread"], THREADS),
+    ("std::sync", &["Mutex", "RwLock", "Condvar", "Barrier", "mpsc", "atomic"], SYNC),
+    ("use std::{", &["Mutex", "RwLock", "Condvar", "Barrier", "mpsc", "atomic"], SYNC),
+    ("std::time", &["Instant"], "std's Instant is the machine's time; write labsim::time::Instant"),
+    ("parking_lot", &[""], "no thread is preempted at parking_lot's locks; write labsim::sync"),
+    ("crossbeam_channel", &[""], "no thread is preempted at crossbeam's channels; write labsim::channel"),
+];
+const THREADS: &str = "std's threads run outside of the simulation; write labsim::std_like::thread";
+/// Advice that begins so is about a bug that is missed, and explains no failure.
+pub(crate) const HIDES_BUGS: &str = "no thread is preempted";
+const SYNC: &str = "no thread is preempted at std's locks, atomics and channels; write labsim::std_like::sync";
+const LOCALS: &str = "all simulated threads share std's thread-locals; write labsim::thread_local!";
+
+/// The hints for the file of a place, `file:line:column`. None if it cannot be read.
+pub(crate) fn hints_near(place: &str) -> Vec<String> {
+    static KNOWN: Mutex<BTreeMap<String, Vec<String>>> = Mutex::new(BTreeMap::new());
+    let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };
+    if Path::new(file).is_absolute() || file.starts_with("labsim/src") {
+        return Vec::new(); // It belongs to a library.
+    }
+    // Places begin at the root of the workspace, and tests run in the folder of their package.
+    let read =
+        || std::env::current_dir().ok()?.ancestors().find_map(|folder| fs::read_to_string(folder.join(file)).ok());
+    KNOWN.lock().entry(file.to_owned()).or_insert_with(|| hints_in(file, &read().unwrap_or_default())).clone()
+}
+
+fn hints_in(file: &str, source: &str) -> Vec<String> {
+    let has_word =
+        |text: &str, word: &str| text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|own| own == word);
+    let imports_locals = source.lines().any(|line| line.contains("use labsim") && has_word(line, "thread_local"));
+    let (mut hints, mut is_other_build) = (Vec::<String>::new(), false);
+    for (number, line) in (1..).zip(source.lines()) {
+        let code = line.split("//").next().unwrap_or_default().split('"').step_by(2).collect::<String>();
+        if std::mem::replace(&mut is_other_build, code.contains("cfg(not(")) {
+            continue;
+        }
+        let row = ADVICE.iter().find(|(part, words, _)| {
+            code.split_once(part).is_some_and(|(_, rest)| words.iter().any(|word| has_word(rest, word)))
+        });
+        let is_local = code.contains("thread_local!") && !code.contains("labsim") && !imports_locals;
+        if let Some(advice) = row.map(|row| row.2).or(is_local.then_some(LOCALS))
+            && !hints.iter().any(|hint| hint.ends_with(advice))
+        {
+            hints.push(format!("if {file}:{number} runs in the simulation: {advice}"));
+        }
+    }
+    hints
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_code_that_needs_another_name_gets_a_hint() {
+        for (source, advice) in [
+            ("use std::sync::{Arc, Mutex};\nuse std::sync::mpsc;", Some(SYNC)),
+            ("use std::{fmt, thread};", Some(THREADS)),
+            ("thread_local! {", Some(LOCALS)),
+            ("labsim::thread_local! {", None),
+            ("use labsim::thread_local;\nthread_local! {", None),
+            ("use std::sync::Arc; // Not std::sync::Mutex.", None),
+            ("panic!(\"std::thread::spawn\")", None),
+            ("#[cfg(not(test))]\r\nuse std::sync::Mutex;", None),
+        ] {
+            let expected = advice.map(|advice| format!("if a.rs:1 runs in the simulation: {advice}"));
+            assert_eq!(hints_in("a.rs", source), Vec::from_iter(expected), "{source}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! What a simulation accepts of things that are legal on OS threads.
+//!
+//! Boundary: settings. `sim` applies them; a real world has no use for them.
+
+/// What a simulation accepts of things that are legal on OS threads, but mistakes in most servers.
+///
+/// ```
+/// use labsim::{Config, Rules, simulate, sync::Mutex, thread, time::Duration};
+/// let nap = || {
+///     let lock = Mutex::new(());
+///     let _held = lock.lock();
+///     thread::sleep(Duration::from_millis(1));
+/// };
+/// assert!(simulate(Config::seed(1), nap).result.is_err());
+/// let rules = Rules { waits_with_lock: true, ..Rules::default() };
+/// assert!(simulate(Config { rules, ..Config::seed(1) }, nap).result.is_ok());
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Rules {
+    /// A thread may sleep, receive or make a call while it holds a lock, and others may wait for that lock for long.
+    pub waits_with_lock: bool,
+    /// A panic fails the run only if neither `catch_unwind` nor a `join` takes it.
+    ///
+    /// Destructors may then wait while their thread unwinds. Meanwhile `std::thread::panicking` is true for all
+    /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking).
+    pub caught_panics: bool,
+    /// Threads that pass messages or wake each other are in no busy loop, however long that goes on.
+    pub messages_are_work: bool,
+    /// A thread may be preempted just before it disconnects a channel by dropping its last end. It must then not do
+    /// that while it holds a lock that labsim does not know.
+    pub preempts_disconnection: bool,
+    /// What the other threads do when the first one has returned.
+    pub left_behind: LeftBehind,
+    /// Threads that are alive at the end are unwound, which frees their memory. Otherwise they are leaked, and no
+    /// destructor runs, as at the end of a process. Linux has room for about 30,000 leaked threads.
+    pub unwinds_at_end: bool,
+}
+
+/// What the other threads do when the first one has returned.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum LeftBehind {
+    /// They take no more step.
+    Stop,
+    /// They go on for a second, and for 10,000 steps, at most. They may wait for work for ever, but not for each
+    /// other's locks.
+    Drain,
+    /// They run to their end, as in loom and shuttle. If one cannot, that is a deadlock.
+    Finish,
+}
+
+impl Rules {
+    /// The rules of the labs: nothing of all this is accepted.
+    pub const STRICT: Self = Self {
+        waits_with_lock: false,
+        caught_panics: false,
+        messages_are_work: false,
+        preempts_disconnection: false,
+        left_behind: LeftBehind::Stop,
+        unwinds_at_end: true,
+    };
+
+    /// The rules of [`check`](fn@crate::check): all that std accepts.
+    pub const STD: Self = Self {
+        waits_with_lock: true,
+        caught_panics: true,
+        messages_are_work: true,
+        preempts_disconnection: true,
+        left_behind: LeftBehind::Drain,
+        unwinds_at_end: true,
+    };
+}
+
+/// The strict rules, except that messages are work.
+impl Default for Rules {
+    fn default() -> Self {
+        Self { messages_are_work: true, ..Self::STRICT }
+    }
+}

@@ -1,0 +1,167 @@
+//! The end of a run: the threads that are left, and the outcome.
+//!
+//! Boundary: decides when a run is over. How one thread is unwound is in `crash.rs`.
+
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::Receiver;
+use std::time::Duration;
+
+use super::core::Core;
+use super::exit::{self, park_for_ever};
+use super::slot::Status;
+use super::spawn::NewThread;
+use super::watchdog::Fate;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::CallSite;
+use crate::base::outcome::Outcome;
+use crate::base::rules::LeftBehind;
+use crate::base::stack;
+
+/// See [`LeftBehind::Drain`].
+const DRAIN_NANOS: u64 = 1_000_000_000;
+const DRAIN_STEPS: u64 = 10_000;
+
+impl Core {
+    pub(super) fn main_has_returned(&self) {
+        match self.config.rules.left_behind {
+            LeftBehind::Stop => self.stopping.set(true),
+            LeftBehind::Drain => {
+                let nanos = self.now.get().saturating_add(DRAIN_NANOS).min(self.time_limit);
+                self.drains_until.set(Some((nanos, (self.steps.get() + DRAIN_STEPS).min(self.config.step_limit))));
+            }
+            LeftBehind::Finish => {}
+        }
+    }
+
+    /// Stops the run if the threads that were left behind have had their time. Returns whether they have.
+    #[inline]
+    pub(super) fn is_drained(&self) -> bool {
+        let is_over = |(nanos, steps)| self.now.get() >= nanos || self.steps.get() >= steps;
+        self.drains_until.get().is_some_and(is_over) && {
+            self.stopping.set(true);
+            true
+        }
+    }
+
+    /// No thread is ready, and no timer is set.
+    pub(super) fn all_wait_for_ever(&self) {
+        if self.drains_until.get().is_none() && self.schedule.borrow().count() > 0 {
+            self.report_deadlock();
+        }
+    }
+
+    /// Gives the last verdicts, and clears up.
+    pub(super) fn end(&self) {
+        self.report_unjoined_panic();
+        if self.drains_until.get().is_some() && !self.world.has_failed() {
+            self.report_cycle();
+        }
+        self.stopping.set(true);
+        if self.config.stacks {
+            *self.stacks.borrow_mut() = self.collect_stacks();
+        }
+        // What follows is not part of the run.
+        self.pulse.last_position.get_or_init(|| (self.now.get(), self.steps.get(), self.hash.get()));
+        self.world.ignores_panics.store(true, Ordering::Relaxed);
+        // A thread that waits in the middle of a panic cannot be unwound a second time.
+        if self.config.rules.unwinds_at_end && !std::thread::panicking() {
+            self.tear_down();
+        } else {
+            self.schedule
+                .borrow_mut()
+                .slots
+                .iter_mut()
+                .flat_map(|thread| thread.locals.drain(..))
+                .for_each(std::mem::forget);
+        }
+    }
+
+    /// Ends the run: every thread that is left is unwound.
+    fn tear_down(&self) {
+        {
+            let mut schedule = self.schedule.borrow_mut();
+            schedule.ready.retain(|_| false);
+            for slot in &mut schedule.slots {
+                if slot.status != Status::Free {
+                    slot.status = Status::Dying;
+                }
+            }
+        }
+        self.kills_pending.set(true);
+        self.unwind_dying_threads();
+        // Observers may own objects of this simulation, so they are dropped before it ends. Not
+        // here at the root, where nothing can wait or be unwound.
+        let watchers = std::mem::take(&mut *self.world.watchers.lock());
+        let values = std::mem::take(&mut *self.world.environment.lock());
+        if watchers.is_empty() && values.is_empty() {
+            return;
+        }
+        // Instead they belong to a thread that is killed before its first step.
+        if self.spawn(NewThread::of_the_world("watchers"), move || drop((watchers, values))).is_some() {
+            self.schedule.borrow_mut().threads_made -= 1; // No thread of the program: it does not count.
+            self.tear_down();
+        }
+    }
+
+    /// Ends the run from within the running thread. Its threads are never unwound, and its OS
+    /// thread never returns.
+    #[cold]
+    pub(crate) fn abandon(&self, what: &str, place: CallSite) -> ! {
+        let message = format!("thread `{}` {what}", self.current_name());
+        self.fail(FailureKind::Panic, message, Some(place));
+        self.send_outcome(Fate::Abandoned);
+        park_for_ever()
+    }
+
+    /// The running thread did something that no simulation can control. Ends the
+    /// run, and does not return.
+    #[cold]
+    pub(crate) fn leave_world(&self, what: &str) -> ! {
+        self.fail_outside(format!("thread `{}` {what}", self.current_name()));
+        self.send_outcome(Fate::Abandoned);
+        park_for_ever()
+    }
+
+    /// The running thread ends the process, but must wait for the result to say that it may, and with
+    /// which code. The outcome of the run is sent first.
+    #[cold]
+    pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
+        self.fail_outside(format!("thread `{}` ended the program by process::exit({status})", self.current_name()));
+        let may_go = exit::leave();
+        self.send_outcome(Fate::Fatal);
+        may_go
+    }
+
+    fn fail_outside(&self, message: String) {
+        let addresses = stack::addresses();
+        self.fail_with(Failure { addresses, ..self.failure(FailureKind::OutsideWorld, message) });
+    }
+
+    /// The scheduler itself has panicked: a bug of this crate.
+    pub(super) fn report_own_panic(&self, message: &str) {
+        let at = Duration::from_nanos(self.now.get());
+        let message = format!("the simulator could not go on: {message}");
+        self.world.ignores_panics.store(false, Ordering::Relaxed);
+        self.world.fail(Failure::new(FailureKind::Panic, message, at, "scheduler"));
+    }
+
+    fn send_outcome(&self, fate: Fate) {
+        if let Some(outcome) = self.take_outcome(fate) {
+            self.pulse.send(fate, outcome);
+        }
+    }
+
+    /// `None` if the watchdog has taken it.
+    pub(super) fn take_outcome(&self, fate: Fate) -> Option<Outcome<()>> {
+        self.publish_position();
+        let mut outcome = self.pulse.take_outcome(fate, None)?;
+        outcome.timer_events = self.timer_events.get();
+        outcome.threads = self.schedule.try_borrow().map_or(0, |schedule| schedule.threads_made.into());
+        outcome.trace = self.trace.take();
+        outcome.cpu = self.begun.elapsed() + self.pulse.others_cpu();
+        if let Err(failure) = &mut outcome.result {
+            failure.raw_stacks = self.stacks.take();
+        }
+        Some(outcome)
+    }
+}

@@ -1,0 +1,60 @@
+//! The locks that each thread holds.
+//!
+//! Boundary: remembers, for reports and rules. The locks themselves are in `sync`.
+
+use super::core::Core;
+use super::slot::Held;
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
+
+impl Core {
+    #[inline]
+    pub(crate) fn lock_taken(&self, serial: u32, place: CallSite, is_shared: bool) {
+        self.schedule.borrow_mut().held(self.current.get()).push(Held { serial, place, is_shared });
+    }
+
+    #[inline]
+    pub(crate) fn lock_released(&self, serial: u32) -> CallSite {
+        let mut schedule = self.schedule.borrow_mut();
+        let held = schedule.held(self.current.get());
+        // Nearly always the last one taken.
+        let found = held.pop_if(|last| last.serial == serial).or_else(|| {
+            let at = held.iter().rposition(|held| held.serial == serial);
+            at.map(|at| held.remove(at))
+        });
+        if self.config.record {
+            schedule.settle_notified(self.current.get());
+        }
+        drop(schedule); // The panic hook reads it.
+        found.expect("a guard was dropped by another thread than the one that took the lock").place
+    }
+
+    /// Where the running thread took the lock `serial`, if it holds it.
+    pub(crate) fn where_taken(&self, serial: u32) -> Option<CallSite> {
+        self.schedule
+            .borrow_mut()
+            .held(self.current.get())
+            .iter()
+            .find(|held| held.serial == serial)
+            .map(|held| held.place)
+    }
+
+    /// Where the locks that the running thread holds were taken.
+    pub(crate) fn locks_held(&self) -> Vec<CallSite> {
+        self.schedule.borrow_mut().held(self.current.get()).iter().map(|held| held.place).collect()
+    }
+
+    /// Fails the run if the running thread holds a lock where it is about to
+    /// wait for something that may take long.
+    pub(crate) fn no_lock_held(&self, doing: &str, place: CallSite) {
+        let taken = self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place);
+        // A thread that unwinds drops its guards soon, and will not wait.
+        if let Some(taken) = taken.filter(|_| !self.config.rules.waits_with_lock && !self.must_not_switch()) {
+            let name = self.current_name();
+            let message = format!("thread `{name}` {doing} while it holds a lock, taken at {taken}; release it first");
+            self.world.remark("Rules::waits_with_lock allows this".to_owned());
+            self.fail(FailureKind::LockHeld, message, Some(place));
+            self.stop_here(place);
+        }
+    }
+}

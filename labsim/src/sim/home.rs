@@ -1,0 +1,93 @@
+//! The simulation that an object belongs to.
+//!
+//! Boundary: ownership. Each type in `sync` resets its own state when a static passes to the next run.
+
+use std::panic::Location;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::core::{Core, OUTSIDE};
+use super::lease;
+use crate::base::ids::CallSite;
+use crate::base::statics;
+
+/// The simulation that an object belongs to: the one that used it first.
+///
+/// A lock that simulated threads share with others would block an OS thread, and one that outlives its run carries
+/// state into the next. So a later use from elsewhere panics. Only a static passes from one run to the next.
+#[derive(Debug, Default)]
+pub(crate) struct Home {
+    /// The simulation's id and the object's serial number in it; 0 at first.
+    bound: AtomicU64,
+}
+
+impl Home {
+    pub(crate) const fn new() -> Self {
+        Self { bound: AtomicU64::new(0) }
+    }
+
+    /// True if `core` has used the object before.
+    #[inline]
+    pub(crate) fn is_in(&self, core: &Core) -> bool {
+        self.owner() == core.id
+    }
+
+    /// The object's serial number in `core`, whose thread uses it at `place`.
+    #[inline]
+    pub(crate) fn in_simulation(&self, core: &Core, place: CallSite) -> u32 {
+        self.enter(core, place, || {})
+    }
+
+    /// The same. A static that comes from another run is `reset` first.
+    #[inline]
+    pub(crate) fn enter(&self, core: &Core, place: CallSite, reset: impl FnOnce()) -> u32 {
+        if !self.is_in(core) && self.move_in(core, place) {
+            reset();
+        }
+        self.bound.load(Ordering::Relaxed) as u32
+    }
+
+    /// Claims the object for the threads outside of simulations.
+    #[inline]
+    #[track_caller]
+    pub(crate) fn outside(&self) {
+        if self.owner() != OUTSIDE {
+            self.move_out(Location::caller());
+        }
+    }
+
+    #[inline]
+    fn owner(&self) -> u32 {
+        (self.bound.load(Ordering::Relaxed) >> 32) as u32
+    }
+
+    /// Returns whether it is a static.
+    #[cold]
+    fn move_in(&self, core: &Core, place: CallSite) -> bool {
+        let is_lent =
+            statics::address_of(self).is_some() && !lease::holder().is_some_and(|run| core.outer.contains(&run));
+        if is_lent {
+            core.wait_for_another(|| lease::acquire(core.id));
+        }
+        self.bind(core.id, core.new_serial(), is_lent, place);
+        is_lent
+    }
+
+    #[cold]
+    fn move_out(&self, place: CallSite) {
+        let is_free = || statics::address_of(self).is_some() && lease::holder() != Some(self.owner());
+        self.bind(OUTSIDE, 0, self.owner() != 0 && is_free(), place);
+    }
+
+    fn bind(&self, id: u32, serial: u32, may_move: bool, place: CallSite) {
+        let owner = self.owner();
+        if owner != 0 && owner != id && !may_move {
+            let owner = if owner == OUTSIDE { "OS threads" } else { "another simulation" };
+            let here = if id == OUTSIDE { "OS threads" } else { "a simulation" };
+            panic!(
+                "an object that belongs to {owner} was used by {here}, at {place}; make it where it is used, \
+                 and return results from the body; in a static, put it into a labsim::sync::LazyLock"
+            )
+        }
+        self.bound.store((u64::from(id) << 32) | u64::from(serial), Ordering::Relaxed);
+    }
+}

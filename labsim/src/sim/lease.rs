@@ -1,0 +1,29 @@
+//! Which run may use the locks and conditions that lie in statics.
+//!
+//! Tests run side by side, and such an object exists only once. So a run takes the *lease* when it first touches one,
+//! and keeps it to its end. There is one lease for all of them, so that two runs cannot wait for each other.
+//!
+//! Boundary: numbers of runs. `home.rs` decides which objects need the lease.
+
+use parking_lot::{Condvar, Mutex};
+
+static HOLDER: Mutex<Option<u32>> = Mutex::new(None);
+static RELEASED: Condvar = Condvar::new();
+
+pub(super) fn holder() -> Option<u32> {
+    *HOLDER.lock()
+}
+
+/// Blocks the OS thread until `run` has the lease.
+pub(super) fn acquire(run: u32) {
+    let mut holder = HOLDER.lock();
+    RELEASED.wait_while(&mut holder, |holder| holder.is_some_and(|holder| holder != run));
+    *holder = Some(run);
+}
+
+/// Does nothing unless `run` has the lease.
+pub(super) fn release(run: u32) {
+    if HOLDER.lock().take_if(|holder| *holder == run).is_some() {
+        RELEASED.notify_one();
+    }
+}

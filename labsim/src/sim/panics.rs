@@ -1,0 +1,96 @@
+//! When a panic fails the run: at once, or only if nothing catches it and no thread joins it.
+//!
+//! Boundary: applies `Rules::caught_panics`. The hook that sees panics is in `dispatch`.
+
+use std::any::Any;
+
+use super::core::Core;
+use super::slot::ThreadKey;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::CallSite;
+use crate::base::unwinding::{self, Dying};
+
+impl Core {
+    /// The running thread begins to panic.
+    pub(crate) fn panicked(&self, failure: Failure) {
+        if self.config.rules.caught_panics
+            && !self.must_not_switch()
+            && let Ok(mut schedule) = self.schedule.try_borrow_mut()
+            && let Some(thread) = schedule.slots.get_mut(self.current.get() as usize)
+        {
+            self.world.remark(remark_on(&failure));
+            (thread.panic, thread.unwinds) = (Some(Box::new(failure)), true);
+        } else {
+            self.fail_with(failure);
+        }
+    }
+
+    /// A panic has ended the body of the running thread, which was `spawned` there.
+    #[cold]
+    pub(crate) fn body_panicked(&self, payload: &(dyn Any + Send), spawned: CallSite) {
+        if payload.is::<Dying>() || self.dying.get() || self.world.has_failed() {
+            return;
+        }
+        let message = unwinding::message(payload);
+        let is_it = |seen: &Failure| seen.message.ends_with(&message);
+        let own = self.schedule.borrow_mut().slots[self.current.get() as usize].panic.take().map(|own| *own);
+        // `join().unwrap()` and the end of a scope only say that another thread has panicked.
+        let is_echo = message.ends_with("Any { .. }") || message == "a scoped thread panicked";
+        let joined = self.panics.borrow_mut().last_joined.take_if(|joined| is_echo || own.is_none() && is_it(joined));
+        let unseen = || self.failure(FailureKind::Panic, unwinding::silent(payload, spawned));
+        let failure = joined.or(own.filter(is_it)).unwrap_or_else(unseen);
+        match self.current_serial() {
+            serial @ 2.. if self.config.rules.caught_panics => {
+                _ = self.panics.borrow_mut().unjoined.insert(serial, failure)
+            }
+            _ => self.fail_with(failure),
+        }
+    }
+
+    /// The result of a thread is with the program now, be it a panic.
+    pub(crate) fn hand_over_panic(&self, key: ThreadKey) {
+        let mut panics = self.panics.borrow_mut();
+        if let Some(failure) = panics.unjoined.remove(&key.serial) {
+            panics.last_joined = Some(failure);
+        }
+    }
+
+    pub(super) fn report_unjoined_panic(&self) {
+        if let Some(failure) = self.take_unjoined_panic() {
+            self.fail_with(failure);
+        }
+    }
+
+    /// If a thread has died of a panic that no other thread knows of, a later failure is a consequence.
+    pub(super) fn first_cause(&self, failure: Failure) -> Failure {
+        let failure = self.take_unjoined_panic().unwrap_or(failure);
+        if self.config.rules.caught_panics {
+            let own = remark_on(&failure);
+            self.world.remarks.lock().retain(|remark| *remark != own);
+        }
+        failure
+    }
+
+    fn take_unjoined_panic(&self) -> Option<Failure> {
+        std::mem::take(&mut self.panics.borrow_mut().unjoined).into_values().min_by_key(|failure| failure.at)
+    }
+
+    /// True if the running thread unwinds by a panic of its own. std counts the panics of all threads together.
+    #[inline]
+    pub(crate) fn is_unwinding(&self) -> bool {
+        let is_own = || self.schedule.borrow().slots[self.current.get() as usize].unwinds;
+        std::thread::panicking() && !self.dying.get() && (!self.some_thread_unwinds.get() || is_own())
+    }
+
+    /// Remembers whether the running thread unwinds, before it is suspended. Returns that.
+    pub(super) fn note_unwinding(&self) -> bool {
+        let unwinds = self.is_unwinding();
+        self.schedule.borrow_mut().slots[self.current.get() as usize].unwinds = unwinds;
+        unwinds
+    }
+}
+
+fn remark_on(panic: &Failure) -> String {
+    let (place, line) = (panic.place.as_deref().unwrap_or("an unknown place"), panic.message.lines().next());
+    format!("at {place}, `{}` {}", panic.thread, line.unwrap_or_default())
+}

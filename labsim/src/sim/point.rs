@@ -1,0 +1,207 @@
+//! Steps, what they cost, and the points at which a running thread may lose the processor.
+//!
+//! Boundary: the running thread's side. `ready.rs` decides whether it gives way.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use super::core::Core;
+use super::draws::Draws;
+use super::fiber;
+use super::ready::Point;
+use super::slot::Why;
+use super::table::Schedule;
+use crate::base::ids::CallSite;
+use crate::base::scheduler::Scheduler;
+use crate::base::stack;
+
+/// Virtual nanoseconds that a step costs: `512..1536`, about a microsecond.
+const STEP_NANOS_MIN: u64 = 512;
+const STEP_NANOS_BITS: u32 = 10;
+
+/// Limits are checked at one point in this many. It is prime, so that the samples of a loop fall on all of its lines.
+const CHECK_EVERY: u32 = 31;
+
+impl Core {
+    /// A visible operation: takes a step of virtual time, lets timers fire that
+    /// came due, and may hand the processor to another thread.
+    ///
+    /// Called at the start of what others can notice (a lock, a send), and at
+    /// its end where leaving it is noticeable too (an unlock).
+    #[inline]
+    pub(crate) fn point(&self, place: CallSite) {
+        self.point_of(Point::Other, place);
+    }
+
+    pub(crate) fn point_of(&self, point: Point, place: CallSite) {
+        let bits = self.draw(Draws::next_point);
+        self.spend(bits);
+        self.beat();
+        self.countdown.set(self.countdown.get() - 1);
+        if self.countdown.get() == 0 || self.now.get() >= self.next_due.get() || self.pulse.has_orders() {
+            self.do_chores(place);
+        }
+        if u64::from(bits as u32) < self.share_of_points {
+            self.offer(point, place);
+        }
+    }
+
+    /// The point just after a lock is taken, which takes no time. Only a thread that tries locks can notice it. So a
+    /// quarter of the runs have it from the start, and the others from the first `try_lock` on.
+    #[inline]
+    pub(crate) fn point_with_lock(&self, place: CallSite) {
+        if self.preempts_holders.get() && self.draw(|draws| draws.below(1 << 32)) < self.share_of_points {
+            self.offer(Point::Lock, place);
+        }
+    }
+
+    /// The running thread asks whether a lock is free.
+    pub(crate) fn tries_lock(&self) {
+        self.preempts_holders.set(true);
+    }
+
+    /// A step that is no point.
+    #[inline]
+    pub(super) fn take_step(&self) {
+        self.spend(self.draw(Draws::next));
+    }
+
+    /// Counts a step and lets it cost its time.
+    ///
+    /// Were steps free, a thread would do all of its work at one instant, timers would only ever
+    /// fire between two waits, and a loop that polls for a moment would never end. The cost is
+    /// jittered so that two threads that run the same code do not stay in step.
+    #[inline]
+    fn spend(&self, bits: u64) {
+        self.steps.set(self.steps.get() + 1);
+        self.now.set(self.now.get() + STEP_NANOS_MIN + (bits >> (64 - STEP_NANOS_BITS)));
+    }
+
+    /// What the scheduler's loop does between two threads, for a thread that runs on.
+    #[cold]
+    #[inline(never)]
+    fn do_chores(&self, place: CallSite) {
+        self.countdown.set(CHECK_EVERY);
+        if self.must_not_switch() {
+            self.countdown.set(1);
+            self.throw_if_revived(place);
+            self.count_unwinding(place);
+            return;
+        }
+        if self.obey_watchdog(Some(place))
+            || self.is_past_limit()
+            || self.seems_busy() && self.sample_busy(self.current.get(), Some(place))
+            || self.stopping.get()
+        {
+            self.stop_here(place);
+        }
+        self.fire_due_timers();
+        if self.kills_pending.get() {
+            self.suspend();
+        }
+    }
+
+    /// Offers the processor to the other threads.
+    #[inline(never)]
+    fn offer(&self, point: Point, place: CallSite) {
+        if self.must_not_switch() || self.is_unwinding() {
+            return;
+        }
+        if let Scheduler::Delays(one_in) = self.scheduler
+            && self.delay_left.get() > 0
+            && self.draw(|draws| draws.below(one_in.into())) == 0
+        {
+            return self.delay(place);
+        }
+        let mut schedule = self.schedule.borrow_mut();
+        let Schedule { ready, slots, .. } = &mut *schedule;
+        ready.set_time(self.now.get());
+        let standing = &mut slots[self.current.get() as usize].standing;
+        let Some(rank) = self.draw(|draws| ready.at_point(point, standing, draws)) else { return };
+        self.queue_up_with(&mut schedule, rank, place);
+        drop(schedule);
+        if self.config.record {
+            self.record_preemption(place);
+        }
+        self.suspend();
+    }
+
+    /// Lets the running thread stand still: until the next timer, to race with its thread, or for a random time.
+    #[cold]
+    fn delay(&self, place: CallSite) {
+        let (left, to_timer) = (self.delay_left.get(), self.next_due.get().saturating_sub(self.now.get()));
+        let nanos = self.draw(|draws| match draws.below(2) {
+            0 if to_timer <= left => to_timer,
+            _ => 1 + draws.below(left),
+        });
+        self.delay_left.set(left - nanos);
+        let delay = Duration::from_nanos(nanos);
+        if delay.as_millis() > 0 {
+            let (name, millis) = (self.current_name(), delay.as_millis());
+            self.world.remark(format!("`{name}` was delayed by {millis} ms at {place}, as Config::delay_limit allows"));
+        }
+        if self.config.record {
+            self.record_preemption(place);
+        }
+        self.sleep_in_world(delay, place);
+    }
+
+    /// Gives the processor to another ready thread, or keeps it if there is none.
+    pub(crate) fn yield_now(&self, place: CallSite) {
+        if self.must_not_switch() {
+            self.throw_if_revived(place);
+            self.count_unwinding(place);
+            return;
+        }
+        if self.kills_pending.get() {
+            self.suspend();
+        }
+        self.queue_up(place);
+        self.suspend();
+    }
+
+    /// Puts the running thread, which gives way by itself at `place`, among the ready ones.
+    pub(super) fn queue_up(&self, place: CallSite) {
+        let schedule = &mut *self.schedule.borrow_mut();
+        let standing = &mut schedule.slots[self.current.get() as usize].standing;
+        schedule.ready.fall_behind(standing);
+        let rank = self.draw(|draws| schedule.ready.rank(standing, draws));
+        self.queue_up_with(schedule, rank, place);
+    }
+
+    #[inline]
+    fn queue_up_with(&self, schedule: &mut Schedule, rank: u64, place: CallSite) {
+        schedule.make_ready_with(self.current.get(), rank);
+        let thread = &mut schedule.slots[self.current.get() as usize];
+        (thread.place, thread.since) = (place, self.now.get());
+    }
+
+    /// Suspends the running thread. Returns when the scheduler picks it again, or unwinds it if it
+    /// was killed meanwhile.
+    #[inline]
+    pub(super) fn suspend(&self) {
+        let unwinds = self.config.rules.caught_panics && self.note_unwinding();
+        fiber::suspend();
+        while self.showing_stack.get() {
+            *self.shown_stack.borrow_mut() = stack::addresses();
+            fiber::suspend();
+        }
+        if self.dying.get() {
+            if unwinds {
+                self.abandon("is killed while it waits in a destructor, after a panic", Location::caller());
+            }
+            self.throw();
+        }
+    }
+
+    /// Waits for the end of the run, which has failed: the root will unwind this thread. Returns
+    /// only if the thread must not wait.
+    pub(crate) fn stop_here(&self, place: CallSite) {
+        if self.must_not_switch() {
+            return;
+        }
+        loop {
+            self.wait(Why::Failed, place, None);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Channels with one receiver, and with std's errors.
+//!
+//! Boundary: signatures. The channels beneath are those of `channel`.
+
+use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
+use std::time::Duration;
+
+use crate::channel::{self, IntoIter, Iter, TryIter};
+use crate::sync::opaque;
+
+/// The sending end of a [`channel()`].
+pub struct Sender<T>(channel::Sender<T>);
+
+/// The sending end of a [`sync_channel`].
+pub struct SyncSender<T>(channel::Sender<T>);
+
+/// The receiving end. Each way to receive fails if there is no message, and every sender is gone.
+pub struct Receiver<T>(channel::Receiver<T>);
+
+/// A channel that holds any number of messages.
+#[track_caller]
+pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
+    let (tx, rx) = channel::unbounded();
+    (Sender(tx), Receiver(rx))
+}
+
+/// A channel that holds `bound` messages.
+#[track_caller]
+pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
+    let (tx, rx) = channel::bounded(bound);
+    (SyncSender(tx), Receiver(rx))
+}
+
+macro_rules! senders {
+    ($($sender:ident)*) => {$(
+        impl<T> $sender<T> {
+            /// Sends, when there is room. If the receiver is gone, the message comes back in the error.
+            #[track_caller]
+            pub fn send(&self, message: T) -> Result<(), SendError<T>> {
+                self.0.send(message).map_err(|error| SendError(error.0))
+            }
+        }
+
+        impl<T> Clone for $sender<T> {
+            fn clone(&self) -> Self {
+                Self(self.0.clone())
+            }
+        }
+    )*};
+}
+senders!(Sender SyncSender);
+
+impl<T> SyncSender<T> {
+    /// Sends, if there is room; else fails.
+    #[track_caller]
+    pub fn try_send(&self, message: T) -> Result<(), TrySendError<T>> {
+        self.0.try_send(message).map_err(|error| match error {
+            channel::TrySendError::Full(back) => TrySendError::Full(back),
+            channel::TrySendError::Disconnected(back) => TrySendError::Disconnected(back),
+        })
+    }
+}
+
+impl<T> Receiver<T> {
+    /// Takes the oldest message, waiting for one if there is none.
+    #[track_caller]
+    pub fn recv(&self) -> Result<T, RecvError> {
+        self.0.recv().map_err(|_| RecvError)
+    }
+
+    /// Takes the oldest message, if there is one; else fails.
+    #[track_caller]
+    pub fn try_recv(&self) -> Result<T, TryRecvError> {
+        self.0.try_recv().map_err(|error| if error.is_empty() { TryRecvError::Empty } else { RecvError.into() })
+    }
+
+    /// Takes the oldest message, waiting for one for `timeout` at most; then fails.
+    #[track_caller]
+    pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
+        self.0
+            .recv_timeout(timeout)
+            .map_err(|error| if error.is_timeout() { RecvTimeoutError::Timeout } else { RecvError.into() })
+    }
+
+    /// Messages as they come, until every sender is gone.
+    pub fn iter(&self) -> Iter<'_, T> {
+        self.0.iter()
+    }
+
+    /// The messages that are there, without waiting for more.
+    pub fn try_iter(&self) -> TryIter<'_, T> {
+        self.0.try_iter()
+    }
+}
+
+impl<T> IntoIterator for Receiver<T> {
+    type Item = T;
+    type IntoIter = IntoIter<T>;
+    fn into_iter(self) -> IntoIter<T> {
+        self.0.into_iter()
+    }
+}
+
+impl<'a, T> IntoIterator for &'a Receiver<T> {
+    type Item = T;
+    type IntoIter = Iter<'a, T>;
+    fn into_iter(self) -> Iter<'a, T> {
+        self.iter()
+    }
+}
+
+opaque!(Sender<T>, SyncSender<T>, Receiver<T>);

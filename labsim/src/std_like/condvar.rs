@@ -1,0 +1,88 @@
+//! A condition whose waits take the guard and return it.
+//!
+//! Boundary: signatures. The condition beneath is that of `sync`.
+
+use std::panic::Location;
+use std::sync::LockResult;
+use std::time::Duration;
+
+use super::locks::MutexGuard;
+use crate::sync::{self, WaitTimeoutResult, opaque};
+use crate::time::Instant;
+
+/// As `std::sync::Condvar`. Each wait returns its result as an error if the lock is poisoned.
+#[derive(Default)]
+pub struct Condvar(sync::Condvar);
+
+type Timed<'a, T> = (MutexGuard<'a, T>, WaitTimeoutResult);
+
+impl Condvar {
+    /// A condition that no thread waits for.
+    pub const fn new() -> Self {
+        Self(sync::Condvar::new())
+    }
+
+    /// Releases the lock, waits to be notified, and takes the lock again.
+    #[track_caller]
+    pub fn wait<'a, T: ?Sized>(&self, mut guard: MutexGuard<'a, T>) -> LockResult<MutexGuard<'a, T>> {
+        self.0.wait_with(&guard.lock.inner, &mut guard.held, &|_| {}, None, Location::caller(), None);
+        guard.lock.poison.check(guard)
+    }
+
+    /// Waits for as long as `condition` holds of the data.
+    #[track_caller]
+    pub fn wait_while<'a, T: ?Sized, F: FnMut(&mut T) -> bool>(
+        &self,
+        mut guard: MutexGuard<'a, T>,
+        mut condition: F,
+    ) -> LockResult<MutexGuard<'a, T>> {
+        while condition(&mut guard) {
+            guard = self.wait(guard)?;
+        }
+        Ok(guard)
+    }
+
+    /// As [`wait`](Self::wait), for `timeout` at most.
+    #[track_caller]
+    pub fn wait_timeout<'a, T: ?Sized>(
+        &self,
+        mut guard: MutexGuard<'a, T>,
+        timeout: Duration,
+    ) -> LockResult<Timed<'a, T>> {
+        let result =
+            self.0.wait_with(&guard.lock.inner, &mut guard.held, &|_| {}, Some(timeout), Location::caller(), None);
+        guard.lock.poison.check((guard, result))
+    }
+
+    /// As [`wait_while`](Self::wait_while), for `timeout` in all at most.
+    #[track_caller]
+    pub fn wait_timeout_while<'a, T: ?Sized, F: FnMut(&mut T) -> bool>(
+        &self,
+        mut guard: MutexGuard<'a, T>,
+        timeout: Duration,
+        mut condition: F,
+    ) -> LockResult<Timed<'a, T>> {
+        let begun = Instant::now();
+        while condition(&mut guard) {
+            let Some(left) = timeout.checked_sub(begun.elapsed()) else {
+                return Ok((guard, WaitTimeoutResult { timed_out: true }));
+            };
+            guard = self.wait_timeout(guard, left)?.0;
+        }
+        Ok((guard, WaitTimeoutResult { timed_out: false }))
+    }
+
+    /// Wakes one waiting thread, in a simulation one chosen by the seed.
+    #[track_caller]
+    pub fn notify_one(&self) {
+        self.0.notify_one();
+    }
+
+    /// Wakes all waiting threads.
+    #[track_caller]
+    pub fn notify_all(&self) {
+        self.0.notify_all();
+    }
+}
+
+opaque!(Condvar);

@@ -1,0 +1,233 @@
+//! Locks that a panic poisons.
+//!
+//! Boundary: the poison. The locks beneath are those of `sync`.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::panic::{RefUnwindSafe, UnwindSafe};
+use std::sync::atomic::Ordering;
+use std::sync::{LockResult, PoisonError, TryLockError, TryLockResult};
+
+use crate::dispatch;
+use crate::sync::atomic::AtomicBool;
+use crate::sync::{self, Locked, Timeout, Unobserved};
+
+/// As `std::sync::Mutex`.
+pub struct Mutex<T: ?Sized> {
+    pub(super) poison: Poison,
+    pub(super) inner: Unobserved<T>,
+}
+
+/// As `std::sync::RwLock`.
+pub struct RwLock<T: ?Sized> {
+    poison: Poison,
+    inner: sync::RwLock<T>,
+}
+
+/// Access to the data of a [`Mutex`]. Dropping it releases the lock.
+#[must_use = "if unused the lock is released at once"]
+pub struct MutexGuard<'a, T: ?Sized> {
+    _section: Section<'a>,
+    pub(super) lock: &'a Mutex<T>,
+    pub(super) held: Locked<'a, T>,
+}
+
+/// Read access to the data of an [`RwLock`]. Dropping it releases the lock.
+#[must_use = "if unused the lock is released at once"]
+pub struct RwLockReadGuard<'a, T: ?Sized>(sync::MappedRwLockReadGuard<'a, T>);
+
+/// Write access to the data of an [`RwLock`]. Dropping it releases the lock.
+#[must_use = "if unused the lock is released at once"]
+pub struct RwLockWriteGuard<'a, T: ?Sized> {
+    _section: Section<'a>,
+    held: sync::RwLockWriteGuard<'a, T>,
+}
+
+pub(super) struct Poison(AtomicBool);
+
+/// Poisons a lock if a panic begins while it exists. It is a guard's first field, and so it goes before the lock does.
+struct Section<'a>(Option<&'a Poison>);
+
+impl Poison {
+    fn is_set(&self) -> bool {
+        self.0.quietly(|flag| flag.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn check<V>(&self, value: V) -> LockResult<V> {
+        if self.is_set() { Err(PoisonError::new(value)) } else { Ok(value) }
+    }
+
+    fn begin(&self) -> Section<'_> {
+        Section((!dispatch::panicking()).then_some(self))
+    }
+}
+
+impl Drop for Section<'_> {
+    fn drop(&mut self) {
+        if let Some(poison) = self.0.filter(|_| dispatch::panicking()) {
+            poison.0.quietly(|flag| flag.store(true, Ordering::Relaxed));
+        }
+    }
+}
+
+impl<T: ?Sized> Mutex<T> {
+    /// Takes the lock, waiting for it as long as that takes. If it is poisoned, the guard is in the error.
+    #[track_caller]
+    pub fn lock(&self) -> LockResult<MutexGuard<'_, T>> {
+        self.guard(self.inner.take(Timeout::Never))
+    }
+
+    /// As [`lock`](Self::lock), if that need not wait.
+    #[track_caller]
+    pub fn try_lock(&self) -> TryLockResult<MutexGuard<'_, T>> {
+        Ok(self.guard(Some(self.inner.take(Timeout::Zero).ok_or(TryLockError::WouldBlock)?))?)
+    }
+
+    fn guard<'a>(&'a self, held: Locked<'a, T>) -> LockResult<MutexGuard<'a, T>> {
+        self.poison.check(MutexGuard { _section: self.poison.begin(), lock: self, held })
+    }
+}
+
+impl<T: ?Sized> RwLock<T> {
+    /// Takes the lock for reading. If it is poisoned, the guard is in the error.
+    #[track_caller]
+    pub fn read(&self) -> LockResult<RwLockReadGuard<'_, T>> {
+        self.poison.check(reader(self.inner.read()))
+    }
+
+    /// As [`read`](Self::read), if that need not wait.
+    #[track_caller]
+    pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<'_, T>> {
+        Ok(self.poison.check(reader(self.inner.try_read().ok_or(TryLockError::WouldBlock)?))?)
+    }
+
+    /// Takes the lock for writing. If it is poisoned, the guard is in the error.
+    #[track_caller]
+    pub fn write(&self) -> LockResult<RwLockWriteGuard<'_, T>> {
+        self.writer(self.inner.write())
+    }
+
+    /// As [`write`](Self::write), if that need not wait.
+    #[track_caller]
+    pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<'_, T>> {
+        Ok(self.writer(self.inner.try_write().ok_or(TryLockError::WouldBlock)?)?)
+    }
+
+    fn writer<'a>(&'a self, held: sync::RwLockWriteGuard<'a, T>) -> LockResult<RwLockWriteGuard<'a, T>> {
+        self.poison.check(RwLockWriteGuard { _section: self.poison.begin(), held })
+    }
+}
+
+/// A mapped guard is covariant in `T`, as std's is.
+fn reader<T: ?Sized>(guard: sync::RwLockReadGuard<'_, T>) -> RwLockReadGuard<'_, T> {
+    RwLockReadGuard(sync::RwLockReadGuard::map(guard, |data| data))
+}
+
+impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
+    /// Goes on as a reader, with no writer in between.
+    #[track_caller]
+    pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
+        reader(sync::RwLockWriteGuard::downgrade(guard.held))
+    }
+}
+
+macro_rules! lock {
+    ($lock:ident, $new:path, $peek:ident) => {
+        impl<T> $lock<T> {
+            /// A lock that is free.
+            pub const fn new(value: T) -> Self {
+                Self { poison: Poison(AtomicBool::new(false)), inner: $new(value) }
+            }
+
+            /// Consumes the lock and returns the value; in the error, if it is poisoned.
+            pub fn into_inner(self) -> LockResult<T> {
+                self.poison.check(self.inner.data.into_inner())
+            }
+        }
+
+        impl<T: ?Sized> $lock<T> {
+            /// The value, with no need to lock; in the error, if it is poisoned.
+            pub fn get_mut(&mut self) -> LockResult<&mut T> {
+                self.poison.check(self.inner.data.get_mut())
+            }
+
+            /// True if a thread has panicked while it could change the data.
+            #[track_caller]
+            pub fn is_poisoned(&self) -> bool {
+                self.poison.0.load(Ordering::Relaxed)
+            }
+
+            /// Says that the data is in order again.
+            #[track_caller]
+            pub fn clear_poison(&self) {
+                self.poison.0.store(false, Ordering::Relaxed);
+            }
+        }
+
+        impl<T: Default> Default for $lock<T> {
+            fn default() -> Self {
+                Self::new(T::default())
+            }
+        }
+
+        impl<T> From<T> for $lock<T> {
+            fn from(value: T) -> Self {
+                Self::new(value)
+            }
+        }
+
+        impl<T: ?Sized + fmt::Debug> fmt::Debug for $lock<T> {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                let mut fields = f.debug_struct(stringify!($lock));
+                // In a simulation the data may take steps while it prints, so the scheduler must know the holder.
+                match self.$peek() {
+                    Ok(data) => fields.field("data", &data),
+                    Err(TryLockError::Poisoned(error)) => fields.field("data", error.get_ref()),
+                    Err(TryLockError::WouldBlock) => fields.field("data", &format_args!("<locked>")),
+                };
+                fields.field("poisoned", &self.poison.is_set()).finish_non_exhaustive()
+            }
+        }
+
+        impl<T: ?Sized> UnwindSafe for $lock<T> {}
+        impl<T: ?Sized> RefUnwindSafe for $lock<T> {}
+    };
+}
+lock!(Mutex, Unobserved::new, try_lock);
+lock!(RwLock, sync::RwLock::new, try_read);
+
+macro_rules! guard {
+    ($guard:ident, $own:ident => $shared:expr $(, $unique:expr)?) => {
+        impl<T: ?Sized> Deref for $guard<'_, T> {
+            type Target = T;
+            fn deref(&$own) -> &T {
+                $shared
+            }
+        }
+
+        $(impl<T: ?Sized> DerefMut for $guard<'_, T> {
+            fn deref_mut(&mut $own) -> &mut T {
+                $unique
+            }
+        })?
+
+        impl<T: ?Sized + fmt::Debug> fmt::Debug for $guard<'_, T> {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                (**self).fmt(f)
+            }
+        }
+
+        impl<T: ?Sized + fmt::Display> fmt::Display for $guard<'_, T> {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                (**self).fmt(f)
+            }
+        }
+
+        impl<T: ?Sized> UnwindSafe for $guard<'_, T> {}
+        impl<T: ?Sized> RefUnwindSafe for $guard<'_, T> {}
+    };
+}
+const OWNED: &str = "a wait owns the guard";
+guard!(MutexGuard, self => self.held.as_ref().expect(OWNED), self.held.as_mut().expect(OWNED));
+guard!(RwLockReadGuard, self => &self.0);
+guard!(RwLockWriteGuard, self => &self.held, &mut self.held);

@@ -1,0 +1,86 @@
+//! The modules of std with std's own signatures, for code that was written against them.
+//!
+//! Write `labsim::std_like::` for `std::`, and change nothing else: threads need no name, locks are poisoned by a
+//! panic, and channels are `mpsc`. To keep labsim out of a release, choose in one place:
+//!
+//! ```
+//! #[cfg(test)]
+//! use labsim::std_like::{sync, thread, time};
+//! #[cfg(not(test))]
+//! use std::{sync, thread, time};
+//! ```
+//!
+//! Boundary: other signatures for the crate's own types. Takes no step of its own.
+
+mod channels;
+mod condvar;
+mod locks;
+mod once;
+
+#[doc(inline)]
+pub use crate::{thread_local, time};
+
+/// As `std::sync`.
+pub mod sync {
+    pub use std::sync::{Arc, LockResult, PoisonError, TryLockError, TryLockResult, Weak};
+
+    pub use super::condvar::Condvar;
+    pub use super::locks::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
+    pub use super::once::{Once, OnceState};
+    pub use crate::sync::{Barrier, BarrierWaitResult, LazyLock, OnceLock, WaitTimeoutResult, atomic};
+
+    /// As `std::sync::mpsc`.
+    pub mod mpsc {
+        pub use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
+
+        pub use crate::channel::{IntoIter, Iter, TryIter};
+        pub use crate::std_like::channels::{Receiver, Sender, SyncSender, channel, sync_channel};
+    }
+}
+
+/// As `std::hint`.
+pub mod hint {
+    pub use std::hint::{assert_unchecked, black_box, unreachable_unchecked};
+
+    /// Says that the thread polls. In a simulation it yields.
+    #[track_caller]
+    pub fn spin_loop() {
+        if crate::dispatch::is_simulated() { crate::thread::yield_now() } else { std::hint::spin_loop() }
+    }
+}
+
+/// As `std::thread`.
+pub mod thread {
+    use crate::thread::{self, Unnamed};
+    pub use crate::thread::{
+        AccessError, LocalKey, Result, ThreadId, available_parallelism, panicking, park, park_timeout, sleep, yield_now,
+    };
+
+    /// Starts a thread with a name, or with a stack of its own size.
+    pub type Builder = thread::BuilderOf<Unnamed>;
+    /// A thread that can be unparked.
+    pub type Thread = thread::Thread<Unnamed>;
+    /// Waits for a thread's end.
+    pub type JoinHandle<T> = thread::JoinHandle<T, Unnamed>;
+    /// Where scoped threads are spawned.
+    pub type Scope<'scope, 'env> = thread::Scope<'scope, 'env, Unnamed>;
+    /// Waits for a scoped thread's end.
+    pub type ScopedJoinHandle<'scope, T> = thread::ScopedJoinHandle<'scope, T, Unnamed>;
+
+    /// Starts a thread. Reports call it by its number: `#1` is the first one that a run spawns.
+    #[track_caller]
+    pub fn spawn<F: FnOnce() -> T + Send + 'static, T: Send + 'static>(body: F) -> JoinHandle<T> {
+        Builder::new().spawn(body).expect(crate::base::load::REFUSED)
+    }
+
+    /// Runs `body`, whose threads may borrow what the caller owns, and waits for all of them.
+    #[track_caller]
+    pub fn scope<'env, F: for<'scope> FnOnce(&'scope Scope<'scope, 'env>) -> T, T>(body: F) -> T {
+        thread::open_scope(body)
+    }
+
+    /// The calling thread.
+    pub fn current() -> Thread {
+        Thread::current()
+    }
+}

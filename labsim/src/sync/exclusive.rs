@@ -1,0 +1,98 @@
+//! Which simulated thread has a mutex.
+//!
+//! A thread that finds it taken waits in the scheduler. When it is woken it does not have the lock yet: it tries
+//! again, and another thread may have come first. Only a fair unlock keeps the lock for the thread that it wakes.
+//!
+//! Boundary: the state of a lock, without its data. One OS thread runs a simulation, so nothing here is contended.
+
+use std::panic::Location;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU32};
+
+use super::waiting::{Heir, Timeout, take, wait_in};
+use crate::base::ids::CallSite;
+use crate::base::unwinding::OnDrop;
+use crate::sim::{Core, Home, WaitList, Why};
+
+pub(super) struct Exclusive {
+    pub(super) home: Home,
+    waiters: WaitList,
+    /// How often its holder has taken it; 0 if it is free.
+    depth: AtomicU32,
+    heir: Heir,
+    /// It is a static, whose data is not yet reset for this run.
+    pub(super) is_stale: AtomicBool,
+}
+
+impl Exclusive {
+    pub(super) const fn new() -> Self {
+        Self {
+            home: Home::new(),
+            waiters: WaitList::new(),
+            depth: AtomicU32::new(0),
+            heir: Heir::none(),
+            is_stale: AtomicBool::new(false),
+        }
+    }
+
+    /// The lock's number in this run.
+    #[inline]
+    pub(super) fn serial(&self, core: &Core, place: CallSite) -> u32 {
+        self.home.enter(core, place, || {
+            self.waiters.clear();
+            self.depth.store(0, Relaxed);
+            self.heir.set(None);
+            self.is_stale.store(true, Relaxed);
+        })
+    }
+
+    pub(super) fn is_taken(&self) -> bool {
+        self.depth.load(Relaxed) > 0 || self.heir.is_awaited()
+    }
+
+    /// Takes the lock within `timeout`. Returns whether it did.
+    #[inline]
+    pub(super) fn take(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
+        let serial = self.serial(core, place);
+        let is_free =
+            take(core, serial, place, timeout, || !self.is_taken(), |until| self.wait(core, serial, place, until));
+        if is_free {
+            self.depth.store(1, Relaxed);
+            core.lock_taken(serial, place, false);
+        }
+        is_free
+    }
+
+    /// Takes the lock once more, if the running thread has it. Returns whether it did.
+    pub(super) fn take_again(&self, core: &Core, place: CallSite) -> bool {
+        let is_own = core.where_taken(self.serial(core, place)).is_some();
+        self.depth.fetch_add(is_own.into(), Relaxed);
+        is_own
+    }
+
+    #[cold]
+    fn wait(&self, core: &Core, serial: u32, place: CallSite, until: Option<u64>) {
+        if until.is_none() {
+            core.report_relock(serial, place);
+        }
+        let _over = OnDrop(|| self.heir.arrive(core));
+        wait_in(&self.waiters, core, Why::Lock(serial), place, until);
+    }
+
+    /// Returns where the lock was taken, if it is free now.
+    #[inline]
+    pub(super) fn release(&self, core: &Core, is_fair: bool) -> Option<CallSite> {
+        let depth = self.depth.load(Relaxed) - 1;
+        self.depth.store(depth, Relaxed);
+        if depth > 0 {
+            return None;
+        }
+        let taken = core.lock_released(self.serial(core, Location::caller()));
+        if is_fair {
+            self.heir.set(self.waiters.call_oldest(core));
+        } else if !self.waiters.is_empty() {
+            self.waiters.wake_one(core);
+        }
+        Some(taken)
+    }
+}

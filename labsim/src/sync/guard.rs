@@ -1,0 +1,282 @@
+//! The methods that all locks have in common, and all guards.
+//!
+//! A guard has the fields `lock` and `held`. `held` is empty while the lock is released for a moment.
+//!
+//! Boundary: the interface of parking_lot, written once. What a call does is in `hold.rs`.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+
+use super::hold::MappedGuard;
+
+pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";
+
+/// A lock owns a value, which lies in the parking_lot lock at this path.
+macro_rules! owns_value {
+    ($lock:ident, $($data:ident).+) => {
+        impl<T: ?Sized> $lock<T> {
+            /// The value, with no need to lock: there is no other reference to the lock.
+            pub fn get_mut(&mut self) -> &mut T {
+                self.$($data).+.get_mut()
+            }
+
+            /// The address of the value.
+            pub fn data_ptr(&self) -> *mut T {
+                self.$($data).+.data_ptr()
+            }
+        }
+
+        impl<T> $lock<T> {
+            /// Consumes the lock and returns the value.
+            pub fn into_inner(self) -> T {
+                self.$($data).+.into_inner()
+            }
+        }
+
+        impl<T: Default> Default for $lock<T> {
+            fn default() -> Self {
+                Self::new(T::default())
+            }
+        }
+
+        impl<T> From<T> for $lock<T> {
+            fn from(value: T) -> Self {
+                Self::new(value)
+            }
+        }
+
+        impl<T: ?Sized + std::fmt::Debug> std::fmt::Debug for $lock<T> {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                self.$($data).+.fmt(f)
+            }
+        }
+    };
+}
+pub(super) use owns_value;
+
+/// The four ways to take a lock, by a method that takes a time-out.
+macro_rules! ways_to_take {
+    ($(#[$doc:meta])* $take:ident -> $guard:ident: $wait:ident, $try:ident, $for:ident, $until:ident) => {
+        $(#[$doc])*
+        #[inline]
+        #[track_caller]
+        pub fn $wait(&self) -> $guard<'_, T> {
+            $guard { lock: self, held: Some(self.$take(Timeout::Never).expect(ENDLESS)) }
+        }
+
+        #[doc = concat!("As [`Self::", stringify!($wait), "`], if that need not wait.")]
+        #[track_caller]
+        pub fn $try(&self) -> Option<$guard<'_, T>> {
+            Some($guard { lock: self, held: Some(self.$take(Timeout::Zero)?) })
+        }
+
+        #[doc = concat!("As [`Self::", stringify!($wait), "`], but waits for `timeout` at most.")]
+        #[track_caller]
+        pub fn $for(&self, timeout: Duration) -> Option<$guard<'_, T>> {
+            Some($guard { lock: self, held: Some(self.$take(Timeout::After(timeout))?) })
+        }
+
+        #[doc = concat!("As [`Self::", stringify!($wait), "`], but waits until `deadline` at most.")]
+        #[track_caller]
+        pub fn $until(&self, deadline: Instant) -> Option<$guard<'_, T>> {
+            Some($guard { lock: self, held: Some(self.$take(Timeout::at(deadline))?) })
+        }
+    };
+}
+pub(super) use ways_to_take;
+
+/// The ways to release the lock of a guard. `$take` takes it again.
+macro_rules! ways_to_release {
+    ($guard:ident, $name:ident -> $lock:ident, $take:ident) => {
+        impl<'a, T: ?Sized> $guard<'a, T> {
+            /// The lock that the guard belongs to.
+            pub fn $name(guard: &Self) -> &'a $lock<T> {
+                guard.lock
+            }
+
+            /// Releases the lock to the thread that has waited longest.
+            pub fn unlock_fair(mut guard: Self) {
+                let MappedGuard { data, mut hold } = guard.held.take().expect(HELD);
+                guard.lock.end_section(&data);
+                parking_lot::$guard::unlock_fair(data);
+                hold.unlock(true);
+            }
+
+            /// Releases the lock while `f` runs.
+            #[track_caller]
+            pub fn unlocked<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
+                Self::released_by(guard, drop, f)
+            }
+
+            /// As [`unlocked`](Self::unlocked), with a fair unlock.
+            #[track_caller]
+            pub fn unlocked_fair<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
+                Self::released_by(guard, Self::unlock_fair, f)
+            }
+
+            /// Lets a waiting thread have the lock, if there is one, and takes it again.
+            #[track_caller]
+            pub fn bump(guard: &mut Self) {
+                Self::unlocked_fair(guard, || {});
+            }
+
+            #[track_caller]
+            fn released_by<U>(guard: &mut Self, release: fn(Self), f: impl FnOnce() -> U) -> U {
+                release(Self { lock: guard.lock, held: guard.held.take() });
+                let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(f));
+                guard.held = guard.lock.$take(Timeout::Never);
+                result.unwrap_or_else(|payload| std::panic::resume_unwind(payload))
+            }
+        }
+    };
+}
+pub(super) use ways_to_release;
+
+/// The ways to make a `$mapped` of a `$guard`, which has the functions `parts` and `of_parts`.
+macro_rules! ways_to_map {
+    ($guard:ident -> $mapped:ident $(, $mut:tt)?) => {
+        impl<'a, T: ?Sized> $guard<'a, T> {
+            /// A guard for the part of the data that `f` returns.
+            pub fn map<U: ?Sized, F: FnOnce(&$($mut)? T) -> &$($mut)? U>(guard: Self, f: F) -> $mapped<'a, U> {
+                let (_, MappedGuard { hold, data }) = Self::parts(guard);
+                MappedGuard { data: parking_lot::$guard::map(data, f), hold }
+            }
+
+            /// As [`map`](Self::map). If there is no such part, the guard comes back as the error.
+            pub fn try_map<U: ?Sized, F>(guard: Self, f: F) -> Result<$mapped<'a, U>, Self>
+            where
+                F: FnOnce(&$($mut)? T) -> Option<&$($mut)? U>,
+            {
+                let (rest, MappedGuard { hold, data }) = Self::parts(guard);
+                match parking_lot::$guard::try_map(data, f) {
+                    Ok(data) => Ok(MappedGuard { data, hold }),
+                    Err(data) => Err(Self::of_parts(rest, MappedGuard { data, hold })),
+                }
+            }
+
+            /// As [`try_map`](Self::try_map), with the error of `f`.
+            pub fn try_map_or_err<U: ?Sized, F, E>(guard: Self, f: F) -> Result<$mapped<'a, U>, (Self, E)>
+            where
+                F: FnOnce(&$($mut)? T) -> Result<&$($mut)? U, E>,
+            {
+                let mut error = None;
+                let mapped = Self::try_map(guard, |data| f(data).map_err(|found| error = Some(found)).ok());
+                mapped.map_err(|guard| (guard, error.expect("only an error leaves no part")))
+            }
+        }
+    };
+}
+pub(super) use ways_to_map;
+
+/// Defines `$mapped`, and the ways to it.
+macro_rules! mapped_guard {
+    ($lock:ident, $guard:ident -> $mapped:ident $(, $mut:tt)?) => {
+        #[doc = concat!("A [`", stringify!($guard), "`] for a part of the data.")]
+        pub type $mapped<'a, T> = MappedGuard<'a, parking_lot::$mapped<'a, T>>;
+
+        impl<'a, T: ?Sized> $guard<'a, T> {
+            fn parts(mut guard: Self) -> (&'a $lock<T>, MappedGuard<'a, parking_lot::$guard<'a, T>>) {
+                assert!(!guard.lock.is_observed(), "the guard of an observed lock cannot be mapped; pass a reference");
+                (guard.lock, guard.held.take().expect(HELD))
+            }
+
+            fn of_parts(lock: &'a $lock<T>, held: MappedGuard<'a, parking_lot::$guard<'a, T>>) -> Self {
+                Self { lock, held: Some(held) }
+            }
+        }
+
+        impl<T: ?Sized> $mapped<'_, T> {
+            /// Releases the lock to the thread that has waited longest.
+            pub fn unlock_fair(guard: Self) {
+                let MappedGuard { data, mut hold } = guard;
+                parking_lot::$mapped::unlock_fair(data);
+                hold.unlock(true);
+            }
+        }
+
+        super::guard::ways_to_map!($guard -> $mapped $(, $mut)?);
+        super::guard::ways_to_map!($mapped -> $mapped $(, $mut)?);
+    };
+}
+pub(super) use mapped_guard;
+
+/// A guard prints as its data does, and dereferences to it.
+macro_rules! gives_access {
+    ($guard:ident) => {
+        impl<T: ?Sized> std::ops::Deref for $guard<'_, T> {
+            type Target = T;
+            #[inline]
+            fn deref(&self) -> &T {
+                &self.held.as_ref().expect(HELD).data
+            }
+        }
+
+        impl<T: ?Sized + std::fmt::Debug> std::fmt::Debug for $guard<'_, T> {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                (**self).fmt(f)
+            }
+        }
+
+        impl<T: ?Sized + std::fmt::Display> std::fmt::Display for $guard<'_, T> {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                (**self).fmt(f)
+            }
+        }
+    };
+    ($guard:ident, mut) => {
+        gives_access!($guard);
+
+        impl<T: ?Sized> std::ops::DerefMut for $guard<'_, T> {
+            #[inline]
+            fn deref_mut(&mut self) -> &mut T {
+                &mut self.held.as_mut().expect(HELD).data
+            }
+        }
+    };
+}
+pub(super) use gives_access;
+
+/// What a guard tells its lock. Only a `Mutex` can have an observer.
+pub(super) trait Observable<T: ?Sized> {
+    fn is_observed(&self) -> bool {
+        false
+    }
+
+    /// The lock is about to be released.
+    fn end_section(&self, _data: &T) {}
+}
+
+impl<D> MappedGuard<'_, D> {
+    pub(super) fn parts(guard: Self) -> ((), Self) {
+        ((), guard)
+    }
+
+    pub(super) fn of_parts((): (), guard: Self) -> Self {
+        guard
+    }
+}
+
+impl<D: Deref> Deref for MappedGuard<'_, D> {
+    type Target = D::Target;
+    fn deref(&self) -> &D::Target {
+        &self.data
+    }
+}
+
+impl<D: DerefMut> DerefMut for MappedGuard<'_, D> {
+    fn deref_mut(&mut self) -> &mut D::Target {
+        &mut self.data
+    }
+}
+
+impl<D: fmt::Debug> fmt::Debug for MappedGuard<'_, D> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.data.fmt(f)
+    }
+}
+
+impl<D: fmt::Display> fmt::Display for MappedGuard<'_, D> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.data.fmt(f)
+    }
+}

@@ -1,0 +1,205 @@
+//! Taking and releasing a lock of any kind, in any world.
+//!
+//! The data lies in a lock of parking_lot in every world. A simulated thread first gets a [`Hold`] from the simulation,
+//! and then finds parking_lot's lock free. So the simulation decides which thread gets a lock, and parking_lot provides
+//! the memory safety.
+//!
+//! Boundary: the points around a lock. Which thread gets it is decided in `exclusive.rs` and `shared.rs`.
+
+use std::panic::Location;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use super::anew::CANNOT_RESET;
+use super::exclusive::Exclusive;
+use super::shared::{Access, Shared};
+use super::waiting::Timeout;
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::sim::{self, Core, Home, Point};
+use crate::{dispatch, real};
+
+pub(super) const ENDLESS: &str = "a wait without a time-out ends with the lock";
+pub(super) const FREE: &str =
+    "a lock in a static is held by an OS thread, or by a thread that an earlier run has leaked";
+
+/// A lock, and the way in which it is wanted.
+#[derive(Clone, Copy)]
+pub(super) enum Wanted<'a> {
+    Plain(&'a Exclusive),
+    Fair(&'a Exclusive),
+    Reentrant(&'a Exclusive),
+    Shared(&'a Shared, Access),
+}
+
+/// What a simulated thread holds of a lock; on OS threads, nothing. Dropping it releases that.
+pub(super) struct Hold<'a>(Option<Wanted<'a>>);
+
+/// A guard that gives access to a part of a lock's data. Dropping it releases the lock.
+#[must_use = "if unused the lock is released at once"]
+pub struct MappedGuard<'a, D> {
+    /// parking_lot's guard. It is dropped first: another thread may run when `hold` is.
+    pub(super) data: D,
+    pub(super) hold: Hold<'a>,
+}
+
+impl<'a> Wanted<'a> {
+    /// Takes the lock within `timeout`. `lock` takes parking_lot's: at once, or within a time. `reset` gives the data
+    /// of a static its first value back, and returns whether it could.
+    #[inline]
+    #[track_caller]
+    pub(super) fn take<D>(
+        self,
+        timeout: Timeout,
+        lock: impl Fn(Option<Duration>) -> Option<D>,
+        reset: &dyn Fn() -> bool,
+    ) -> Option<MappedGuard<'a, D>> {
+        let mode = mode();
+        if mode == Mode::Simulated {
+            let hold = self.take_simulated(Location::caller(), timeout, reset)?;
+            return Some(MappedGuard { data: lock(None).expect(FREE), hold });
+        }
+        self.parts().0.outside();
+        let within = (timeout != Timeout::Zero).then(|| timeout.in_machine_time());
+        let data = if mode == Mode::Outside { lock(within) } else { take_real(|| lock(within)) };
+        Some(MappedGuard { data: data?, hold: Hold(None) })
+    }
+
+    #[inline]
+    fn parts(self) -> (&'a Home, &'a AtomicBool) {
+        match self {
+            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => (&lock.home, &lock.is_stale),
+            Self::Shared(lock, _) => (&lock.home, &lock.is_stale),
+        }
+    }
+
+    fn take_simulated(self, place: CallSite, timeout: Timeout, reset: &dyn Fn() -> bool) -> Option<Hold<'a>> {
+        sim::with(|core| {
+            if timeout != Timeout::Never {
+                core.tries_lock();
+            }
+            core.point_of(Point::Lock, place);
+            let hold = self.acquire(core, place, timeout)?;
+            let is_stale = self.parts().1;
+            if is_stale.load(Ordering::Relaxed) {
+                is_stale.store(false, Ordering::Relaxed);
+                if !reset() {
+                    core.fail(FailureKind::OutsideWorld, CANNOT_RESET.to_owned(), Some(place));
+                    core.stop_here(place);
+                }
+            }
+            core.point_with_lock(place);
+            Some(hold)
+        })
+    }
+
+    /// Takes the simulation's lock, without a point.
+    #[inline]
+    pub(super) fn acquire(self, core: &Core, place: CallSite, timeout: Timeout) -> Option<Hold<'a>> {
+        let is_taken = match self {
+            Self::Reentrant(lock) if lock.take_again(core, place) => return Some(Hold(Some(self))),
+            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => lock.take(core, place, timeout),
+            Self::Shared(lock, access) => lock.take(core, place, access, timeout),
+        };
+        let hold = is_taken.then(|| Hold(Some(self)))?;
+        if timeout == Timeout::Never {
+            core.check_order(place); // A thread that gives up in time blocks no other for ever.
+        }
+        Some(hold)
+    }
+
+    /// True if the lock's holders keep out what is wanted. `outside` answers for OS threads.
+    #[track_caller]
+    pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
+        let place = Location::caller();
+        dispatch::in_simulation(Core::tries_lock);
+        dispatch::step(place);
+        let simulated = |core: &Core| {
+            self.parts().0.is_in(core)
+                && match self {
+                    Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => lock.is_taken(),
+                    Self::Shared(lock, access) => lock.excludes(access),
+                }
+        };
+        dispatch::in_simulation(simulated).unwrap_or_else(outside)
+    }
+}
+
+fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
+    loop {
+        real::check();
+        let Some(data) = lock() else { return real::stay(None) };
+        // While this thread waited it may have been paused: then others shall have the lock. Or it may have died.
+        if !real::is_paused() {
+            real::check_alive();
+            return Some(data);
+        }
+    }
+}
+
+impl Hold<'_> {
+    /// Releases the lock without a point. Returns where it was taken, if other threads can notice.
+    #[inline]
+    pub(super) fn release(&mut self, core: &Core, is_fair: bool) -> Option<CallSite> {
+        match self.0.take()? {
+            Wanted::Plain(lock) | Wanted::Reentrant(lock) => lock.release(core, is_fair),
+            Wanted::Fair(lock) => lock.release(core, true),
+            Wanted::Shared(lock, access) => Some(lock.release(core, access, is_fair)),
+        }
+    }
+
+    pub(super) fn unlock(&mut self, is_fair: bool) {
+        dispatch::in_simulation(|core| {
+            if let Some(place) = self.release(core, is_fair) {
+                core.settle_observed(place);
+                core.point(place);
+            }
+        });
+    }
+
+    /// Returns whether the upgradable reader may write now. Always true on OS threads, where parking_lot decides.
+    pub(super) fn upgrade(&mut self, place: CallSite, timeout: Timeout) -> bool {
+        let Some(Wanted::Shared(lock, access)) = &mut self.0 else { return true };
+        sim::with(|core| {
+            core.tries_lock();
+            core.point_of(Point::Lock, place);
+            lock.upgrade(core, place, timeout).then(|| *access = Access::Write).is_some()
+        })
+    }
+
+    pub(super) fn downgrade(&mut self, to: Access) {
+        if let Some(Wanted::Shared(lock, access)) = &mut self.0 {
+            sim::with(|core| lock.change(core, std::mem::replace(access, to), to));
+        }
+    }
+}
+
+impl Drop for Hold<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        if self.0.is_some() {
+            self.unlock(false);
+        }
+    }
+}
+
+/// Where the locks that the calling thread holds were taken, first one first. Always empty on OS
+/// threads, where they are not tracked.
+pub fn locks_held() -> Vec<&'static Location<'static>> {
+    match mode() {
+        Mode::Simulated => sim::with(Core::locks_held),
+        Mode::Real | Mode::Outside => Vec::new(),
+    }
+}
+
+/// Fails the run if the calling thread holds a lock where it is about to wait
+/// for another thread. `doing` completes the sentence "thread `x` .. while it holds
+/// a lock". Notices nothing on OS threads.
+#[track_caller]
+pub fn assert_no_lock_held(doing: &str) {
+    let place = Location::caller();
+    if mode() == Mode::Simulated {
+        sim::with(|core| core.no_lock_held(doing, place));
+    }
+}

@@ -1,0 +1,246 @@
+//! Values that are made once.
+//!
+//! Boundary: keeps the value. Which thread makes it is decided in `once.rs`.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::panic::Location;
+
+use parking_lot::OnceState;
+
+use super::anew::PerRun;
+use super::once::Progress;
+
+/// A value that is made once, as `std::sync::OnceLock`.
+///
+/// ```
+/// use labsim::sync::{Arc, OnceLock};
+/// use labsim::{Config, simulate, thread, time::Duration};
+/// let outcome = simulate(Config::seed(1), || {
+///     let leader = Arc::new(OnceLock::new());
+///     let theirs = Arc::clone(&leader);
+///     let slow = thread::spawn("slow", move || {
+///         *theirs.get_or_init(|| {
+///             thread::sleep(Duration::from_millis(5));
+///             "S1"
+///         })
+///     });
+///     thread::sleep(Duration::from_millis(1));
+///     (*leader.get_or_init(|| "S2"), slow.join().unwrap(), leader.set("S3"))
+/// });
+/// assert_eq!(outcome.result.unwrap(), ("S1", "S1", Err("S3")));
+/// ```
+pub struct OnceLock<T>(PerRun<Slot<T>>);
+
+struct Slot<T> {
+    progress: Progress,
+    value: std::sync::OnceLock<T>,
+}
+
+impl<T> Slot<T> {
+    const fn new() -> Self {
+        Self { progress: Progress::new(OnceState::New), value: std::sync::OnceLock::new() }
+    }
+
+    fn made(&self) -> &T {
+        self.value.get().expect("an initialiser has returned")
+    }
+
+    #[track_caller]
+    fn init(&self, make: impl FnOnce(OnceState) -> T) -> &T {
+        let store = |found| assert!(self.value.set(make(found)).is_ok(), "two initialisers ran at once");
+        self.progress.run(true, Location::caller(), store);
+        self.made()
+    }
+}
+
+impl<T> OnceLock<T> {
+    /// No value yet.
+    pub const fn new() -> Self {
+        Self(PerRun::new(Slot::new()))
+    }
+
+    /// The value, if it has been made. Does not wait.
+    #[track_caller]
+    pub fn get(&self) -> Option<&T> {
+        self.slot().progress.state().done().then(|| self.slot().made())
+    }
+
+    /// Waits until there is a value.
+    #[track_caller]
+    pub fn wait(&self) -> &T {
+        self.slot().progress.wait(true);
+        self.slot().made()
+    }
+
+    /// Makes `value` the value, waiting for an initialiser that runs.
+    ///
+    /// # Errors
+    ///
+    /// Returns `value` if there is a value already.
+    #[track_caller]
+    pub fn set(&self, value: T) -> Result<(), T> {
+        let mut value = Some(value);
+        self.get_or_init(|| value.take().expect("an initialiser runs once"));
+        value.map_or(Ok(()), Err)
+    }
+
+    /// The value; if there is none, `make` makes it. If another thread is making
+    /// it, waits for that.
+    ///
+    /// If `make` panics there is still no value, and the next caller makes it. The
+    /// same holds if its node crashes. A simulated `make` that needs the value
+    /// itself is reported at once as a deadlock.
+    #[track_caller]
+    pub fn get_or_init(&self, make: impl FnOnce() -> T) -> &T {
+        self.slot().init(|_| make())
+    }
+
+    /// The value, with no need to wait: there is no other reference to the lock.
+    pub fn get_mut(&mut self) -> Option<&mut T> {
+        self.0.state.value.get_mut()
+    }
+
+    /// Takes the value out, so that it can be made again.
+    pub fn take(&mut self) -> Option<T> {
+        std::mem::take(self).into_inner()
+    }
+
+    /// Consumes the lock and returns the value.
+    pub fn into_inner(self) -> Option<T> {
+        self.0.state.value.into_inner()
+    }
+
+    fn slot(&self) -> &Slot<T> {
+        self.0.get(Slot::new)
+    }
+}
+
+impl<T> Default for OnceLock<T> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<T> From<T> for OnceLock<T> {
+    /// The value is there from the start.
+    fn from(value: T) -> Self {
+        Self(PerRun::new(Slot { progress: Progress::new(OnceState::Done), value: value.into() }))
+    }
+}
+
+impl<T: Clone> Clone for OnceLock<T> {
+    fn clone(&self) -> Self {
+        self.get().cloned().map_or_else(Self::new, Self::from)
+    }
+}
+
+impl<T: PartialEq> PartialEq for OnceLock<T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.get() == other.get()
+    }
+}
+
+impl<T: Eq> Eq for OnceLock<T> {}
+
+impl<T: fmt::Debug> fmt::Debug for OnceLock<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.slot().value.fmt(f)
+    }
+}
+
+/// A value that is made when it is first used, as `std::sync::LazyLock`.
+///
+/// In a static it is made once for each run, so `F` is `Fn`. Like any static's, that value is never dropped.
+///
+/// ```
+/// use labsim::sync::{LazyLock, Mutex};
+/// static NAMES: LazyLock<Mutex<Vec<&str>>> = LazyLock::new(Mutex::default);
+/// # if cfg!(target_os = "linux") {
+/// labsim::check(|| {
+///     NAMES.lock().push("first");
+///     assert_eq!(NAMES.lock().len(), 1);
+/// });
+/// # }
+/// ```
+pub struct LazyLock<T, F = fn() -> T> {
+    value: OnceLock<T>,
+    make: F,
+}
+
+impl<T, F: Fn() -> T> LazyLock<T, F> {
+    /// No value yet.
+    pub const fn new(make: F) -> Self {
+        Self { value: OnceLock::new(), make }
+    }
+
+    /// The value, which is made if there is none.
+    ///
+    /// # Panics
+    ///
+    /// If `make` panics, or has panicked before.
+    #[track_caller]
+    pub fn force(lazy: &Self) -> &T {
+        lazy.value.slot().init(|found| {
+            assert!(!found.poisoned(), "LazyLock instance has previously been poisoned");
+            (lazy.make)()
+        })
+    }
+
+    /// As [`force`](Self::force), to change the value.
+    #[track_caller]
+    pub fn force_mut(lazy: &mut Self) -> &mut T {
+        Self::force(lazy);
+        lazy.value.get_mut().expect("it was made just now")
+    }
+
+    /// The value, if it has been made.
+    #[track_caller]
+    pub fn get(lazy: &Self) -> Option<&T> {
+        lazy.value.get()
+    }
+
+    /// As [`get`](Self::get), to change the value.
+    pub fn get_mut(lazy: &mut Self) -> Option<&mut T> {
+        lazy.value.get_mut()
+    }
+}
+
+impl<T, F: Fn() -> T> Deref for LazyLock<T, F> {
+    type Target = T;
+    #[track_caller]
+    fn deref(&self) -> &T {
+        Self::force(self)
+    }
+}
+
+impl<T, F: Fn() -> T> DerefMut for LazyLock<T, F> {
+    #[track_caller]
+    fn deref_mut(&mut self) -> &mut T {
+        Self::force_mut(self)
+    }
+}
+
+impl<T: Default> Default for LazyLock<T> {
+    fn default() -> Self {
+        Self::new(T::default)
+    }
+}
+
+impl<T: fmt::Debug, F> fmt::Debug for LazyLock<T, F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.value.slot().value.get() {
+            Some(value) => f.debug_tuple("LazyLock").field(value).finish(),
+            None => f.write_str("LazyLock(<uninit>)"),
+        }
+    }
+}
+
+/// Declares statics as the crate `lazy_static` does. Each is a [`LazyLock`](crate::sync::LazyLock).
+#[macro_export]
+macro_rules! lazy_static {
+    ($($(#[$attribute:meta])* $visibility:vis static ref $name:ident: $type:ty = $value:expr;)*) => {$(
+        $(#[$attribute])*
+        $visibility static $name: $crate::sync::LazyLock<$type> = $crate::sync::LazyLock::new(|| $value);
+    )*};
+}

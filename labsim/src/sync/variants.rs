@@ -1,0 +1,88 @@
+//! The fair mutex and the reentrant one.
+//!
+//! Boundary: their interfaces. Which thread gets one is decided in `exclusive.rs`.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use super::anew::{is_unused, reset_data};
+use super::exclusive::Exclusive;
+use super::guard::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::hold::{ENDLESS, MappedGuard, Wanted};
+use super::waiting::Timeout;
+use crate::dispatch;
+use crate::time::Instant;
+
+macro_rules! mutex {
+    ($(#[$doc:meta])* $lock:ident, $guard:ident, $wanted:ident, $reset:ident) => {
+        $(#[$doc])*
+        pub struct $lock<T: ?Sized> {
+            state: Exclusive,
+            data: parking_lot::$lock<T>,
+        }
+
+        #[doc = concat!("Access to the data of a [`", stringify!($lock), "`]. Dropping it releases the lock.")]
+        #[must_use = "if unused the lock is released at once"]
+        pub struct $guard<'a, T: ?Sized> {
+            lock: &'a $lock<T>,
+            held: Option<MappedGuard<'a, parking_lot::$guard<'a, T>>>,
+        }
+
+        impl<T> $lock<T> {
+            /// A lock that is free.
+            pub const fn new(value: T) -> Self {
+                Self { state: Exclusive::new(), data: parking_lot::$lock::new(value) }
+            }
+        }
+
+        impl<T: ?Sized> $lock<T> {
+            ways_to_take! {
+                /// Takes the lock, waiting for it as long as that takes.
+                take -> $guard: lock, try_lock, try_lock_for, try_lock_until
+            }
+
+            /// True if a thread holds the lock at this moment.
+            #[track_caller]
+            pub fn is_locked(&self) -> bool {
+                Wanted::$wanted(&self.state).is_taken(|| self.data.is_locked())
+            }
+
+            #[track_caller]
+            fn take(&self, timeout: Timeout) -> Option<MappedGuard<'_, parking_lot::$guard<'_, T>>> {
+                let Self { state, data } = self;
+                let lock = |time: Option<Duration>| time.map_or_else(|| data.try_lock(), |time| data.try_lock_for(time));
+                Wanted::$wanted(state).take(timeout, lock, &|| $reset(data.try_lock()))
+            }
+        }
+
+        impl<T: ?Sized> Observable<T> for $lock<T> {}
+
+        owns_value!($lock, data);
+    };
+}
+
+mutex! {
+    /// A lock that threads get in the order in which they came, as `parking_lot::FairMutex`.
+    FairMutex, FairMutexGuard, Fair, reset_data
+}
+gives_access!(FairMutexGuard, mut);
+ways_to_release!(FairMutexGuard, mutex -> FairMutex, take);
+mapped_guard!(FairMutex, FairMutexGuard -> MappedFairMutexGuard, mut);
+
+mutex! {
+    /// A lock that its holder may take again, as `parking_lot::ReentrantMutex`.
+    ReentrantMutex, ReentrantMutexGuard, Reentrant, is_unused
+}
+gives_access!(ReentrantMutexGuard);
+ways_to_release!(ReentrantMutexGuard, remutex -> ReentrantMutex, take);
+mapped_guard!(ReentrantMutex, ReentrantMutexGuard -> MappedReentrantMutexGuard);
+
+impl<T: ?Sized> ReentrantMutex<T> {
+    /// True if the calling thread holds the lock.
+    #[track_caller]
+    pub fn is_owned_by_current_thread(&self) -> bool {
+        let place = Location::caller();
+        dispatch::in_simulation(|core| core.where_taken(self.state.serial(core, place)).is_some())
+            .unwrap_or_else(|| self.data.is_owned_by_current_thread())
+    }
+}

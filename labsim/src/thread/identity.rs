@@ -1,0 +1,140 @@
+//! A thread as others know it: its name, its id, and its parking token.
+//!
+//! Boundary: names threads. How they start and end is in `start.rs`.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::marker::PhantomData;
+use std::panic::{Location, RefUnwindSafe, UnwindSafe};
+
+use crate::base::mode::{Mode, mode};
+use crate::real;
+use crate::sim::{self, ThreadKey};
+
+/// Marks the types of [`thread`](crate::thread), where each thread has a name.
+#[derive(Clone, Copy, Debug)]
+pub struct Named;
+
+/// Marks the types of [`std_like::thread`](crate::std_like::thread), where a name is optional.
+#[derive(Clone, Copy, Debug)]
+pub struct Unnamed;
+
+/// A thread that can be unparked.
+#[derive(Clone, Debug)]
+pub struct Thread<N = Named> {
+    pub(super) handle: Handle,
+    /// Empty if it has none.
+    name: Cow<'static, str>,
+    naming: PhantomData<N>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Handle {
+    Simulated(ThreadKey),
+    Real(real::Parker, std::thread::ThreadId),
+    Outside(std::thread::Thread),
+    /// It was not started: its node was down, or the caller was dying.
+    Never,
+}
+
+/// Tells a thread from the others of its world. A seed gives the same ids in each run.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct ThreadId(Id);
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Id {
+    Simulated(u32),
+    Machine(std::thread::ThreadId),
+}
+
+impl fmt::Debug for ThreadId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Id::Simulated(serial) => write!(f, "ThreadId({serial})"),
+            Id::Machine(id) => id.fmt(f),
+        }
+    }
+}
+
+/// The calling thread.
+pub fn current() -> Thread {
+    Thread::current()
+}
+
+impl Thread {
+    /// The name it was spawned with.
+    pub fn name(&self) -> &str {
+        if self.name.is_empty() { "unnamed" } else { &self.name }
+    }
+}
+
+impl Thread<Unnamed> {
+    /// The name it was spawned with, if any.
+    pub fn name(&self) -> Option<&str> {
+        Some(&*self.name).filter(|name| !name.is_empty())
+    }
+}
+
+impl<N> Thread<N> {
+    pub(super) fn new(handle: Handle, name: Cow<'static, str>) -> Self {
+        Self { handle, name, naming: PhantomData }
+    }
+
+    pub(crate) fn current() -> Self {
+        if mode() == Mode::Simulated {
+            return sim::with(|core| Self::new(Handle::Simulated(core.current_key()), core.given_name()));
+        }
+        let own = std::thread::current();
+        let name = own.name().unwrap_or_default().to_owned().into();
+        Self::new(
+            if mode() == Mode::Real { Handle::Real(real::parker(), own.id()) } else { Handle::Outside(own) },
+            name,
+        )
+    }
+
+    /// Its id.
+    pub fn id(&self) -> ThreadId {
+        ThreadId(match &self.handle {
+            Handle::Simulated(key) => Id::Simulated(key.serial),
+            Handle::Real(_, id) => Id::Machine(*id),
+            Handle::Outside(thread) => Id::Machine(thread.id()),
+            Handle::Never => Id::Simulated(0),
+        })
+    }
+
+    /// Ends the thread's [`park`], or lets its next one return at once.
+    #[track_caller]
+    pub fn unpark(&self) {
+        let place = Location::caller();
+        match &self.handle {
+            Handle::Simulated(key) => sim::inside(place, |core| {
+                if !core.is_muted(place) {
+                    core.unpark(*key);
+                    core.point(place);
+                }
+            }),
+            Handle::Never => {}
+            Handle::Real(parker, _) => {
+                assert_outside();
+                real::check();
+                parker.unpark();
+            }
+            Handle::Outside(thread) => {
+                assert_outside();
+                thread.unpark();
+            }
+        }
+    }
+}
+
+impl<N> UnwindSafe for Thread<N> {}
+impl<N> RefUnwindSafe for Thread<N> {}
+
+/// A simulated thread cannot wait for an OS thread.
+#[track_caller]
+pub(super) fn assert_outside() {
+    assert!(
+        mode() != Mode::Simulated,
+        "a thread from outside of this simulation was joined or unparked in it; spawn it inside"
+    );
+}

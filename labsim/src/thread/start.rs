@@ -1,0 +1,245 @@
+//! How a thread is started in each world, and how its end is waited for.
+//!
+//! Boundary: one thread and its result. Scopes are in `scope.rs`.
+
+use std::any::Any;
+use std::borrow::Cow;
+use std::io;
+use std::marker::PhantomData;
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use super::identity::{Handle, Named, Thread, assert_outside};
+use crate::base::clock::nanos;
+use crate::base::ids::{CallSite, Down, Life};
+use crate::base::mode::{Mode, mode};
+use crate::sim::{self, NewThread, ThreadKey};
+use crate::sync::opaque;
+use crate::{dispatch, real};
+
+/// What [`JoinHandle::join`] returns: the thread's value, or what ended it.
+pub type Result<T> = std::thread::Result<T>;
+
+/// The name and the stack of a thread that is yet to be started, as `std::thread::Builder`.
+#[derive(Debug)]
+#[must_use = "it starts no thread by itself"]
+pub struct Builder<N = Named> {
+    name: Cow<'static, str>,
+    stack_bytes: usize,
+    naming: PhantomData<N>,
+}
+
+impl<N> Default for Builder<N> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<N> Builder<N> {
+    /// A thread without a name. Reports call it by its number: `#1` is the first one that a run spawns.
+    pub fn new() -> Self {
+        Self::named("")
+    }
+
+    pub(crate) fn named(name: impl Into<Cow<'static, str>>) -> Self {
+        Self { name: name.into(), stack_bytes: 0, naming: PhantomData }
+    }
+
+    /// Gives it a name.
+    pub fn name(self, name: String) -> Self {
+        Self { name: name.into(), ..self }
+    }
+
+    /// Gives it a stack of this many bytes at least.
+    pub fn stack_size(self, stack_bytes: usize) -> Self {
+        Self { stack_bytes, ..self }
+    }
+
+    /// Starts it on the caller's node.
+    ///
+    /// # Errors
+    ///
+    /// If the operating system refuses. In a world that fails the run instead.
+    ///
+    /// # Panics
+    ///
+    /// If the name contains a zero byte.
+    #[track_caller]
+    pub fn spawn<F, T>(self, body: F) -> io::Result<JoinHandle<T, N>>
+    where
+        F: FnOnce() -> T + Send + 'static,
+        T: Send + 'static,
+    {
+        assert!(!self.name.contains('\0'), "thread name may not contain interior null bytes");
+        self.start(Ok(dispatch::life()), Duration::ZERO, Location::caller(), boxed(body))
+    }
+
+    /// Starts it in `life`, its first step `delay` from now at the earliest.
+    pub(crate) fn start<T: Send + 'static>(
+        self,
+        life: std::result::Result<Option<Life>, Down>,
+        delay: Duration,
+        place: CallSite,
+        body: Box<dyn FnOnce() -> T + Send>,
+    ) -> io::Result<JoinHandle<T, N>> {
+        let result = Slot::default();
+        let Some((life, delay)) = life.ok().and_then(|life| Some((life, delay + prepare(life, place)?))) else {
+            return Ok(JoinHandle { thread: Thread::new(Handle::Never, self.name), end: End::Never, result });
+        };
+        let store = Arc::clone(&result);
+        let body = move || {
+            let ended = run_body(place, || {
+                if mode() == Mode::Real {
+                    real::begin(delay);
+                }
+                body()
+            });
+            *store.lock() = Some(ended);
+        };
+        let started = match mode() {
+            Mode::Simulated => sim::with(|core| {
+                let (name, stack_bytes, delay_nanos) = (self.name.clone(), self.stack_bytes, nanos(delay.as_nanos()));
+                let key = core.spawn(NewThread { name, life, delay_nanos, stack_bytes, place }, body);
+                if key.is_none() {
+                    core.stop_here(place);
+                }
+                key.map(|key| (Handle::Simulated(key), End::Simulated(key)))
+            }),
+            Mode::Real | Mode::Outside => start_os_thread(&self.name, self.stack_bytes, life, Box::new(body))?,
+        };
+        let (handle, end) = started.unwrap_or((Handle::Never, End::Never));
+        Ok(JoinHandle { thread: Thread::new(handle, self.name), end, result })
+    }
+}
+
+fn start_os_thread(
+    name: &str,
+    stack_bytes: usize,
+    life: Option<Life>,
+    body: Box<dyn FnOnce() + Send>,
+) -> io::Result<Option<(Handle, End)>> {
+    let mut builder = std::thread::Builder::new();
+    if !name.is_empty() {
+        builder = builder.name(name.to_owned());
+    }
+    if stack_bytes > 0 {
+        builder = builder.stack_size(stack_bytes);
+    }
+    if mode() == Mode::Real {
+        let (ended, parker, id) = real::spawn(life, builder, body);
+        return Ok(id.map(|id| (Handle::Real(parker, id), End::Real(ended))));
+    }
+    builder.spawn(body).map(|started| Some((Handle::Outside(started.thread().clone()), End::Outside(started))))
+}
+
+/// A body in a box, so that the code that starts it is compiled once for each `T` and not
+/// for each body: there are many, and the time to compile them matters more than a box.
+///
+/// `black_box` prevents a tail call, so that the body stays on the stack and reports can name its
+/// line.
+pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnOnce() -> T + Send> {
+    Box::new(move || std::hint::black_box(body()))
+}
+
+/// Takes the step of a spawn, and draws by how much the node delays the thread's first step. `None`
+/// if its life is over, or the caller's.
+fn prepare(life: Option<Life>, place: CallSite) -> Option<Duration> {
+    dispatch::step(place);
+    if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {
+        return None;
+    }
+    let Some(life) = life else { return Some(Duration::ZERO) };
+    dispatch::on_world(|world| {
+        // Other threads have run since the life was looked up.
+        let mut nodes = world.nodes.lock();
+        nodes.is_current(life).then(|| nodes.draw_start_delay(world.seed, life.node))
+    })
+}
+
+/// Runs the body of a thread that was spawned at `place`, and fails the run for a panic that the
+/// hook has not seen.
+pub(super) fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T> {
+    let ended = catch_unwind(AssertUnwindSafe(body));
+    if let Err(payload) = &ended {
+        match mode() {
+            Mode::Simulated => sim::with(|core| core.body_panicked(payload.as_ref(), place)),
+            Mode::Real => real::report_silent_panic(payload.as_ref(), place),
+            Mode::Outside => {}
+        }
+    }
+    ended
+}
+
+/// Where a thread leaves its value, or what ended it.
+type Slot<T> = Arc<Mutex<Option<Result<T>>>>;
+
+/// Waits for a thread's end. Dropping it lets the thread go on.
+pub struct JoinHandle<T, N = Named> {
+    thread: Thread<N>,
+    end: End,
+    result: Slot<T>,
+}
+
+/// The end of a thread, to be waited for.
+enum End {
+    Simulated(ThreadKey),
+    Real(real::Ended),
+    Outside(std::thread::JoinHandle<()>),
+    Never,
+}
+
+impl<T, N> JoinHandle<T, N> {
+    /// The thread itself.
+    pub fn thread(&self) -> &Thread<N> {
+        &self.thread
+    }
+
+    /// Waits for the thread to end and returns its value.
+    ///
+    /// # Errors
+    ///
+    /// If it panicked (see [`Rules::caught_panics`](crate::Rules::caught_panics)), or if its
+    /// node crashed first. What it did before it died may have taken effect.
+    #[track_caller]
+    pub fn join(self) -> Result<T> {
+        let place = Location::caller();
+        match self.end {
+            End::Simulated(key) => sim::inside(place, |core| {
+                core.point(place);
+                if !core.is_muted(place) {
+                    core.join(key, place);
+                    core.hand_over_panic(key);
+                }
+            }),
+            End::Real(ended) => {
+                assert_outside();
+                ended.wait();
+            }
+            End::Outside(handle) => {
+                assert_outside();
+                let _ = handle.join();
+            }
+            End::Never => {}
+        }
+        let ended = self.result.lock().take();
+        ended.unwrap_or_else(|| Err(Box::new("the thread's node crashed") as Box<dyn Any + Send>))
+    }
+
+    /// True once the thread has ended, in whichever way.
+    #[track_caller]
+    pub fn is_finished(&self) -> bool {
+        let place = Location::caller();
+        dispatch::step(place);
+        match &self.end {
+            End::Simulated(key) => sim::inside(place, |core| core.is_finished(*key)),
+            End::Real(ended) => ended.is_over(),
+            End::Outside(handle) => handle.is_finished(),
+            End::Never => true,
+        }
+    }
+}
+
+opaque!(JoinHandle<T, N>);
