@@ -18,8 +18,25 @@ use serde::de::DeserializeOwned;
 ///
 /// If the type refuses to be encoded. Types that derive `Serialize` do not.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    bincode::serde::encode_to_vec(value, bincode::config::standard())
-        .unwrap_or_else(|error| panic!("a {} cannot be encoded: {error}", std::any::type_name::<T>()))
+    /// Most messages fit, and need not grow step by step.
+    const USUAL_BYTES: usize = 120;
+    let mut bytes = Sink(Vec::with_capacity(USUAL_BYTES));
+    bincode::serde::encode_into_writer(value, &mut bytes, bincode::config::standard())
+        .unwrap_or_else(|error| panic!("a {} cannot be encoded: {error}", std::any::type_name::<T>()));
+    bytes.0
+}
+
+/// Not generic, so that it is optimized even where the caller is compiled for a debugger.
+struct Sink(Vec<u8>);
+
+impl bincode::enc::write::Writer for Sink {
+    fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
+        match bytes {
+            [byte] => self.0.push(*byte),
+            bytes => self.0.extend_from_slice(bytes),
+        }
+        Ok(())
+    }
 }
 
 /// The value that all of `bytes` encode. Everything that [`encode`] has made can be read

@@ -61,7 +61,6 @@ enum Clock {
 impl Instant {
     /// The present moment, on the clock of the world that the caller runs in, or of its node. In a
     /// simulation this is a step like any other, so two readings of one thread always differ.
-    #[inline]
     #[track_caller]
     pub fn now() -> Self {
         match mode() {

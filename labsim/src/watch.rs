@@ -7,7 +7,6 @@
 //! Boundary: carries values of any type. Knows none of them.
 
 use std::any::{Any, TypeId};
-use std::cell::LazyCell;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -85,19 +84,29 @@ impl Watch {
 
     /// Shows `view` to all listeners for its type. Does not call `view` if there are none.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
-        let wanted = TypeId::of::<V>();
-        let value = LazyCell::new(view);
+        let (mut view, mut value) = (Some(view), None);
+        show_to_listeners(TypeId::of::<V>(), &mut |show| {
+            show(value.get_or_insert_with(|| view.take().expect("it is made once")()))
+        });
+    }
+}
+
+/// Passes a published value to a function.
+type WithValue<'a> = &'a mut dyn FnMut(&dyn Fn(&dyn Any));
+
+fn show_to_listeners(wanted: TypeId, with_value: WithValue<'_>) {
+    let mut next = Some(0);
+    while let Some(from) = next {
         // Each listener is taken out, so that the table is free while its code runs.
-        let listener = |nth| {
-            let among = |listeners: &[(TypeId, Listener)]| {
-                let found = listeners.iter().filter(|(id, _)| *id == wanted).nth(nth);
-                found.map(|(_, listener)| Arc::clone(listener))
-            };
-            dispatch::with_world(|world| among(&world.watchers.lock().listeners))
-                .unwrap_or_else(|| among(&OUTSIDE.lock()))
+        let mut among = |listeners: &[(TypeId, Listener)]| {
+            let mut found = (from..listeners.len()).filter(|at| listeners[*at].0 == wanted);
+            let listener = Arc::clone(&listeners[found.next()?].1);
+            next = found.next();
+            Some(listener)
         };
-        for listener in (0..).map_while(listener) {
-            LazyCell::force(&value); // Before the listener is locked.
+        let found = dispatch::with_world(|world| among(&world.watchers.lock().listeners));
+        let Some(listener) = found.unwrap_or_else(|| among(&OUTSIDE.lock())) else { return };
+        with_value(&|value| {
             let seen = Seen { at: dispatch::elapsed(), node: dispatch::life().map(|life| life.node) };
             // In a simulation no other thread runs while an observer does. So a locked listener
             // means that it has published itself.
@@ -105,8 +114,8 @@ impl Watch {
                 Mode::Simulated => listener.try_lock().expect("a listener publishes; it must only listen"),
                 Mode::Real | Mode::Outside => listener.lock(),
             };
-            listener(&seen, &*value);
-        }
+            listener(&seen, value);
+        });
     }
 }
 

@@ -24,6 +24,10 @@ pub struct Rules {
     /// Destructors may then wait while their thread unwinds. Meanwhile `std::thread::panicking` is true for all
     /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking).
     pub caught_panics: bool,
+    /// With `caught_panics`: a thread may also die of a panic that no `join` takes.
+    pub unjoined_panics: bool,
+    /// One in eight waits of `park` and of `std_like`'s `Condvar` ends for no reason, as std allows.
+    pub spurious_wake_ups: bool,
     /// Threads that pass messages or wake each other are in no busy loop, however long that goes on.
     pub messages_are_work: bool,
     /// A thread may be preempted just before it disconnects a channel by dropping its last end. It must then not do
@@ -54,16 +58,20 @@ impl Rules {
     pub const STRICT: Self = Self {
         waits_with_lock: false,
         caught_panics: false,
+        unjoined_panics: false,
+        spurious_wake_ups: false,
         messages_are_work: false,
         preempts_disconnection: false,
         left_behind: LeftBehind::Stop,
         unwinds_at_end: true,
     };
 
-    /// The rules of [`check`](fn@crate::check): all that std accepts.
+    /// The rules of [`check`](fn@crate::check): what std accepts, except that no panic goes unnoticed.
     pub const STD: Self = Self {
         waits_with_lock: true,
         caught_panics: true,
+        unjoined_panics: false,
+        spurious_wake_ups: false,
         messages_are_work: true,
         preempts_disconnection: true,
         left_behind: LeftBehind::Drain,

@@ -102,6 +102,13 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
     range.start + Duration::from_nanos(below(width))
 }
 
+/// A time span for a key that is asked only once. A `Stream` would make 32 numbers for it.
+#[inline]
+pub(crate) fn between_once(seed: u64, name: &str, owner: u64, index: u64, range: Range<Duration>) -> Duration {
+    let bits = [seed, owner, index].into_iter().fold(fnv1a(name.as_bytes()), |bits, part| scramble(bits ^ part));
+    between_with(range, |n| ((u128::from(bits) * u128::from(n)) >> 64) as u64)
+}
+
 /// One round of SplitMix64: a permutation of the numbers, under which neighbours have nothing in common.
 #[inline]
 pub(crate) fn scramble(number: u64) -> u64 {

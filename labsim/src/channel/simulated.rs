@@ -139,7 +139,11 @@ impl<T> Channel<T> {
         }
         // These will never be received. They may own anything, this channel's other
         // end included, so they are dropped when nothing is locked.
-        let _unread = (side == Side::Receive).then(|| std::mem::take(&mut queue.messages));
+        let mut unread = std::mem::ManuallyDrop::new(if side == Side::Receive {
+            std::mem::take(&mut queue.messages)
+        } else {
+            VecDeque::new()
+        });
         drop(queue);
         // Dropped elsewhere, once its simulation is over, it wakes no thread.
         dispatch::in_simulation(|core| {
@@ -151,6 +155,9 @@ impl<T> Channel<T> {
                 }
             }
         });
+        // One by one: if a destructor panics the rest is leaked, as in crossbeam. A second panic would abort.
+        while unread.pop_front().is_some() {}
+        unread.shrink_to_fit();
     }
 
     /// How many messages there are to receive.

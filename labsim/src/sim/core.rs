@@ -17,6 +17,7 @@ use cpu_time::ThreadTime;
 use super::draws::Draws;
 use super::lock_graph::LockOrder;
 use super::ready::Ready;
+use super::signals::OsThread;
 use super::table::Schedule;
 use super::watchdog::{Ended, Pulse};
 use crate::base::clock::nanos;
@@ -118,7 +119,7 @@ pub(crate) struct Core {
 
 impl Core {
     /// A run on the calling OS thread, by `config` and its seed. Its outcome goes to `ended`.
-    pub(super) fn new(config: Config, outer: Vec<u32>, ended: Ended) -> Self {
+    pub(super) fn new(config: Config, outer: Vec<u32>, thread: OsThread, ended: Ended) -> Self {
         static NEXT_ID: AtomicU32 = AtomicU32::new(OUTSIDE + 1);
         let begun = ThreadTime::now();
         let world = Arc::new(World::new(config.seed));
@@ -137,7 +138,7 @@ impl Core {
             share_of_points: ready.share_of_points(),
             preempts_holders: Cell::new(draws.below(4) == 0),
             delay_left: Cell::new(nanos(config.delay_limit.as_nanos())),
-            pulse: Pulse::begin(id, &config, Arc::clone(&world), begun.as_duration(), ended),
+            pulse: Pulse::begin(id, &config, Arc::clone(&world), thread, begun.as_duration(), ended),
             world,
             begun,
             now: Cell::default(),

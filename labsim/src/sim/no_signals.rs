@@ -4,7 +4,7 @@
 //! Boundary: the same names as `signals.rs`, doing nothing.
 
 /// An OS thread that cannot be asked.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct OsThread {
     pub(super) id: i32,
 }

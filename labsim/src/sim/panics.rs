@@ -40,6 +40,7 @@ impl Core {
         let unseen = || self.failure(FailureKind::Panic, unwinding::silent(payload, spawned));
         let failure = joined.or(own.filter(is_it)).unwrap_or_else(unseen);
         match self.current_serial() {
+            2.. if self.config.rules.caught_panics && self.config.rules.unjoined_panics => {}
             serial @ 2.. if self.config.rules.caught_panics => {
                 _ = self.panics.borrow_mut().unjoined.insert(serial, failure)
             }
@@ -53,6 +54,12 @@ impl Core {
         if let Some(failure) = panics.unjoined.remove(&key.serial) {
             panics.last_joined = Some(failure);
         }
+    }
+
+    /// The running thread has no handle any more: a panic of it will never be joined.
+    pub(crate) fn report_detached_panic(&self) {
+        let own = self.panics.borrow_mut().unjoined.remove(&self.current_serial());
+        own.into_iter().for_each(|failure| self.fail_with(failure));
     }
 
     pub(super) fn report_unjoined_panic(&self) {

@@ -67,7 +67,7 @@ impl Ready {
     }
 
     /// The rank of a thread that becomes ready.
-    #[inline]
+    #[inline(always)]
     pub(super) fn rank(&self, standing: &mut Standing, draws: &mut Draws) -> u64 {
         let round = self.round();
         match self.scheduler {

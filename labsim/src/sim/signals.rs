@@ -192,7 +192,7 @@ pub(super) fn end_at_once(text: &str, code: i32) -> ! {
 }
 
 /// An OS thread that can be asked where it is.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct OsThread {
     /// A `pthread_t`, which is a number on some systems and a pointer on others,
     /// and here a number, since it is passed to the watchdog's thread.

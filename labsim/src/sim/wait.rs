@@ -91,6 +91,11 @@ impl Core {
         self.schedule.borrow().slots[self.current.get() as usize].woken_to_check
     }
 
+    /// True if the wait that the running thread begins is to end for no reason.
+    pub(crate) fn wakes_spuriously(&self) -> bool {
+        self.config.rules.spurious_wake_ups && self.pick(8) == 0
+    }
+
     // Joining and parking.
 
     /// Panics if the thread is one of another simulation.
@@ -128,7 +133,7 @@ impl Core {
             let mut schedule = self.schedule.borrow_mut();
             std::mem::take(&mut schedule.slots[current as usize].parking_token)
         };
-        if take_token() {
+        if take_token() || self.wakes_spuriously() {
             return;
         }
         self.wait(Why::Park, place, until);

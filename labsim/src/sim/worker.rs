@@ -14,6 +14,7 @@ use std::time::Duration;
 use super::core::Core;
 use super::current::within;
 use super::signals;
+use super::signals::OsThread;
 use super::watchdog::{self, Ended, Fate};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
@@ -47,7 +48,7 @@ pub(super) fn run_on_worker(runs: Runs, outer: Vec<u32>, patience: Duration) -> 
     const LOST: &str = "the scheduler itself failed; see above";
     let worker = WORKER.try_with(Cell::take).ok().flatten().unwrap_or_else(Worker::start);
     worker.jobs.send((runs, outer)).expect(LOST);
-    let (fate, mut outcome) = worker.outcomes.recv().expect(LOST);
+    let (fate, mut outcome) = receive(&worker.outcomes).expect(LOST);
     if fate == Fate::Stays {
         let _ = WORKER.try_with(|kept| kept.set(Some(worker))); // Unless the caller is about to end.
     } else if fate == Fate::Ends && !is_gone(&worker.gone, patience) {
@@ -68,7 +69,12 @@ impl Worker {
         let work = move || {
             LAST_TO_GO.set(Some(alive));
             let _stack = signals::AlternateStack::install();
-            while let Some((fate, outcome)) = to_do.recv().ok().and_then(|job| do_job(job, block, &ended)) {
+            // What this thread itself will need must be there before its thread-locals count as new.
+            let unused = mpsc::sync_channel::<()>(0);
+            let _ = unused.1.recv_timeout(Duration::ZERO);
+            let (thread, new) = (OsThread::current(), block.and_then(Block::read));
+            let is_as_new = || new.is_some() && block.and_then(Block::read) == new;
+            while let Some((fate, outcome)) = receive(&to_do).and_then(|job| do_job(job, thread, &is_as_new, &ended)) {
                 if ended.send((fate, outcome)).is_err() || fate != Fate::Stays {
                     break;
                 }
@@ -79,13 +85,24 @@ impl Worker {
     }
 }
 
+/// To fall asleep and be woken costs more than a small run takes. So this yields a few times first.
+fn receive<T>(from: &mpsc::Receiver<T>) -> Option<T> {
+    const YIELDS: usize = 32;
+    let look = || from.try_recv().map_err(|_| std::thread::yield_now()).ok();
+    (0..YIELDS).find_map(|_| look()).or_else(|| from.recv().ok())
+}
+
 /// `None` if the watchdog has sent an outcome.
-fn do_job((runs, outer): Job, block: Option<&Block>, ended: &Ended) -> Option<(Fate, Outcome<()>)> {
-    let before = block.and_then(Block::read);
+fn do_job(
+    (runs, outer): Job,
+    thread: OsThread,
+    is_as_new: &dyn Fn() -> bool,
+    ended: &Ended,
+) -> Option<(Fate, Outcome<()>)> {
     let mut last = None;
     for (config, body) in runs {
-        let outcome = run_one(&Core::new(config, outer.clone(), ended.clone()), body)?;
-        if before.is_none() || before != block.and_then(Block::read) {
+        let outcome = run_one(&Core::new(config, outer.clone(), thread, ended.clone()), body)?;
+        if !is_as_new() {
             return Some((Fate::Ends, outcome));
         }
         let outcome = last.insert(outcome);

@@ -7,6 +7,8 @@ use std::sync::LockResult;
 use std::time::Duration;
 
 use super::locks::MutexGuard;
+use crate::dispatch;
+use crate::sim::Core;
 use crate::sync::{self, WaitTimeoutResult, opaque};
 use crate::time::Instant;
 
@@ -25,7 +27,7 @@ impl Condvar {
     /// Releases the lock, waits to be notified, and takes the lock again.
     #[track_caller]
     pub fn wait<'a, T: ?Sized>(&self, mut guard: MutexGuard<'a, T>) -> LockResult<MutexGuard<'a, T>> {
-        self.0.wait_with(&guard.lock.inner, &mut guard.held, &|_| {}, None, Location::caller(), None);
+        self.wait_once(&mut guard, None);
         guard.lock.poison.check(guard)
     }
 
@@ -49,8 +51,7 @@ impl Condvar {
         mut guard: MutexGuard<'a, T>,
         timeout: Duration,
     ) -> LockResult<Timed<'a, T>> {
-        let result =
-            self.0.wait_with(&guard.lock.inner, &mut guard.held, &|_| {}, Some(timeout), Location::caller(), None);
+        let result = self.wait_once(&mut guard, Some(timeout));
         guard.lock.poison.check((guard, result))
     }
 
@@ -70,6 +71,14 @@ impl Condvar {
             guard = self.wait_timeout(guard, left)?.0;
         }
         Ok((guard, WaitTimeoutResult { timed_out: false }))
+    }
+
+    #[track_caller]
+    fn wait_once<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, timeout: Option<Duration>) -> WaitTimeoutResult {
+        let is_spurious = dispatch::in_simulation(Core::wakes_spuriously) == Some(true);
+        let timeout = if is_spurious { Some(Duration::ZERO) } else { timeout };
+        let result = self.0.wait_with(&guard.lock.inner, &mut guard.held, &|_| {}, timeout, Location::caller(), None);
+        WaitTimeoutResult { timed_out: result.timed_out && !is_spurious }
     }
 
     /// Wakes one waiting thread, in a simulation one chosen by the seed.

@@ -264,6 +264,12 @@ impl AtomicBool {
     }
 }
 
+impl<T> fmt::Pointer for AtomicPtr<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, f)
+    }
+}
+
 macro_rules! moves {
     ($($(#[$doc:meta])* $name:ident: $moved:expr;)*) => {
         impl<T> AtomicPtr<T> {$(

@@ -25,11 +25,8 @@ macro_rules! thread_local {
     ($($(#[$($attribute:tt)*])* $visibility:vis static $name:ident: $type:ty = $value:expr);+ $(;)?) => {$(
         $(#[$($attribute)*])*
         $visibility static $name: $crate::thread::LocalKey<$type> = {
-            fn __first_value() -> $type {
-                $value
-            }
             ::std::thread_local!(static __OUTSIDE: ::std::cell::OnceCell<$type> = const { ::std::cell::OnceCell::new() });
-            $crate::thread::LocalKey::new(__first_value, &__OUTSIDE)
+            $crate::thread::LocalKey::new(|| $value, &__OUTSIDE)
         };
     )+};
     () => {};

@@ -16,7 +16,7 @@ use super::identity::{Handle, Named, Thread, assert_outside};
 use crate::base::clock::nanos;
 use crate::base::ids::{CallSite, Down, Life};
 use crate::base::mode::{Mode, mode};
-use crate::sim::{self, NewThread, ThreadKey};
+use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
 use crate::{dispatch, real};
 
@@ -97,6 +97,9 @@ impl<N> Builder<N> {
                 }
                 body()
             });
+            if ended.is_err() && Arc::strong_count(&store) == 1 {
+                dispatch::in_simulation(Core::report_detached_panic);
+            }
             *store.lock() = Some(ended);
         };
         let started = match mode() {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::image::Image;
 use crate::base::event::Value;
 use crate::base::ids::NodeId;
-use crate::base::stream::Stream;
+use crate::base::stream::between_once;
 
 #[derive(Debug, Default)]
 pub(crate) struct DiskEntry {
@@ -32,7 +32,10 @@ impl DiskEntry {
     /// Changes a file whose first `kept` bytes stay as they are. Returns its length
     /// before and after.
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
-        let content = self.files.entry(file.to_owned()).or_default();
+        let content = match self.files.get_mut(file) {
+            Some(content) => content,
+            None => self.files.entry(file.to_owned()).or_default(),
+        };
         let before = content.len();
         let kept = kept.min(before);
         let known = self.kept.entry(file.to_owned()).or_insert(kept);
@@ -90,6 +93,6 @@ impl DiskEntry {
         if self.sync_delay.is_empty() {
             return Duration::ZERO;
         }
-        Stream::new(seed, "sync", u64::from(node.0), self.syncs).between(self.sync_delay.clone())
+        between_once(seed, "sync", u64::from(node.0), self.syncs, self.sync_delay.clone())
     }
 }

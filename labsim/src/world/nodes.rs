@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::base::clock::NodeClock;
 use crate::base::ids::{Life, NodeId};
-use crate::base::stream::Stream;
+use crate::base::stream::{Stream, between_once};
 
 #[derive(Debug, Default)]
 pub(crate) struct NodeTable {
@@ -104,7 +104,7 @@ impl NodeTable {
             return Duration::ZERO;
         }
         node.threads_delayed += 1;
-        Stream::new(seed, "thread start", u64::from(id.0), node.threads_delayed).between(node.start_delay.clone())
+        between_once(seed, "thread start", u64::from(id.0), node.threads_delayed, node.start_delay.clone())
     }
 
     pub(crate) fn draw(&mut self, seed: u64, life: Life) -> u64 {

@@ -123,3 +123,15 @@ pub enum Contents {
     InstallSnapshotArgs(InstallSnapshotArgs),
     InstallSnapshotReply(InstallSnapshotReply),
 }
+
+/// A digest of a source that does not depend on line endings: the compiler ignores them.
+pub fn digest_of(bytes: &[u8]) -> u64 {
+    use std::hash::{DefaultHasher, Hasher};
+    let mut hasher = DefaultHasher::new();
+    let mut begin = 0;
+    for end in memchr::memchr_iter(b'\r', bytes).chain([bytes.len()]) {
+        hasher.write(&bytes[begin..end]);
+        begin = end + 1;
+    }
+    hasher.finish()
+}

@@ -129,6 +129,7 @@ impl Pulse {
         id: u32,
         config: &Config,
         world: Arc<World>,
+        thread: OsThread,
         cpu_before: Duration,
         ended: Ended,
     ) -> Arc<Self> {
@@ -148,7 +149,7 @@ impl Pulse {
             trap: Trap::new(),
             is_taken: AtomicBool::default(),
             ended,
-            thread: Mutex::new(Some(OsThread::current())),
+            thread: Mutex::new(Some(thread)),
             waits_for_another: AtomicBool::default(),
             others: Mutex::default(),
             progress: Mutex::default(),

@@ -45,7 +45,17 @@ impl Watcher for LogMatching {
                 format!("{} sends entries after index {}, which no log of a run reaches", wire.from, before.index);
             return Err(Broken::unnamed(Kind::Limit, message));
         }
-        for entry in &args.entries {
+        // Most entries are sent again and again. They lie side by side in the table, where one search finds them all.
+        let Some(first) = args.entries.first() else { return Ok(()) };
+        let known = self.sent.range(EntryId { term: first.term, index: before.index + 1 }..);
+        for (entry, (id, sent)) in args.entries.iter().zip(known) {
+            let is_next = *id == EntryId { term: entry.term, index: before.index + 1 };
+            if !is_next || sent.term_before != before.term || sent.command != entry.command {
+                break;
+            }
+            before = *id;
+        }
+        for entry in &args.entries[(before.index - args.prev.index) as usize..] {
             let id = EntryId { term: entry.term, index: before.index + 1 };
             let new = || Sent {
                 // A copy: the code that started the command uses the original to see which servers still hold it.

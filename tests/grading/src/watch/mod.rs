@@ -412,10 +412,15 @@ fn end_if(judged: Result<(), Broken>) {
     }
 }
 
-/// A moment of a run, as reports show it.
-fn at(moment: Duration) -> String {
-    let millis = moment.as_millis();
-    format!("{}.{:03}s", millis / 1000, millis % 1000)
+/// A moment as reports show it. Most are never shown, so no text is made yet.
+pub(crate) fn at(moment: Duration) -> impl std::fmt::Display {
+    struct Millis(u128);
+    impl std::fmt::Display for Millis {
+        fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            write!(f, "{}.{:03}s", self.0 / 1000, self.0 % 1000)
+        }
+    }
+    Millis(moment.as_millis())
 }
 
 /// An entry by its index and term, as reports show it.

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use grading::student::student;
+use grading::student::{digest_of, student};
 
 /// Packages, each with the time at which it was compiled, followed by its files with their digests.
 fn listed() -> Vec<Package<'static>> {
@@ -153,7 +153,7 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
 pub fn version() -> &'static str {
     static VERSION: LazyLock<String> = LazyLock::new(|| {
         let packages = listed();
-        let is_given = |package: &&Package| ["labsim", "labrpc", "tests/grading"].contains(&package.name);
+        let is_given = |package: &&Package| ["labsim", "tests/grading"].contains(&package.name);
         let digest = digest_of_files(packages.iter().filter(is_given));
         format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest >> 32)
     });
@@ -243,17 +243,6 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
     // The files that a student works on come first.
     difference.files.sort_by_key(|name| !name.starts_with("raft/src"));
     (!difference.files.is_empty()).then_some(difference)
-}
-
-/// A digest that does not depend on line endings: the compiler ignores them.
-fn digest_of(bytes: &[u8]) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    let mut begin = 0;
-    for end in memchr::memchr_iter(b'\r', bytes).chain([bytes.len()]) {
-        hasher.write(&bytes[begin..end]);
-        begin = end + 1;
-    }
-    hasher.finish()
 }
 
 #[cfg(test)]
