@@ -82,7 +82,7 @@ class Lab(gdb.Command):
         while frame and not (frame.name() or "").replace(">", "").endswith("Core::switch_to"):
             frame = frame.older()
         if not frame:
-            raise gdb.GdbError("this OS thread runs no simulated thread; see `info threads` for one named `seed N`")
+            raise gdb.GdbError("this OS thread runs no simulated thread; see `info threads` for one named `simulation`")
         core, of_core = int(frame.read_var("self")), gdb.lookup_type(CORE)
         nanos = int(load(core, "now.value.value", of_core))
         steps = int(load(core, "steps.value.value", of_core))
@@ -91,7 +91,7 @@ class Lab(gdb.Command):
         running = int(load(core, "current.value.value", of_core))
         slots, of_slots = find(core, "schedule.value.value.slots", of_core)
         start = pointer(slots, of_slots)
-        of_slot = gdb.lookup_type("labsim::sim::table::Slot")
+        of_slot = gdb.lookup_type("labsim::sim::slot::Slot")
         for number in range(int(load(slots, "len", of_slots))):
             slot = start + number * of_slot.sizeof
             status = str(load(slot, "status", of_slot)).rsplit("::", 1)[-1]

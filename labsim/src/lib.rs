@@ -1,11 +1,54 @@
-//! A world for concurrent programs: under a seed, or on the real machine.
+//! Finds races in threaded code: threads, locks, channels and virtual time under a seed.
 //!
-//! Write ordinary blocking code against this crate's threads, locks, channels
-//! and clock. [`simulate`] runs it in virtual time, where the seed decides every
-//! switch between threads, every random number and every delay, so that a run
-//! can be repeated. [`run_real`] runs the same code on OS threads in real time.
+//! # A queue, and its race
 //!
-//! # One bug, from red to replay to fixed
+//! Write `labsim::std_like::` where you would write `std::`, and give a test's body to [`check()`]:
+//!
+//! ```should_panic
+//! use labsim::std_like::sync::{Condvar, Mutex};
+//! use labsim::std_like::thread;
+//! use std::collections::VecDeque;
+//!
+//! #[derive(Default)]
+//! pub struct Queue {
+//!     items: Mutex<VecDeque<u32>>,
+//!     filled: Condvar,
+//! }
+//!
+//! impl Queue {
+//!     pub fn push(&self, item: u32) {
+//!         self.items.lock().unwrap().push_back(item);
+//!         self.filled.notify_one();
+//!     }
+//!
+//!     pub fn pop(&self) -> u32 {
+//!         let mut items = self.items.lock().unwrap();
+//!         if items.is_empty() {
+//!             items = self.filled.wait(items).unwrap();
+//!         }
+//!         items.pop_front().expect("an item is there")
+//!     }
+//! }
+//!
+//! // In a `#[test]`:
+//! labsim::check(|| {
+//!     let queue = Queue::default();
+//!     thread::scope(|scope| {
+//!         scope.spawn(|| queue.pop());
+//!         scope.spawn(|| queue.pop());
+//!         queue.push(1);
+//!         queue.push(2);
+//!     });
+//! });
+//! ```
+//!
+//! It tries 1000 seeds. Under one of them a consumer is woken, and the other one takes the item first: the `if` must be
+//! a `while`. The report has the last turns of the threads, and the command that runs that seed again.
+//!
+//! # Single runs
+//!
+//! [`simulate`] makes one run, in which the seed decides every switch between threads, every random number and every
+//! delay. [`run_real`] runs the same code on OS threads in real time.
 //!
 //! Two threads add 1 to a counter, and one addition may be lost:
 //!
@@ -56,6 +99,8 @@
 //!
 //! | name | like | beyond it |
 //! |---|---|---|
+//! | [`check()`], [`Check`] | shuttle, loom | a sweep of seeds, each with a [`Scheduler`], under [`Rules`] |
+//! | [`std_like`], [`thread_local!`] | std | nothing: the same signatures |
 //! | [`simulate`], [`run_real`] | | run a body in a world; [`Config`] in, [`Outcome`] out |
 //! | [`thread`] | std | every thread has a name and a node |
 //! | [`sync`] | parking_lot, std | [`sync::Mutex::observed`] publishes at each unlock |
@@ -80,7 +125,7 @@
 //! the machine: the order of a `HashMap`, `rand::rng()`, std's `Instant` and
 //! `SystemTime`; and std's `sleep` and `spawn` fail the run where they are called.
 //!
-//! It does not fix anything else that bypasses this crate: a static that outlives the run, an order
+//! It does not fix anything else that bypasses this crate: a static of other types, an order
 //! by address, the process's id, a file, the network; nor, on other systems, what std takes from
 //! the machine. To check, run a seed twice, best in two processes, and compare [`Outcome::hash`].
 //! With [`Config::trace`] you can find the first step that differs.
@@ -98,10 +143,9 @@
 //! ([`Config::stall_limit`]). A run whose steps are too slow meets a limit of CPU time
 //! ([`Config::cpu_limit`]).
 //!
-//! All threads of a simulation share one OS thread, and so its thread-locals:
-//! do not wait inside `LocalKey::with` or in the initialiser of a thread-local.
+//! All threads of a simulation share one OS thread, and so std's thread-locals: use [`thread_local!`].
 //!
-//! The crate's README explains how it works inside, `docs/failures.md` each kind of
+//! `docs/inside.md` explains how it works, `docs/failures.md` each kind of
 //! failure, and `docs/debugger.md` breakpoints.
 //!
 //! Boundary: threads, time and machines. Knows no messages and no Raft.

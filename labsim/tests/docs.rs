@@ -16,7 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const PAGES: [&str; 7] = [
+const PAGES: [&str; 9] = [
+    "labsim/docs/inside.md",
+    "labsim/docs/scheduler.md",
     "README.md",
     "labrpc/README.md",
     "labsim/README.md",
@@ -27,7 +29,8 @@ const PAGES: [&str; 7] = [
 ];
 
 /// The examples that pages quote, with the crate that each belongs to.
-const EXAMPLES: [(&str, &str); 8] = [
+const EXAMPLES: [(&str, &str); 9] = [
+    ("fairness", "labsim"),
     ("crash", "labsim"),
     ("echo", "labrpc"),
     ("failures", "labsim"),

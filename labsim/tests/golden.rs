@@ -1,4 +1,4 @@
-//! The hashes of one program under a few seeds.
+//! The hashes of one program under a seed for each scheduler.
 //!
 //! Seeds are published, in reports and in grades. Debug and release builds on every machine must
 //! produce these numbers. They change whenever a step of the simulator changes: then check that
@@ -45,9 +45,17 @@ fn program() -> u64 {
     let waiter = Arc::clone(&shared);
     thread::spawn("waiter", move || waiter.1.wait_while(&mut waiter.0.lock(), |sum| *sum < 50));
 
+    // Several threads wait for one thing, so that the choice among waiters counts.
+    let (turn_tx, turns) = channel::unbounded();
+    for _ in 0..4 {
+        let turns = turns.clone();
+        thread::spawn("queuer", move || turns.iter().count());
+    }
+
     let mut sum = 0;
     for round in rx.iter().take(15) {
         sum += round;
+        turn_tx.send(()).expect("the queuers go on");
         thread::yield_now();
     }
     nodes[0].crash();
@@ -59,7 +67,7 @@ fn program() -> u64 {
 
 #[test]
 fn seeds_have_their_golden_hashes() {
-    let found: Vec<(u64, u64)> = (1..=6)
+    let found: Vec<(u64, u64)> = (0..labsim::Scheduler::USUAL.len() as u64)
         .map(|seed| {
             let outcome = simulate(Config::seed(seed), program);
             (outcome.hash, outcome.result.expect("the program is right"))
@@ -68,11 +76,17 @@ fn seeds_have_their_golden_hashes() {
     assert_eq!(found, GOLDEN);
 }
 
-const GOLDEN: [(u64, u64); 6] = [
-    (12591296632911683253, 73012580),
-    (7448187996379125292, 74008281),
-    (9570181531670642767, 70006130),
-    (8020212265694921207, 70007291),
-    (3068089751729244690, 93005141),
-    (15092493308337466217, 51010261),
+const GOLDEN: &[(u64, u64)] = &[
+    (5630775484770089612, 70006591),
+    (15228619683883719781, 73012580),
+    (562146110365511211, 74008280),
+    (11505006670359360283, 70006131),
+    (15414762321998913372, 70007291),
+    (6076986080478456700, 93005140),
+    (18152410428576116540, 51010261),
+    (17031888203012812983, 88007801),
+    (7830592848347371490, 100005171),
+    (8412412562033113173, 57009261),
+    (13324658614226787910, 72007321),
+    (16110738007859126825, 120005271),
 ];

@@ -40,6 +40,10 @@ fn main() {
         println!("{name:44} {median:9.1} ns   {:12.0} per CPU-second", 1e9 / median);
     };
 
+    bench("run: empty, by simulate", &|| {
+        runs(|count| (0..count).for_each(|seed| drop(simulate(Config::seed(seed), || {}))))
+    });
+    bench("run: empty, in a check", &|| runs(|count| drop(labsim::Check::new().seeds(0..count).find(|| {}))));
     for threads in [2, 30, 1000] {
         bench(&format!("step: yield, {threads} threads"), &|| yields(threads));
     }
@@ -64,6 +68,13 @@ fn main() {
         }
     }
     bench("crash and restart, 3 blocked threads", &crashes);
+}
+
+/// The CPU time of the whole process, since a run involves two OS threads.
+fn runs(make: fn(u64)) -> (u64, Duration) {
+    let begun = cpu_time::ProcessTime::now();
+    make(10_000);
+    (10_000, begun.elapsed())
 }
 
 /// Runs one simulation and returns its CPU time with `operations`.

@@ -23,6 +23,7 @@ mod classic;
 mod counts;
 mod crashes;
 mod errors;
+mod faults;
 mod handlers;
 mod later;
 mod links;

@@ -81,7 +81,9 @@ impl Core {
     fn report_busy(&self, seen: &Samples, steps: u64) {
         let mut lines: Vec<_> = seen.iter().collect();
         lines.sort_by_key(|(thread, (count, _))| (std::cmp::Reverse(*count), **thread));
-        let ((_, slot, ..), (_, place)) = lines.first().expect("there were samples");
+        // An iterator over a channel may be called by std.
+        let own = lines.iter().find(|((.., file, _), _)| !file.starts_with("/rustc/"));
+        let ((_, slot, ..), (_, place)) = own.or(lines.first()).expect("there were samples");
         let mut message =
             format!("busy loop: {steps} steps in a row, and no moment in which all threads were idle; seen");
         for ((_, slot, ..), (count, place)) in lines.iter().take(PLACES) {

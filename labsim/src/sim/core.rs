@@ -72,6 +72,8 @@ pub(crate) struct Core {
     pub(super) steps: Cell<u64>,
     /// Points left until the limits are checked again.
     pub(super) countdown: Cell<u32>,
+    /// When the running thread got the processor.
+    pub(super) turn_began: Cell<u64>,
     /// No timer is due before this.
     pub(super) next_due: Cell<u64>,
     /// Those of the running thread.
@@ -144,6 +146,7 @@ impl Core {
             now: Cell::default(),
             steps: Cell::default(),
             countdown: Cell::new(1),
+            turn_began: Cell::default(),
             next_due: Cell::new(u64::MAX),
             draws: Cell::new(draws),
             hash: Cell::new(config.seed),

@@ -34,8 +34,9 @@ impl Core {
         let message = unwinding::message(payload);
         let is_it = |seen: &Failure| seen.message.ends_with(&message);
         let own = self.schedule.borrow_mut().slots[self.current.get() as usize].panic.take().map(|own| *own);
-        // `join().unwrap()` and the end of a scope only say that another thread has panicked.
-        let is_echo = message.ends_with("Any { .. }") || message == "a scoped thread panicked";
+        // `join().unwrap()`, a poisoned lock and the end of a scope only say that another thread has panicked.
+        let is_echo =
+            ["Any { .. }", "PoisonError { .. }", "a scoped thread panicked"].iter().any(|echo| message.ends_with(echo));
         let joined = self.panics.borrow_mut().last_joined.take_if(|joined| is_echo || own.is_none() && is_it(joined));
         let unseen = || self.failure(FailureKind::Panic, unwinding::silent(payload, spawned));
         let failure = joined.or(own.filter(is_it)).unwrap_or_else(unseen);

@@ -99,6 +99,10 @@ impl Core {
         if self.kills_pending.get() {
             self.suspend();
         }
+        let behind = self.schedule.borrow().ready.after_time_slice(self.now.get() - self.turn_began.get());
+        if let Some(rank) = behind.filter(|_| !self.is_unwinding()) {
+            self.preempt(rank, place);
+        }
     }
 
     /// Offers the processor to the other threads.
@@ -109,6 +113,7 @@ impl Core {
         }
         if let Scheduler::Delays(one_in) = self.scheduler
             && self.delay_left.get() > 0
+            && (self.next_due.get() < u64::MAX || self.schedule.borrow().ready.first_rank().is_some())
             && self.draw(|draws| draws.below(one_in.into())) == 0
         {
             return self.delay(place);
@@ -118,20 +123,27 @@ impl Core {
         ready.set_time(self.now.get());
         let standing = &mut slots[self.current.get() as usize].standing;
         let Some(rank) = self.draw(|draws| ready.at_point(point, standing, draws)) else { return };
-        self.queue_up_with(&mut schedule, rank, place);
         drop(schedule);
+        self.preempt(rank, place);
+    }
+
+    #[inline]
+    fn preempt(&self, rank: u64, place: CallSite) {
+        self.queue_up_with(&mut self.schedule.borrow_mut(), rank, place);
         if self.config.record {
             self.record_preemption(place);
         }
         self.suspend();
     }
 
-    /// Lets the running thread stand still: until the next timer, to race with its thread, or for a random time.
+    /// Lets the running thread stand still: until the next timer, to race with its thread; as long as it may; or for a
+    /// random time.
     #[cold]
     fn delay(&self, place: CallSite) {
         let (left, to_timer) = (self.delay_left.get(), self.next_due.get().saturating_sub(self.now.get()));
-        let nanos = self.draw(|draws| match draws.below(2) {
-            0 if to_timer <= left => to_timer,
+        let nanos = self.draw(|draws| match draws.below(4) {
+            0 | 1 if to_timer <= left => to_timer,
+            2 => left,
             _ => 1 + draws.below(left),
         });
         self.delay_left.set(left - nanos);

@@ -107,8 +107,14 @@ impl Ready {
     }
 
     #[inline]
-    fn first_rank(&self) -> Option<u64> {
+    pub(super) fn first_rank(&self) -> Option<u64> {
         Some((self.queue.peek()?.0 >> 32) as u64)
+    }
+
+    /// The new rank of a thread that has run for this long, if that is too long while others are ready.
+    pub(super) fn after_time_slice(&self, nanos: u64) -> Option<u64> {
+        let is_over = nanos > 2 * self.round_nanos && self.scheduler != Scheduler::Rate(Preemption::Never);
+        self.first_rank().filter(|_| is_over).map(|first| first + 1)
     }
 
     /// At how many points of 2^32 `at_point` is to be called.

@@ -96,6 +96,7 @@ impl Core {
             self.trace_switch(slot);
         }
         self.current.set(slot);
+        self.turn_began.set(self.now.get());
         self.beat();
         loop {
             let fiber = {

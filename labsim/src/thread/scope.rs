@@ -95,6 +95,10 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     if let Err(end) = end_of_caller {
         resume_unwind(end); // Drops `result`.
     }
+    // The scope passes their panics on, and a report should show the first one.
+    for child in scope.data.panicked.lock().iter().rev() {
+        sim::with(|core| core.hand_over_panic(*child));
+    }
     match result {
         Err(payload) => resume_unwind(payload),
         Ok(_) if scope.data.has_panicked.load(Ordering::SeqCst) => panic!("a scoped thread panicked"),
@@ -130,6 +134,8 @@ struct Data {
     over: Condvar,
     /// The panic of a thread was not taken by a join.
     has_panicked: AtomicBool,
+    /// The simulated threads that have panicked, in that order.
+    panicked: Mutex<Vec<ThreadKey>>,
 }
 
 impl<'scope> Scope<'scope, '_> {
@@ -284,8 +290,11 @@ struct Child<F, T> {
 impl<F: FnOnce() -> T, T> Child<F, T> {
     fn run(self) {
         let Child { body, packet, running, place } = self;
-        *packet.result.lock() = Some(run_body(place, body));
-        dispatch::in_simulation(|core| core.hand_over_panic(core.current_key())); // The scope passes it on.
+        let result = run_body(place, body);
+        if result.is_err() {
+            packet.data.panicked.lock().extend(dispatch::in_simulation(sim::Core::current_key));
+        }
+        *packet.result.lock() = Some(result);
         // If no join takes the result, this drops it. Its destructor may panic: then `running` is
         // dropped all the same, and after it.
         drop(packet);

@@ -116,3 +116,21 @@ fn a_loop_that_only_loads_sees_a_timer_pass() {
         }
     }
 }
+
+#[test]
+fn small_words_and_pointers_have_their_operations() {
+    use labsim::sync::atomic::{AtomicI8, AtomicPtr, Ordering::SeqCst};
+    static SMALL: AtomicI8 = AtomicI8::new(0);
+    everywhere(|| {
+        SMALL.store(-2, SeqCst);
+        assert_eq!(
+            (SMALL.fetch_nand(7, SeqCst), SMALL.update(SeqCst, SeqCst, |n| n * 2), SMALL.load(SeqCst)),
+            (-2, -7, -14)
+        );
+        let mut words = [0_u32; 3];
+        let pointer = AtomicPtr::from(words.as_mut_ptr());
+        pointer.fetch_ptr_add(2, SeqCst);
+        pointer.fetch_byte_sub(4, SeqCst);
+        assert_eq!(pointer.into_inner(), &raw mut words[1]);
+    });
+}

@@ -10,6 +10,9 @@
 //! |---|---|
 //! | `mutex.rs` | locks, and reports on a thread that waits with one held |
 //! | `rwlock.rs` | readers and writers, and which of them goes first |
+//! | `guards.rs` | guards that map, upgrade or give way; fair and reentrant locks |
+//! | `identity.rs` | ids, builders, thread-locals |
+//! | `ready.rs` | selections that claim nothing, or are biased |
 //! | `once.rs` | initialisation that runs once, and values that are made once |
 //! | `barrier.rs` | threads that wait for each other |
 //! | `condvar.rs` | every wait, which threads are woken, and what the calls return |
@@ -27,8 +30,11 @@ mod atomic;
 mod barrier;
 mod channel;
 mod condvar;
+mod guards;
+mod identity;
 mod mutex;
 mod once;
+mod ready;
 mod rwlock;
 mod scope;
 mod select;

@@ -197,3 +197,14 @@ fn a_run_takes_no_more_steps_than_it_may() {
     });
     assert_failed(&outcome.result.unwrap_err(), FailureKind::Limit, "more than 1000 steps");
 }
+
+#[test]
+fn a_moment_may_lie_before_the_start() {
+    everywhere(|| {
+        let (now, hour) = (Instant::now(), 3600 * SECOND);
+        let earlier = now - hour;
+        assert!(earlier < now - SECOND && earlier.elapsed() >= hour);
+        assert_eq!((now - earlier, earlier + hour), (hour, now));
+        assert!(labsim::channel::at(earlier).try_recv().is_ok());
+    });
+}

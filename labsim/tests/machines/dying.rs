@@ -280,16 +280,17 @@ fn a_destructor_that_panics_while_its_thread_dies_fails_the_run() {
 }
 
 #[test]
-fn a_destructor_that_panics_when_the_run_is_over_fails_it() {
-    alone("dying::a_destructor_that_panics_when_the_run_is_over_fails_it", || {
-        let failure = failure(1, || {
-            thread::spawn("panicker", || {
-                let _last = OnDrop(|| panic!("from a destructor"));
-                thread::park();
+fn what_is_unwound_when_the_run_is_over_cannot_fail_it() {
+    alone("dying::what_is_unwound_when_the_run_is_over_cannot_fail_it", || {
+        let ends: [fn(); 2] = [|| panic!("from a destructor"), || std::process::abort()];
+        for end in ends {
+            labsim::check(move || {
+                thread::spawn("guarded", move || {
+                    let _last = OnDrop(end);
+                    thread::park();
+                });
             });
-            thread::sleep(MS);
-        });
-        assert!(failure.message.contains("from a destructor"), "{failure}");
+        }
     });
 }
 

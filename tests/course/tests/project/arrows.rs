@@ -1,7 +1,7 @@
 //! The arrows go one way: `labsim <- labrpc <- raft <- kvraft <- tests <- tests/course`.
 //!
 //! Between crates cargo would refuse a circle, but not an arrow that skips or
-//! points where it should not. Within `tests` nobody else looks at all.
+//! points where it should not. Within `labsim` and `tests` nobody else looks at all.
 //!
 //! Boundary: reads sources and manifests; runs nothing.
 
@@ -33,13 +33,26 @@ const MODULES: &[(&str, &[&str])] = &[
     ("tests/runner/src", &["report", "run", "cli"]),
 ];
 
+/// The layers of labsim from the bottom, with their modules. Each module knows only those before it.
+const LAYERS: &[(&str, &[&str])] = &[
+    ("base types", &["base"]),
+    ("tables", &["world"]),
+    ("engines", &["sim", "real"]),
+    ("dispatch", &["dispatch", "interposed"]),
+    ("services", &["rand", "time", "record", "environment", "watch", "note"]),
+    ("threads", &["sync", "thread", "channel", "std_like"]),
+    ("machines", &["disk", "node", "links"]),
+    ("runs", &["run", "check"]),
+];
+
 /// `report` prints what `run` found, and `run` prints through `report` when it
 /// runs for cargo: the one pair that knows each other.
 const PAIR: [&str; 2] = ["report", "run"];
 
 /// The only files with unsafe code. The last is a program that is bad on purpose:
 /// it writes to memory that nobody has, to see that it is named.
-const UNSAFE_FILES: [&str; 5] = [
+const UNSAFE_FILES: [&str; 6] = [
+    "labsim/src/sim/current.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/fiber.rs",
     "labsim/src/sim/signals.rs",
@@ -129,6 +142,52 @@ fn modules_of_tests_know_only_those_above_them() {
             }
         }
     }
+}
+
+/// The names after each `root` in a source, without its comments, its tests and what its macros expand to elsewhere.
+fn named_below(root: &str, text: &str) -> Vec<String> {
+    let lines = text.lines().take_while(|line| *line != "mod tests {");
+    let code: String = lines.filter_map(|line| line.split("//").next()).collect();
+    let first = |path: &str| path.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect::<String>();
+    let names = |rest: &str| match rest.strip_prefix('{').and_then(|list| list.split_once('}')) {
+        Some((list, _)) => list.split_terminator(',').map(first).collect(),
+        None => vec![first(rest)],
+    };
+    code.replace("$crate", "").split(root).skip(1).flat_map(names).collect()
+}
+
+#[test]
+fn modules_of_labsim_know_only_those_below_them() {
+    /// Exported macros are at the crate's root, wherever they are defined.
+    const MACROS: [(&str, &str); 3] = [("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
+    let level = |name: &str| {
+        let name = MACROS.iter().find(|(exported, _)| *exported == name).map_or(name, |(_, module)| module);
+        LAYERS.iter().flat_map(|(_, modules)| *modules).position(|module| *module == name)
+    };
+    let (src, mut dependencies) = (root().join("labsim/src"), 0);
+    for (path, text) in sources(&src).into_iter().filter(|(path, _)| !path.ends_with("lib.rs")) {
+        let file = path.strip_prefix(&src).expect("it is in there").to_string_lossy();
+        let modules: Vec<_> = file.trim_end_matches(".rs").split('/').filter(|name| *name != "mod").collect();
+        let own = level(modules[0]).unwrap_or_else(|| panic!("{file} is in no layer"));
+        // In a module within the file, `super` is the file itself.
+        let by_super =
+            named_below(&"super::".repeat(modules.len()), &text).into_iter().filter(|name| level(name).is_some());
+        for name in named_below("crate::", &text).into_iter().chain(by_super) {
+            let is_other_engine = (modules[0], &*name) == ("real", "sim");
+            assert!(level(&name).is_some_and(|level| level <= own) && !is_other_engine, "{file} knows crate::{name}");
+            dependencies += 1;
+        }
+    }
+    assert!(dependencies > 200, "only {dependencies} were recognised");
+}
+
+#[test]
+fn the_drawing_of_labsim_has_its_layers() {
+    let rows = LAYERS.iter().rev().map(|(layer, modules)| format!("| {layer:<10} | {:<54} |", modules.join(" <- ")));
+    let page = read(&root().join("labsim/docs/inside.md"));
+    let drawn: Vec<_> =
+        page.lines().filter_map(|line| line.strip_prefix("    ").filter(|row| row.starts_with("| "))).collect();
+    assert_eq!(drawn, Vec::from_iter(rows.map(|row| row.replace("sim <- real", "sim    real"))));
 }
 
 #[test]

@@ -1,0 +1,33 @@
+//! A program that relies on waiters being woken in the order in which they came.
+//!
+//! Three customers queue up at a condition, a millisecond apart, and are called one by one. Nothing promises that they
+//! are served in that order. `docs/scheduler.md` changes the scheduler so that they are.
+//!
+//! Boundary: an experiment. It uses only what any program may.
+
+use labsim::sync::{Condvar, Mutex};
+use labsim::time::Duration;
+use labsim::{Config, simulate, thread};
+
+fn shop() {
+    let (served, called) = (&Mutex::new(Vec::new()), &Condvar::new());
+    thread::scope(|scope| {
+        for customer in 1..=3 {
+            scope.spawn("customer", move || {
+                let mut served = served.lock();
+                called.wait(&mut served);
+                served.push(customer);
+            });
+            thread::sleep(Duration::from_millis(1));
+        }
+        while called.notify_one() {
+            thread::sleep(Duration::from_millis(1));
+        }
+    });
+    assert_eq!(*served.lock(), [1, 2, 3], "first come, first served");
+}
+
+fn main() {
+    let caught = (0..1000).filter(|seed| simulate(Config::seed(*seed), shop).result.is_err()).count();
+    println!("caught in {caught} of 1000 seeds");
+}

@@ -1,0 +1,32 @@
+//! labsim as a crate for programs that were written for OS threads.
+//!
+//! Boundary: `check`, and what it rests on. Knows no nodes, links or disks.
+
+mod report;
+mod rules;
+mod search;
+#[cfg(target_os = "linux")]
+mod statics;
+
+use labsim::{Check, Config, Failure};
+
+/// The first failure in 200 seeds.
+#[track_caller]
+fn red(change: fn(&mut Config), body: fn()) -> Failure {
+    Check::new().seeds(0..200).config(change).find(body).expect("some seed fails").result.expect_err("it is red")
+}
+
+#[track_caller]
+fn green(change: fn(&mut Config), body: fn()) {
+    if let Some(red) = Check::new().seeds(0..200).config(change).find(body) {
+        panic!("seed {}: {:?}", red.seed, red.result);
+    }
+}
+
+fn usual(_: &mut Config) {}
+
+#[track_caller]
+fn assert_says(text: impl ToString, part: &str) {
+    let text = text.to_string();
+    assert!(text.contains(part), "nothing of `{part}` in: {text}");
+}

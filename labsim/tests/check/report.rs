@@ -1,0 +1,62 @@
+//! What `check` prints, and that its command runs the seed again.
+//!
+//! Boundary: this test program, started once more.
+
+use std::process::Command;
+
+use labsim::std_like::sync::Mutex;
+use labsim::std_like::thread;
+
+use super::{assert_says, red, usual};
+
+/// What a test prints in a process of its own, with this variable set.
+fn printed(test: &str, name: &str, value: &str) -> String {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.env_remove("LAB_SEED").env_remove("LAB_SEEDS").env("INNER", "1").env(name, value);
+    let output = command.args(["--exact", test]).output().unwrap();
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[test]
+fn a_report_has_the_seed_the_turns_and_the_command() {
+    if std::env::var_os("INNER").is_some() {
+        return labsim::check(|| {
+            let lock = Mutex::new(());
+            thread::scope(|scope| drop((lock.lock(), scope.spawn(|| drop(lock.lock())))));
+            assert_ne!(labsim::seed(), Some(17), "unlucky");
+        });
+    }
+    let test = "report::a_report_has_the_seed_the_turns_and_the_command";
+    let text = printed(test, "LAB_SEED", "");
+    for part in [
+        "seed 17 fails, after 17 that passed",
+        "unlucky",
+        "`#1` begins",
+        "LAB_SEED=17 cargo test",
+        &format!("-- --exact {test}"),
+    ] {
+        assert_says(&text, part);
+    }
+    assert_says(printed(test, "LAB_SEED", "17"), "seed 17 fails, after 0");
+    assert_says(printed(test, "LAB_SEEDS", "17"), "1 passed");
+    assert_says(printed(test, "LAB_SEEDS", "0"), "LAB_SEEDS is `0`; set it to a count");
+}
+
+#[test]
+fn a_check_of_os_threads_says_that_it_sees_nothing() {
+    if std::env::var_os("INNER").is_some() {
+        return labsim::check(|| std::thread::spawn(|| {}).join().unwrap());
+    }
+    let text = printed("report::a_check_of_os_threads_says_that_it_sees_nothing", "LAB_SEED", "1");
+    assert_says(&text, "has used no thread of labsim");
+    assert_says(&text, "write labsim::std_like::thread");
+}
+
+#[test]
+fn a_failure_beside_a_use_of_std_says_what_to_write() {
+    let ids = || {
+        let id = || std::thread::current().id();
+        assert_ne!(thread::spawn(id).join().unwrap(), id());
+    };
+    assert_says(red(usual, ids), "write labsim::thread::current");
+}
