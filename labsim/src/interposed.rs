@@ -114,6 +114,7 @@ mod glibc {
     /// The C library's function of that name, which is the next definition after the program's.
     #[cold]
     fn look_up(name_and_nul: &'static str) -> *mut c_void {
+        crate::base::hints::IS_INTERPOSED.store(true, Ordering::Relaxed);
         // SAFETY: the name is a C string, and RTLD_NEXT is a handle that
         // `dlsym` takes.
         let found = unsafe { libc::dlsym(libc::RTLD_NEXT, name_and_nul.as_ptr().cast()) };

@@ -65,7 +65,7 @@ pub struct Config {
     /// `None`, the default, lets threads wait for ever, as one without work does.
     pub wait_limit: Option<Duration>,
     /// The run fails if threads take locks in orders that may lead to a deadlock, though perhaps
-    /// not in this run ([`FailureKind::Deadlock`]).
+    /// not in this run ([`FailureKind::Deadlock`](crate::FailureKind::Deadlock)).
     pub lock_order: bool,
     /// The run fails after this many steps without an idle moment, if they were
     /// taken in a few source lines. See also [`Rules::messages_are_work`].

@@ -72,7 +72,7 @@ pub enum Value {
     Fraction(f64),
     /// A text.
     Text(Cow<'static, str>),
-    /// A text that many events have: see [`place`].
+    /// A text that many events have: see [`place`](crate::record::place).
     #[serde(serialize_with = "as_text")]
     Shared(Arc<str>),
     /// Several numbers.

@@ -46,7 +46,7 @@ pub struct Failure {
     /// set or the run is recorded, and of each failure whose place could only be found on the
     /// stack.
     pub backtrace: Option<String>,
-    /// The stack of each thread that was alive, if [`Config::stacks`] asked for
+    /// The stack of each thread that was alive, if [`Config::stacks`](crate::Config::stacks) asked for
     /// them.
     pub stacks: Vec<ThreadStack>,
     /// The payload that [`fail`](crate::fail) was given.
@@ -87,7 +87,7 @@ pub enum FailureKind {
     /// A thread panicked, or was about to end the process by an abort or a fault.
     Panic,
     /// No thread can run, and no timer will change that. Or threads take locks in orders that lead
-    /// to a deadlock under another schedule ([`Config::lock_order`]).
+    /// to a deadlock under another schedule ([`Config::lock_order`](crate::Config::lock_order)).
     Deadlock,
     /// A lock was held where the thread may wait for long.
     LockHeld,
@@ -98,16 +98,16 @@ pub enum FailureKind {
     /// The program used something of std's or the machine's that a simulation cannot control: a
     /// thread, a sleep, a lock that was not free, blocking input or output, the end of the process.
     OutsideWorld,
-    /// A thread needed more stack than [`Config::stack_bytes`].
+    /// A thread needed more stack than [`Config::stack_bytes`](crate::Config::stack_bytes).
     StackOverflow,
-    /// The process grew by more than [`Config::memory_limit`], or the run takes
-    /// more and more memory and no step for [`Config::stall_limit`].
+    /// The process grew by more than [`Config::memory_limit`](crate::Config::memory_limit), or the run takes
+    /// more and more memory and no step for [`Config::stall_limit`](crate::Config::stall_limit).
     Memory,
-    /// The clock passed [`Config::time_limit`].
+    /// The clock passed [`Config::time_limit`](crate::Config::time_limit).
     TimeLimit,
-    /// More CPU time, and time asleep, than [`Config::cpu_limit`].
+    /// More CPU time, and time asleep, than [`Config::cpu_limit`](crate::Config::cpu_limit).
     CpuLimit,
-    /// More steps, threads or messages in a channel than the [`Config`] allows.
+    /// More steps, threads or messages in a channel than the [`Config`](crate::Config) allows.
     Limit,
     /// The code that watches the run called [`fail`](crate::fail).
     Raised,
@@ -115,7 +115,7 @@ pub enum FailureKind {
 
 impl FailureKind {
     /// True if the failure depends on the machine: the same seed may fail earlier, later, or not at
-    /// all. So may every [`abandoned`](Outcome::abandoned) run.
+    /// all. So may every [`abandoned`](crate::Outcome::abandoned) run.
     pub fn depends_on_machine(self) -> bool {
         matches!(self, Self::CpuLimit | Self::Memory)
     }

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
@@ -28,6 +29,9 @@ const THREADS: &str = "std's threads run outside of the simulation; write labsim
 pub(crate) const HIDES_BUGS: &str = "no thread is preempted";
 const SYNC: &str = "no thread is preempted at std's locks, atomics and channels; write labsim::std_like::sync";
 const LOCALS: &str = "all simulated threads share std's thread-locals; write labsim::thread_local!";
+
+/// The program calls `interpose!`, which deals with std's threads, sleeps and clocks.
+pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 
 /// The hints for the file of a place, `file:line:column`. None if it cannot be read.
 pub(crate) fn hints_near(place: &str) -> Vec<String> {
@@ -57,6 +61,7 @@ fn hints_in(file: &str, source: &str) -> Vec<String> {
         });
         let is_local = code.contains("thread_local!") && !code.contains("labsim") && !imports_locals;
         if let Some(advice) = row.map(|row| row.2).or(is_local.then_some(LOCALS))
+            && !(IS_INTERPOSED.load(Ordering::Relaxed) && advice.starts_with("std's"))
             && !hints.iter().any(|hint| hint.ends_with(advice))
         {
             hints.push(format!("if {file}:{number} runs in the simulation: {advice}"));

@@ -46,9 +46,9 @@ pub struct Outcome<T> {
     pub fatal: bool,
     /// The last notes (see [`note!`](crate::note!)).
     pub notes: Vec<Note>,
-    /// What each step did, if [`Config::trace`] asked for it.
+    /// What each step did, if [`Config::trace`](crate::Config::trace) asked for it.
     pub trace: Trace,
-    /// What happened, if [`Config::record`] asked for it.
+    /// What happened, if [`Config::record`](crate::Config::record) asked for it.
     pub record: Record,
 }
 

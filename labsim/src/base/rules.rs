@@ -22,7 +22,9 @@ pub struct Rules {
     /// A panic fails the run only if neither `catch_unwind` nor a `join` takes it.
     ///
     /// Destructors may then wait while their thread unwinds. Meanwhile `std::thread::panicking` is true for all
-    /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking).
+    /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking). That, and
+    /// so poisoning, can err only for a second thread that catches or resumes a panic in that time. An unwinding thread
+    /// is preempted only when its turn has lasted long.
     pub caught_panics: bool,
     /// With `caught_panics`: a thread may also die of a panic that no `join` takes.
     pub unjoined_panics: bool,

@@ -166,10 +166,10 @@ impl Core {
     }
 
     /// Runs an observer: no other thread runs until it has returned.
-    pub(crate) fn observe(&self, observer: impl FnOnce()) {
+    pub(crate) fn observe<R>(&self, observer: impl FnOnce() -> R) -> R {
         let outer = self.observing.replace(true);
         let _restore = OnDrop(|| self.observing.set(outer));
-        observer();
+        observer()
     }
 
     /// The end of a critical section that was observed: if the observer failed the run, or crashed

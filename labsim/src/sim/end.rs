@@ -53,8 +53,9 @@ impl Core {
     /// Gives the last verdicts, and clears up.
     pub(super) fn end(&self) {
         self.report_unjoined_panic();
+        self.report_unfinished_panic();
         if self.drains_until.get().is_some() && !self.world.has_failed() {
-            self.report_cycle();
+            self.report_cycle("deadlock: threads that were left behind wait for each other", |_| true);
         }
         self.stopping.set(true);
         if self.config.stacks {

@@ -46,6 +46,12 @@ impl Home {
         self.bound.load(Ordering::Relaxed) as u32
     }
 
+    /// True if a simulation was the last to use the object.
+    #[inline]
+    pub(crate) fn was_simulated(&self) -> bool {
+        self.owner() > OUTSIDE
+    }
+
     /// Claims the object for the threads outside of simulations.
     #[inline]
     #[track_caller]
@@ -63,11 +69,7 @@ impl Home {
     /// Returns whether it is a static.
     #[cold]
     fn move_in(&self, core: &Core, place: CallSite) -> bool {
-        let is_lent =
-            statics::address_of(self).is_some() && !lease::holder().is_some_and(|run| core.outer.contains(&run));
-        if is_lent {
-            core.wait_for_another(|| lease::acquire(core.id));
-        }
+        let is_lent = statics::address_of(self).is_some() && core.lease_statics();
         self.bind(core.id, core.new_serial(), is_lent, place);
         is_lent
     }
@@ -89,5 +91,16 @@ impl Home {
             )
         }
         self.bound.store((u64::from(id) << 32) | u64::from(serial), Ordering::Relaxed);
+    }
+}
+
+impl Core {
+    /// Waits until no other run uses statics. False if a run does that this one is nested in.
+    pub(crate) fn lease_statics(&self) -> bool {
+        let is_outer = lease::holder().is_some_and(|run| self.outer.contains(&run));
+        if !is_outer {
+            self.wait_for_another(|| lease::acquire(self.id));
+        }
+        !is_outer
     }
 }

@@ -1,6 +1,7 @@
-//! Which run may use the locks and conditions that lie in statics.
+//! Which run may use the locks, conditions and atomics that lie in statics.
 //!
-//! Tests run side by side, and such an object exists only once. So a run takes the *lease* when it first touches one,
+//! Tests run side by side, and such an object exists only once, or guards data that does.
+//! So a run takes the *lease* when it first touches one,
 //! and keeps it to its end. There is one lease for all of them, so that two runs cannot wait for each other.
 //!
 //! Boundary: numbers of runs. `home.rs` decides which objects need the lease.

@@ -49,6 +49,30 @@ impl Core {
         }
     }
 
+    /// Runs `wait` between the moment at which a scope catches a panic and that at which it throws it again. If the run
+    /// ends meanwhile, nothing has taken the panic.
+    pub(crate) fn holding_panic<R>(&self, wait: impl FnOnce() -> R) -> R {
+        let (slot, serial) = (self.current.get() as usize, self.current_serial());
+        let own = self.schedule.borrow_mut().slots[slot]
+            .panic
+            .take_if(|_| !self.config.rules.unjoined_panics && !self.dying.get());
+        let Some(own) = own else { return wait() };
+        self.panics.borrow_mut().unjoined.insert(serial, *own);
+        let waited = wait();
+        let thread = &mut self.schedule.borrow_mut().slots[slot];
+        (thread.panic, thread.unwinds) = (self.panics.borrow_mut().unjoined.remove(&serial).map(Box::new), true);
+        waited
+    }
+
+    /// At the end of a run: fails it if a thread is still in the middle of a panic.
+    pub(super) fn report_unfinished_panic(&self) {
+        if std::thread::panicking() && !self.config.rules.unjoined_panics {
+            let panic =
+                self.schedule.borrow_mut().slots.iter_mut().find_map(|thread| thread.panic.take_if(|_| thread.unwinds));
+            panic.into_iter().for_each(|panic| self.fail_with(*panic));
+        }
+    }
+
     /// The result of a thread is with the program now, be it a panic.
     pub(crate) fn hand_over_panic(&self, key: ThreadKey) {
         let mut panics = self.panics.borrow_mut();
@@ -72,7 +96,7 @@ impl Core {
     /// If a thread has died of a panic that no other thread knows of, a later failure is a consequence.
     pub(super) fn first_cause(&self, failure: Failure) -> Failure {
         let failure = self.take_unjoined_panic().unwrap_or(failure);
-        if self.config.rules.caught_panics {
+        if self.config.rules.caught_panics && !self.world.has_failed() {
             let own = remark_on(&failure);
             self.world.remarks.lock().retain(|remark| *remark != own);
         }

@@ -100,7 +100,7 @@ impl Core {
             self.suspend();
         }
         let behind = self.schedule.borrow().ready.after_time_slice(self.now.get() - self.turn_began.get());
-        if let Some(rank) = behind.filter(|_| !self.is_unwinding()) {
+        if let Some(rank) = behind {
             self.preempt(rank, place);
         }
     }

@@ -55,6 +55,12 @@ impl Core {
             }
         }
         if let Some((slot, waited)) = stuck {
+            if self.config.lock_order {
+                self.report_cycle(
+                    "deadlock: threads wait for each other, as when they take two locks in opposite orders",
+                    |why| matches!(why, Why::Lock(_)),
+                );
+            }
             self.report_stuck(slot, waited);
             return true;
         }

@@ -35,11 +35,11 @@ impl Core {
         self.fail(FailureKind::Deadlock, message, None);
     }
 
-    /// Fails the run if some threads wait for each other in a circle.
-    pub(super) fn report_cycle(&self) {
+    /// Fails the run if some threads wait for each other in a circle, each in a way that `counts`.
+    pub(super) fn report_cycle(&self, headline: &str, counts: fn(Why) -> bool) {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
-            thread.status == Status::Waiting && thread.waits_for_ever
+            thread.status == Status::Waiting && thread.waits_for_ever && counts(thread.why)
         };
         let is_closed = |chain: &Vec<u32>| {
             chain.iter().all(is_blocked) && chain.last().is_some_and(|last| self.waits_on(*last).is_some())
@@ -47,8 +47,8 @@ impl Core {
         let alive = self.schedule.borrow().alive();
         if let Some(cycle) = alive.into_iter().map(|slot| self.involved(slot)).find(is_closed) {
             self.current.set(cycle[0]);
-            let message = self.describe("deadlock: threads that were left behind wait for each other", &cycle);
-            self.fail(FailureKind::Deadlock, message, None);
+            let place = self.schedule.borrow().slots[cycle[0] as usize].place;
+            self.fail(FailureKind::Deadlock, self.describe(headline, &cycle), Some(place));
         }
     }
 

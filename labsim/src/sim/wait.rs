@@ -54,6 +54,7 @@ impl Core {
         if self.kills_pending.get() {
             self.suspend(); // Perhaps this very thread was killed.
         }
+        self.mix(until.unwrap_or(u64::MAX)); // So two runs differ from the turn on in which they part.
         let event = self.record_wait(why, place);
         let current = self.current.get();
         {

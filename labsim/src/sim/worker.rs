@@ -30,7 +30,7 @@ type Job = (Runs, Vec<u32>);
 
 /// The caller's ends. The OS thread ends when they are dropped.
 struct Worker {
-    jobs: mpsc::Sender<Job>,
+    jobs: mpsc::SyncSender<Job>,
     outcomes: mpsc::Receiver<(Fate, Outcome<()>)>,
     gone: mpsc::Receiver<()>,
 }
@@ -65,7 +65,9 @@ impl Worker {
         signals::install();
         watchdog::start_watchdog();
         let block = Block::of_this_program();
-        let ((jobs, to_do), (ended, outcomes), (alive, gone)) = (mpsc::channel(), mpsc::channel(), mpsc::channel());
+        // Bounded, so that they are allocated here. A run may be lost with the lock of its own thread's allocator held.
+        let ((jobs, to_do), (ended, outcomes), (alive, gone)) =
+            (mpsc::sync_channel(1), mpsc::sync_channel(1), mpsc::channel());
         let work = move || {
             LAST_TO_GO.set(Some(alive));
             let _stack = signals::AlternateStack::install();

@@ -14,22 +14,23 @@ use parking_lot::Mutex;
 
 use crate::base::mode::{Mode, mode};
 use crate::base::statics;
-use crate::sim;
+use crate::sim::{self, Core};
 
 pub(super) const CANNOT_RESET: &str = "this lock is a static, and an earlier run has used its data, of a type that \
     cannot be copied; write `static X: LazyLock<Mutex<..>> = LazyLock::new(|| Mutex::new(..))` with labsim's LazyLock, \
     which makes a new one for each run";
 
-/// The data of static locks as the first run has found it, by address; `()` if it cannot be copied.
+/// The data of static locks by address: the value that runs begin with, and the one that OS threads have found
+/// after the last run. `()` if it cannot be copied.
 static FIRST_DATA: Mutex<BTreeMap<usize, Box<dyn Any + Send>>> = Mutex::new(BTreeMap::new());
 
-/// Gives the data of a static lock the value that the first run has found. Returns whether it has that value now.
+/// Gives the data of a static lock the last value that no run has made. Returns whether it has that value now.
 ///
 /// The constructor of a lock is `const` and takes any type, so it can keep no copy. Safe code can make one later only
 /// of the types that it names.
 #[cold]
 pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) -> bool {
-    let Some(mut guard) = guard else { return false };
+    let Some(mut guard) = guard else { return true }; // The caller finds it locked too, and says so.
     macro_rules! named {
         ($($plain:ty)*) => { $(named!(@ $plain, Option<$plain>, Vec<$plain>);)* };
         (@ $($type:ty),*) => {$(
@@ -47,7 +48,7 @@ pub(super) fn is_unused<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> boo
     fn is_first_use(address: usize) -> bool {
         FIRST_DATA.lock().insert(address, Box::new(())).is_none()
     }
-    guard.is_some_and(|guard| size_of_val(&*guard) == 0 || is_first_use(std::ptr::from_ref(&*guard).addr()))
+    guard.is_none_or(|guard| size_of_val(&*guard) == 0 || is_first_use(std::ptr::from_ref(&*guard).addr()))
 }
 
 /// Not generic, so that it is compiled here, and not again in each crate that has a lock.
@@ -61,8 +62,17 @@ macro_rules! copied {
         impl Copied for $type {
             fn reset(&mut self) -> bool {
                 let mut known = FIRST_DATA.lock();
-                let first = known.entry(std::ptr::from_ref(self).addr()).or_insert_with(|| Box::new(self.to_owned()));
-                first.downcast_ref().map(|first| self.clone_from(first)).is_some()
+                let new = || Box::new((self.to_owned(), None::<Self>)) as _;
+                let entry = known.entry(std::ptr::from_ref(self).addr()).or_insert_with(new);
+                let Some((first, found)) = entry.downcast_mut::<(Self, Option<Self>)>() else { return false };
+                if mode() != Mode::Simulated {
+                    *found = Some(self.to_owned());
+                } else if found.take().is_some_and(|found| found != *self) {
+                    first.clone_from(self);
+                } else {
+                    self.clone_from(first);
+                }
+                true
             }
         }
     )*};
@@ -121,6 +131,7 @@ static HAS_WORDS: AtomicBool = AtomicBool::new(false);
 /// threads can count what runs do.
 #[cold]
 pub(super) fn on_copy<W: Word, R>(word: &W, address: usize, operation: impl Fn(&W) -> R) -> R {
+    sim::with(Core::lease_statics); // It may be a spin lock around data that all runs share.
     HAS_WORDS.store(true, Ordering::Relaxed);
     let mut words = WORDS.lock();
     let history = words.entry(address).or_default();

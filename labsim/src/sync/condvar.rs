@@ -120,6 +120,7 @@ impl Condvar {
                 // The last check has found that the condition does not hold any more.
                 let mut is_fulfilled = false;
                 let MutexGuard { lock, held } = &mut *guard;
+                self.assert_one_lock(&lock.inner.state, place);
                 let mut check = |data: &mut T| {
                     let was_fulfilled = std::mem::replace(&mut is_fulfilled, !condition(data));
                     if was_fulfilled && is_fulfilled {

@@ -8,8 +8,15 @@ use std::fmt;
 use std::ops::{Deref, DerefMut};
 
 use super::hold::MappedGuard;
+use crate::base::mode::{Mode, mode};
+use crate::sim;
 
 pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";
+
+/// Prints data under parking_lot's lock, of which a simulation knows nothing. So no other thread may run meanwhile.
+pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
+    if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
+}
 
 /// A lock owns a value, which lies in the parking_lot lock at this path.
 macro_rules! owns_value {
@@ -47,7 +54,7 @@ macro_rules! owns_value {
 
         impl<T: ?Sized + std::fmt::Debug> std::fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                self.$($data).+.fmt(f)
+                super::guard::alone(|| self.$($data).+.fmt(f))
             }
         }
     };

@@ -60,7 +60,12 @@ impl<'a> Wanted<'a> {
             let hold = self.take_simulated(Location::caller(), timeout, reset)?;
             return Some(MappedGuard { data: lock(None).expect(FREE), hold });
         }
-        self.parts().0.outside();
+        let (home, _) = self.parts();
+        let was_simulated = home.was_simulated();
+        home.outside();
+        if was_simulated {
+            reset(); // Outside, it only notes what the run has left.
+        }
         let within = (timeout != Timeout::Zero).then(|| timeout.in_machine_time());
         let data = if mode == Mode::Outside { lock(within) } else { take_real(|| lock(within)) };
         Some(MappedGuard { data: data?, hold: Hold(None) })

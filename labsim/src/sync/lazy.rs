@@ -9,7 +9,7 @@ use std::panic::Location;
 use parking_lot::OnceState;
 
 use super::anew::PerRun;
-use super::once::Progress;
+use super::once::Initialisation;
 
 /// A value that is made once, as `std::sync::OnceLock`.
 ///
@@ -33,13 +33,13 @@ use super::once::Progress;
 pub struct OnceLock<T>(PerRun<Slot<T>>);
 
 struct Slot<T> {
-    progress: Progress,
+    progress: Initialisation,
     value: std::sync::OnceLock<T>,
 }
 
 impl<T> Slot<T> {
     const fn new() -> Self {
-        Self { progress: Progress::new(OnceState::New), value: std::sync::OnceLock::new() }
+        Self { progress: Initialisation::new(OnceState::New), value: std::sync::OnceLock::new() }
     }
 
     fn made(&self) -> &T {
@@ -125,7 +125,7 @@ impl<T> Default for OnceLock<T> {
 impl<T> From<T> for OnceLock<T> {
     /// The value is there from the start.
     fn from(value: T) -> Self {
-        Self(PerRun::new(Slot { progress: Progress::new(OnceState::Done), value: value.into() }))
+        Self(PerRun::new(Slot { progress: Initialisation::new(OnceState::Done), value: value.into() }))
     }
 }
 
@@ -236,7 +236,7 @@ impl<T: fmt::Debug, F> fmt::Debug for LazyLock<T, F> {
     }
 }
 
-/// Declares statics as the crate `lazy_static` does. Each is a [`LazyLock`](crate::sync::LazyLock).
+/// Declares statics as the crate `lazy_static` does. Each is a [`LazyLock`].
 #[macro_export]
 macro_rules! lazy_static {
     ($($(#[$attribute:meta])* $visibility:vis static ref $name:ident: $type:ty = $value:expr;)*) => {$(

@@ -21,8 +21,9 @@
 //! be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`, or an `Option` or `Vec` of
 //! one of these. With other data the second run fails, and says to put the lock into a [`LazyLock`].
 //!
-//! Runs that use static locks take turns. An atomic begins with the last value that an OS thread has given it, and OS
-//! threads see the operations of all runs.
+//! Runs that use statics take turns, and OS threads must not use the same ones meanwhile. Between runs they may: they
+//! find in a lock what the last run has left, and in an atomic the operations of all runs. If they change the value,
+//! later runs begin with that.
 //!
 //! Boundary: shared state between threads of one world. Threads are in
 //! [`thread`](crate::thread), messages in [`channel`](crate::channel).

@@ -14,6 +14,7 @@ use super::anew::PerRun;
 use super::changing::Changing;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
+use crate::base::statics;
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, Why};
@@ -31,9 +32,9 @@ struct Stage {
 }
 
 /// One initialisation.
-pub(super) struct Progress(Changing<Stage>);
+pub(super) struct Initialisation(Changing<Stage>);
 
-impl Progress {
+impl Initialisation {
     pub(super) const fn new(state: OnceState) -> Self {
         Self(Changing::new(Stage { state, runner: 0 }))
     }
@@ -118,12 +119,12 @@ impl Progress {
 /// });
 /// assert_eq!(outcome.result.unwrap(), [1, 1]);
 /// ```
-pub struct Once(PerRun<Progress>);
+pub struct Once(PerRun<Initialisation>);
 
 impl Once {
     /// Nothing has been done yet.
     pub const fn new() -> Self {
-        Self(PerRun::new(Progress::new(OnceState::New)))
+        Self(PerRun::new(Initialisation::new(OnceState::New)))
     }
 
     /// Runs `initialise`, unless an initialiser has run. If one is running on
@@ -175,8 +176,10 @@ impl Once {
         self.progress().wait(true);
     }
 
-    fn progress(&self) -> &Progress {
-        self.0.get(|| Progress::new(OnceState::New))
+    fn progress(&self) -> &Initialisation {
+        // It may guard data that all runs share.
+        dispatch::in_simulation(|core| statics::address_of(self).map(|_| core.lease_statics()));
+        self.0.get(|| Initialisation::new(OnceState::New))
     }
 }
 

@@ -35,8 +35,8 @@ pub(super) enum Access {
 
 #[derive(Clone, Copy)]
 struct State {
-    /// Without the upgradable one.
-    readers: usize,
+    /// How many threads read, without the upgradable one.
+    reading: usize,
     is_upgradable: bool,
     is_written: bool,
     is_being_upgraded: bool,
@@ -46,10 +46,10 @@ struct State {
 
 impl State {
     const FREE: Self =
-        Self { readers: 0, is_upgradable: false, is_written: false, is_being_upgraded: false, writers_pending: 0 };
+        Self { reading: 0, is_upgradable: false, is_written: false, is_being_upgraded: false, writers_pending: 0 };
 
     fn is_read(self) -> bool {
-        self.readers > 0 || self.is_upgradable
+        self.reading > 0 || self.is_upgradable
     }
 
     /// As in parking_lot, a writer that waits for an upgradable reader keeps no reader out.
@@ -70,8 +70,8 @@ impl State {
 
     fn set(&mut self, access: Access, is_held: bool) {
         match access {
-            Access::Read | Access::Recursive if is_held => self.readers += 1,
-            Access::Read | Access::Recursive => self.readers -= 1,
+            Access::Read | Access::Recursive if is_held => self.reading += 1,
+            Access::Read | Access::Recursive => self.reading -= 1,
             Access::Upgradable => self.is_upgradable = is_held,
             Access::Write => self.is_written = is_held,
         }
@@ -160,7 +160,7 @@ impl Shared {
             self.pass_on(core, false);
         });
         let wait = |until| _ = self.wait(core, &self.upgrader, Why::Lock(serial), place, until);
-        let is_alone = take(core, serial, place, timeout, || self.state().readers == 0, wait);
+        let is_alone = take(core, serial, place, timeout, || self.state().reading == 0, wait);
         if is_alone {
             self.change(core, Access::Upgradable, Access::Write);
         }
@@ -217,7 +217,7 @@ impl Shared {
             return; // Its holder will pass it on.
         }
         if state.is_read() {
-            if state.readers == 0 {
+            if state.reading == 0 {
                 self.upgrader.wake_all(core);
             }
             if !state.keeps_readers_out() {

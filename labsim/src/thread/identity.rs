@@ -102,7 +102,7 @@ impl<N> Thread<N> {
         })
     }
 
-    /// Ends the thread's [`park`], or lets its next one return at once.
+    /// Ends the thread's [`park`](super::park), or lets its next one return at once.
     #[track_caller]
     pub fn unpark(&self) {
         let place = Location::caller();

@@ -88,7 +88,12 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     // Nothing unwinds this frame before all threads have ended, except by a bug of this crate: then
     // the process ends.
     let abort_on_unwind = OnDrop(|| std::process::abort());
-    let end_of_caller = scope.wait_for_children(place);
+    let wait = || scope.wait_for_children(place);
+    let end_of_caller = if result.is_err() && scope.mode == Mode::Simulated {
+        sim::with(|core| core.holding_panic(wait))
+    } else {
+        wait()
+    };
     scope.assert_all_ended(place);
     abort_on_unwind.cancel();
 

@@ -161,3 +161,44 @@ fn waits_end_for_no_reason_only_if_that_is_asked_for() {
     green(usual, trusting);
     assert_says(red(|config| config.rules.spurious_wake_ups = true, trusting), "timed_out");
 }
+
+#[test]
+fn a_panic_counts_though_its_thread_never_gets_to_its_end() {
+    struct Waits;
+    impl Drop for Waits {
+        fn drop(&mut self) {
+            thread::park();
+        }
+    }
+    let in_destructor = || {
+        drop(thread::spawn(|| {
+            let _waits = Waits;
+            panic!("first")
+        }))
+    };
+    let in_scope = || {
+        drop(thread::spawn(|| {
+            thread::scope(|scope| {
+                scope.spawn(thread::park);
+                panic!("first")
+            })
+        }))
+    };
+    for body in [in_destructor, in_scope] {
+        assert_eq!(red(usual, body).message, "panicked: first");
+    }
+}
+
+#[test]
+fn all_ways_to_wait_and_to_print_go_together() {
+    green(usual, || {
+        let (lock, changed) = (labsim::sync::Mutex::new((false, Mutex::new(()))), labsim::sync::Condvar::new());
+        thread::scope(|scope| {
+            scope.spawn(|| changed.wait_while(&mut lock.lock(), |state| !state.0));
+            scope.spawn(|| format!("{lock:?}"));
+            changed.wait_for(&mut lock.lock(), Duration::from_millis(1));
+            lock.lock().0 = true;
+            changed.notify_all();
+        });
+    });
+}

@@ -61,3 +61,29 @@ fn runs_share_an_os_thread_only_while_they_leave_nothing_on_it() {
     assert!(threads(|| thread::spawn("clean", || {}).join().unwrap()) < 100);
     green(usual, || assert_eq!(USES.replace(1), 0));
 }
+
+#[test]
+fn runs_begin_with_what_an_os_thread_has_put_into_a_lock() {
+    static NUMBER: Mutex<u32> = Mutex::new(0);
+    for number in [1, 2] {
+        *NUMBER.lock() = number;
+        for seed in 0..2 {
+            simulate(Config::seed(seed), || *NUMBER.lock() *= 10).result.unwrap();
+            assert_eq!(*NUMBER.lock(), 10 * number);
+        }
+    }
+}
+
+#[test]
+fn a_static_spin_lock_keeps_other_runs_out() {
+    static TAKEN: AtomicU32 = AtomicU32::new(0);
+    static GUARDED: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    let body = || {
+        while TAKEN.swap(1, SeqCst) == 1 {}
+        let guarded = GUARDED.try_lock().expect("no other thread is here");
+        std::thread::yield_now();
+        drop(guarded);
+        TAKEN.store(0, SeqCst);
+    };
+    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(|| green(usual, body)))));
+}

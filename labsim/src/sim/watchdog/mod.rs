@@ -23,7 +23,7 @@ use super::core::Core;
 use super::exit::{self, park_for_ever};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
-use crate::load::{Load, REFUSED, Usage};
+use crate::base::load::{Load, REFUSED, Usage};
 
 mod pulse;
 mod slow;

@@ -15,9 +15,9 @@ use super::slow::{Spending, TooSlow};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
+use crate::base::load::Load;
 use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;
-use crate::load::Load;
 use crate::sim::signals::OsThread;
 use crate::sim::trap::{Catch, Caught, Trap};
 use crate::sim::{exit, lease};
@@ -82,7 +82,7 @@ pub(super) enum Order {
 }
 
 /// Takes the outcome of a run, with the fate of its OS thread.
-pub(in crate::sim) type Ended = mpsc::Sender<(Fate, Outcome<()>)>;
+pub(in crate::sim) type Ended = mpsc::SyncSender<(Fate, Outcome<()>)>;
 
 /// The fate of a run's OS thread when its outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]

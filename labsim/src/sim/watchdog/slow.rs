@@ -15,8 +15,8 @@ use super::pulse::{Order, Pulse};
 use super::usage::is_traced;
 use crate::base::clock::{Seconds, nanos};
 use crate::base::failure::{Failure, FailureKind};
+use crate::base::load::Usage;
 use crate::base::stack::Stack;
-use crate::load::Usage;
 use crate::sim::trap::Catch;
 
 /// The run is sampled in the last part of its time, which is one in this many.

@@ -263,12 +263,14 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
         }
         ["cargo", "run" | "test" | "bench" | "build" | "clippy" | "doc", ..] => {
             let package = after("-p").or(after("--package"))?;
-            let folders = ["", "tests", "kvraft"].map(|folder| root().join(folder).join(package));
+            let folders =
+                ["", "tests", "kvraft"].map(|folder| root().join(folder).join(package.replace("-tests", "/tests")));
             let folder = folders.iter().find(|folder| folder.join("Cargo.toml").is_file());
             let Some(folder) = folder else {
                 return (!package.contains('{')).then(|| format!("there is no package {package}"));
             };
-            let (kind, name) = [("examples", "--example"), ("tests", "--test"), ("benches", "--bench")]
+            let tests = if package.ends_with("-tests") { "." } else { "tests" };
+            let (kind, name) = [("examples", "--example"), (tests, "--test"), ("benches", "--bench")]
                 .into_iter()
                 .find_map(|(folder, flag)| Some((folder, after(flag)?)))?;
             let stem = folder.join(kind).join(name);

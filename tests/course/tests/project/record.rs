@@ -230,7 +230,7 @@ fn a_log_has_lines_that_others_read() {
     }
     assert!(topics.len() >= 8, "{topics:?}");
     let elapsed = stderr(&dslogs).split(" in ").nth(1).and_then(|end| end.split_once("s of")?.0.parse::<f64>().ok());
-    let until = last as f64 / 10_000.0;
+    let until = (last / 10) as f64 / 1000.0; // The time of the run is cut to milliseconds.
     assert!(elapsed.is_some_and(|elapsed| (until..until + 1.0).contains(&elapsed)), "tenths of a millisecond: {last}");
     let short = stdout(&lab(&["replay", "persist1_2c", "--seed", "3", "--log", "short"]));
     let numbers = short.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
