@@ -9,13 +9,14 @@ use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::base::clock::Seconds;
+use crate::base::clock::{Seconds, nanos};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, ThreadStack};
 use crate::base::hints::hints_near;
-use crate::base::outcome::{Outcome, Trace, TraceStep};
+use crate::base::outcome::{Outcome, TraceStep};
 use crate::dispatch;
 use crate::sim::{self, Core};
+use crate::sync::CANNOT_RESET;
 
 /// How many of the last turns of threads a report shows.
 const TURNS_SHOWN: usize = 12;
@@ -109,7 +110,7 @@ impl Check {
     #[track_caller]
     fn run_boxed(mut self, body: Box<dyn Fn() + Send + Sync>) {
         for (name, expected) in
-            [("LAB_SEEDS", "a count, such as 500, or a range, such as 10..20"), ("LAB_SEED", "a number")]
+            [("LAB_SEEDS", "a count, such as 500, or a range, such as 10..20"), ("LAB_SEED", "a number from 0 on")]
         {
             let Some(text) = std::env::var_os(name).filter(|text| !text.is_empty()) else { continue };
             let text = text.to_string_lossy();
@@ -159,7 +160,7 @@ impl Check {
     #[track_caller]
     fn report(&self, outcome: &Outcome<()>, failure: &Failure, body: &Body) -> String {
         let seed = outcome.seed;
-        let config = Config { seed, trace: true, ..self.config.clone() };
+        let config = Config { seed, trace: true, record: true, ..self.config.clone() };
         let mut text = format!("seed {seed} fails, after {} that passed: {failure}\n", seed - self.seeds.start());
         text += failure.backtrace.as_deref().unwrap_or_default();
         for ThreadStack { thread, stack } in &failure.stacks {
@@ -168,14 +169,17 @@ impl Check {
         outcome.notes.iter().for_each(|note| _ = writeln!(text, "{note}"));
         if !outcome.abandoned && !failure.kind.depends_on_machine() && outcome.steps <= TRACED_STEPS_MAX {
             let scheduler = config.chosen_scheduler();
-            println!("-- seed {seed} once more --"); // Tells its prints from those of all runs before.
+            println!("-- seed {seed} fails; what it prints follows --"); // Tells its prints from those of all runs before.
             let again = Self { seeds: seed..=seed, config }.sweep(body);
             if again.hash == outcome.hash && again.result.is_err() {
-                let _ = write!(text, "the last turns, under the scheduler {scheduler:?}:\n{}", turns(&again.trace));
+                let _ = write!(text, "the last turns, under the scheduler {scheduler:?}:\n{}", turns(&again));
             } else {
                 text += "a second run of this seed went another way: something bypasses labsim, such as a static of \
                          std's types, or the order of a HashMap without `labsim::interpose!();`\n";
             }
+        }
+        if failure.message == CANNOT_RESET {
+            return text; // No seed shows that alone.
         }
         // The test runner names each thread after its test.
         let thread = std::thread::current();
@@ -207,7 +211,7 @@ fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
 }
 
 /// A line for each of the last times that a thread got the processor.
-fn turns(trace: &Trace) -> String {
+fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
     let mut text = String::new();
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
         let is_own = |other: &&TraceStep| other.thread == turn.thread;
@@ -216,10 +220,19 @@ fn turns(trace: &Trace) -> String {
         } else {
             "begins".to_owned()
         };
-        let to = trace.steps[at + 1..]
-            .iter()
-            .find(is_own)
-            .map_or(String::new(), |next| format!(", and stops at {}", next.place));
+        let during = turn.nanos..trace.steps.get(at + 1).map_or(u64::MAX, |next| next.nanos);
+        let event = |kind| {
+            record.events.iter().rfind(|event| event.kind == kind && during.contains(&nanos(event.at.as_nanos())))
+        };
+        let to = match (
+            event("preempt").and_then(|event| event.text_of("place")),
+            trace.steps[at + 1..].iter().find(is_own),
+        ) {
+            (Some(place), _) => format!(", and is preempted at {place}"),
+            (None, Some(next)) => format!(", and waits at {}", next.place),
+            (None, None) if event("thread_end").is_some() => ", and ends".to_owned(),
+            (None, None) => ", for its last turn".to_owned(),
+        };
         let _ = writeln!(text, "  {} `{}` {from}{to}", Seconds(turn.nanos), trace.name(turn.thread));
     }
     text

@@ -67,6 +67,7 @@ impl Instant {
             Mode::Simulated => {
                 let place = std::panic::Location::caller();
                 Self::at(crate::sim::with(|core| {
+                    core.has_used_time.set(true);
                     core.point(place);
                     core.clock_now()
                 }))

@@ -73,7 +73,7 @@ fn seeds_have_their_golden_hashes() {
             (outcome.hash, outcome.result.expect("the program is right"))
         })
         .collect();
-    assert_eq!(found, GOLDEN);
+    assert_eq!(found, GOLDEN, "seeds mean other runs now; if that is intended, replace GOLDEN");
 }
 
 const GOLDEN: &[(u64, u64)] = &[

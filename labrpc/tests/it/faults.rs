@@ -50,7 +50,10 @@ fn each_property_changes_calls_and_is_recorded() {
     let perfect = calls(|_| {}).result.unwrap();
     for (name, change) in PROPERTIES {
         let outcome = calls(|pair| links::change(pair.client, pair.server, *change));
-        assert!(outcome.result.unwrap() != perfect, "`{name}` does nothing; see `Arrival::suffer` and `Link::fate`");
+        assert!(
+            outcome.result.unwrap() != perfect,
+            "`{name}` does nothing; see Arrival::suffer, or Link::fate and is_quick"
+        );
         let is_recorded = outcome.record.events.iter().any(|event| {
             event.kind == "cut" || event.kind == "link" && event.fields.iter().any(|field| field.0.starts_with(name))
         });

@@ -115,6 +115,8 @@ pub(crate) struct Core {
     pub(crate) statics: RefCell<BTreeMap<usize, (u64, u64)>>,
     pub(super) timer_events: Cell<u64>,
     next_serial: Cell<u32>,
+    /// The program has read the clock, or set a time-out.
+    pub(crate) has_used_time: Cell<bool>,
     pub(crate) has_used_atomics: Cell<bool>,
     pub(super) trace: RefCell<Trace>,
 }
@@ -173,6 +175,7 @@ impl Core {
             timer_events: Cell::default(),
             next_serial: Cell::new(1),
             has_used_atomics: Cell::default(),
+            has_used_time: Cell::default(),
             trace: RefCell::default(),
             config,
         }
@@ -210,6 +213,7 @@ impl Core {
     /// A deadline `timeout` from now on the running thread's clock; the end of
     /// the clock counts as never.
     pub(crate) fn deadline(&self, timeout: Duration) -> Option<u64> {
+        self.has_used_time.set(true);
         self.clock_now().checked_add(u64::try_from(timeout.as_nanos()).ok()?)
     }
 

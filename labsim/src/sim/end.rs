@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::core::Core;
 use super::exit::{self, park_for_ever};
+use super::point::OF_A_DELAY;
 use super::slot::Status;
 use super::spawn::NewThread;
 use super::watchdog::Fate;
@@ -161,6 +162,8 @@ impl Core {
         outcome.trace = self.trace.take();
         outcome.cpu = self.begun.elapsed() + self.pulse.others_cpu();
         if let Err(failure) = &mut outcome.result {
+            // To a program without a clock, a delay is a preemption like any other.
+            failure.remarks.retain(|remark| self.has_used_time.get() || !remark.ends_with(OF_A_DELAY));
             failure.raw_stacks = self.stacks.take();
         }
         Some(outcome)

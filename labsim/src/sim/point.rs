@@ -22,6 +22,9 @@ const STEP_NANOS_BITS: u32 = 10;
 /// Limits are checked at one point in this many. It is prime, so that the samples of a loop fall on all of its lines.
 const CHECK_EVERY: u32 = 31;
 
+/// How a remark on a delay ends.
+pub(super) const OF_A_DELAY: &str = "as Config::delay_limit allows";
+
 impl Core {
     /// A visible operation: takes a step of virtual time, lets timers fire that
     /// came due, and may hand the processor to another thread.
@@ -150,7 +153,7 @@ impl Core {
         let delay = Duration::from_nanos(nanos);
         if delay.as_millis() > 0 {
             let (name, millis) = (self.current_name(), delay.as_millis());
-            self.world.remark(format!("`{name}` was delayed by {millis} ms at {place}, as Config::delay_limit allows"));
+            self.world.remark(format!("`{name}` was delayed by {millis} ms at {place}, {OF_A_DELAY}"));
         }
         if self.config.record {
             self.record_preemption(place);

@@ -23,6 +23,7 @@ impl Core {
     /// Fails the run with a line for each waiting thread.
     #[cold]
     pub(super) fn report_deadlock(&self) {
+        self.report_unfinished_panic();
         let alive = self.schedule.borrow().alive();
         let headline = if self.schedule.borrow().paused.is_empty() {
             "deadlock: every thread waits, and no timer is set"

@@ -16,7 +16,7 @@ use crate::base::mode::{Mode, mode};
 use crate::base::statics;
 use crate::sim::{self, Core};
 
-pub(super) const CANNOT_RESET: &str = "this lock is a static, and an earlier run has used its data, of a type that \
+pub(crate) const CANNOT_RESET: &str = "this lock is a static, and an earlier run has used its data, of a type that \
     cannot be copied; write `static X: LazyLock<Mutex<..>> = LazyLock::new(|| Mutex::new(..))` with labsim's LazyLock, \
     which makes a new one for each run";
 

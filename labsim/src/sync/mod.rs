@@ -58,6 +58,7 @@ macro_rules! opaque {
 }
 pub(crate) use opaque;
 
+pub(crate) use self::anew::CANNOT_RESET;
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub use self::hold::{MappedGuard, assert_no_lock_held, locks_held};
