@@ -32,9 +32,9 @@ pub struct Rules {
     pub spurious_wake_ups: bool,
     /// Threads that pass messages or wake each other are in no busy loop, however long that goes on.
     pub messages_are_work: bool,
-    /// A thread may be preempted just before it disconnects a channel by dropping its last end. It must then not do
+    /// A thread may also be preempted just before it drops a guard, or the last end of a channel. It must then not do
     /// that while it holds a lock that labsim does not know.
-    pub preempts_disconnection: bool,
+    pub preempts_drops: bool,
     /// What the other threads do when the first one has returned.
     pub left_behind: LeftBehind,
     /// Threads that are alive at the end are unwound, which frees their memory. Otherwise they are leaked, and no
@@ -63,7 +63,7 @@ impl Rules {
         unjoined_panics: false,
         spurious_wake_ups: false,
         messages_are_work: false,
-        preempts_disconnection: false,
+        preempts_drops: false,
         left_behind: LeftBehind::Stop,
         unwinds_at_end: true,
     };
@@ -75,7 +75,7 @@ impl Rules {
         unjoined_panics: false,
         spurious_wake_ups: false,
         messages_are_work: true,
-        preempts_disconnection: true,
+        preempts_drops: true,
         left_behind: LeftBehind::Drain,
         unwinds_at_end: true,
     };

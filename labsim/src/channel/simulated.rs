@@ -124,8 +124,7 @@ impl<T> Channel<T> {
     pub(super) fn drop_end(&self, side: Side) {
         let _also_if_killed = OnDrop(|| self.count_out(side));
         dispatch::in_simulation(|core| {
-            if core.config.rules.preempts_disconnection && !core.must_not_switch() && *self.queue.lock().ends(side) == 1
-            {
+            if core.config.rules.preempts_drops && !core.must_not_switch() && *self.queue.lock().ends(side) == 1 {
                 core.point(self.made);
             }
         });

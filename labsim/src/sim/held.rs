@@ -39,6 +39,11 @@ impl Core {
             .map(|held| held.place)
     }
 
+    /// Where the running thread took the last of the locks that it holds.
+    pub(crate) fn last_taken(&self) -> Option<CallSite> {
+        self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place)
+    }
+
     /// Where the locks that the running thread holds were taken.
     pub(crate) fn locks_held(&self) -> Vec<CallSite> {
         self.schedule.borrow_mut().held(self.current.get()).iter().map(|held| held.place).collect()
@@ -47,7 +52,7 @@ impl Core {
     /// Fails the run if the running thread holds a lock where it is about to
     /// wait for something that may take long.
     pub(crate) fn no_lock_held(&self, doing: &str, place: CallSite) {
-        let taken = self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place);
+        let taken = self.last_taken();
         // A thread that unwinds drops its guards soon, and will not wait.
         if let Some(taken) = taken.filter(|_| !self.config.rules.waits_with_lock && !self.must_not_switch()) {
             let name = self.current_name();

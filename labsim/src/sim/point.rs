@@ -49,7 +49,7 @@ impl Core {
         }
     }
 
-    /// The point just after a lock is taken, which takes no time. Only a thread that tries locks can notice it. So a
+    /// A point at either end of a critical section, which takes no time. Only a thread that tries locks can notice it. So a
     /// quarter of the runs have it from the start, and the others from the first `try_lock` on.
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {

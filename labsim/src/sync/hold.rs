@@ -17,6 +17,7 @@ use super::waiting::Timeout;
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::OnDrop;
 use crate::sim::{self, Core, Home, Point};
 use crate::{dispatch, real};
 
@@ -156,6 +157,13 @@ impl Hold<'_> {
 
     pub(super) fn unlock(&mut self, is_fair: bool) {
         dispatch::in_simulation(|core| {
+            if core.config.rules.preempts_drops
+                && let Some(place) = core.last_taken()
+            {
+                let killed = OnDrop(|| _ = self.release(core, is_fair));
+                core.point_with_lock(place);
+                killed.cancel();
+            }
             if let Some(place) = self.release(core, is_fair) {
                 core.settle_observed(place);
                 core.point(place);

@@ -102,7 +102,17 @@ fn a_lock_can_be_refused_though_its_holder_calls_nothing() {
         let lock = RwLock::new(());
         both(|| drop(lock.write()), || drop(lock.try_read().unwrap()));
     };
-    for body in [mutex, rwlock] {
+    let after_last_step = || {
+        let (lock, done) = (Mutex::new(()), AtomicU32::new(0));
+        both(
+            || drop(lock.lock().inspect(|_| done.store(1, SeqCst))),
+            || {
+                while done.load(SeqCst) == 0 {}
+                drop(lock.try_lock().unwrap());
+            },
+        );
+    };
+    for body in [mutex, rwlock, after_last_step] {
         assert_says(red(usual, body), "WouldBlock");
     }
 }

@@ -40,7 +40,7 @@ use super::twice;
 /// run.
 const AHEAD_MAX: u64 = 10_000;
 /// How long a worker without a job waits, before it looks for one again.
-const IDLE_PAUSE: Duration = Duration::from_millis(5);
+const IDLE_PAUSE: Duration = Duration::from_millis(1);
 /// How often a signal is looked for while there is no news.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
