@@ -46,7 +46,12 @@ impl Core {
             chain.iter().all(is_blocked) && chain.last().is_some_and(|last| self.waits_on(*last).is_some())
         };
         let alive = self.schedule.borrow().alive();
-        if let Some(cycle) = alive.into_iter().map(|slot| self.involved(slot)).find(is_closed) {
+        // Every cycle has such a thread. To begin at each waiter of a crowded lock would take long.
+        let may_begin = |slot: &u32| {
+            let thread = &self.schedule.borrow().slots[*slot as usize];
+            !thread.held.is_empty() || matches!(thread.why, Why::Join(_) | Why::Once(_))
+        };
+        if let Some(cycle) = alive.into_iter().filter(may_begin).map(|slot| self.involved(slot)).find(is_closed) {
             self.current.set(cycle[0]);
             let place = self.schedule.borrow().slots[cycle[0] as usize].place;
             self.fail(FailureKind::Deadlock, self.describe(headline, &cycle), Some(place));
