@@ -185,13 +185,14 @@ impl Core {
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use std::sync::mpsc;
+    use std::panic::Location;
+    use std::sync::{Arc, mpsc};
 
     use super::*;
-    use crate::channel;
-    use crate::sync::{Arc, Mutex};
-    use crate::{Config, Outcome, Preemption};
-    use crate::{simulate, thread};
+    use crate::base::config::Config;
+    use crate::base::outcome::Outcome;
+    use crate::base::scheduler::Preemption;
+    use crate::sim::{NewThread, simulate, with};
 
     /// About a second's worth.
     const ROUNDS: usize = 4000;
@@ -200,27 +201,18 @@ mod tests {
     /// `begun`.
     fn restless(begun: mpsc::Sender<Arc<Pulse>>) -> Outcome<u64> {
         let config = Config { busy_limit: u64::MAX, ..Config::seed(7) };
-        simulate(config.preemption(Preemption::OneIn(1)), move || {
-            crate::sim::with(|core| begun.send(Arc::clone(&core.pulse)).expect("the test receives it"));
-            let total = Arc::new(Mutex::new(0));
+        let place = Location::caller();
+        let body = move |core: &Core| {
+            begun.send(Arc::clone(&core.pulse)).expect("the test receives it");
+            let add = move || (0..150).for_each(|_| with(|core| core.point(place)));
             for _ in 0..ROUNDS {
-                let (tx, rx) = channel::bounded(1);
-                let adders = [(); 4].map(|()| {
-                    let (total, tx) = (Arc::clone(&total), tx.clone());
-                    thread::spawn("adder", move || {
-                        for number in 0..50 {
-                            *total.lock() += number;
-                            let _ = tx.try_send(number);
-                        }
-                    })
-                });
-                while rx.try_recv().is_err() {
-                    thread::sleep(Duration::from_micros(3));
-                }
-                adders.into_iter().for_each(|adder| adder.join().unwrap());
+                let adders = [(); 4].map(|()| core.spawn(NewThread::of_the_world("adder"), add).expect("they are few"));
+                core.sleep_in_world(Duration::from_micros(3), place);
+                adders.into_iter().for_each(|adder| core.join(adder, place));
             }
-            *total.lock()
-        })
+            core.now()
+        };
+        simulate(config.preemption(Preemption::OneIn(1)), Box::new(|| with(body)), place)
     }
 
     /// Samples it thousands of times, also during switches between two stacks.

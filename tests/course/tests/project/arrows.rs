@@ -144,10 +144,9 @@ fn modules_of_tests_know_only_those_above_them() {
     }
 }
 
-/// The names after each `root` in a source, without its comments, its tests and what its macros expand to elsewhere.
+/// The names after each `root` in a source, without its comments and what its macros expand to elsewhere.
 fn named_below(root: &str, text: &str) -> Vec<String> {
-    let lines = text.lines().take_while(|line| *line != "mod tests {");
-    let code: String = lines.filter_map(|line| line.split("//").next()).collect();
+    let code: String = text.lines().filter_map(|line| line.split("//").next()).collect();
     let first = |path: &str| path.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect::<String>();
     let names = |rest: &str| match rest.strip_prefix('{').and_then(|list| list.split_once('}')) {
         Some((list, _)) => list.split_terminator(',').map(first).collect(),
