@@ -105,7 +105,8 @@ pub fn is_instant(from: Node, to: Node) -> bool {
 ///
 /// # Panics
 ///
-/// Outside of a world. Fails the run if the calling thread holds a lock.
+/// Outside of a world. Fails the run if the calling thread holds a lock, unless the
+/// [`Rules`](crate::Rules) allow that.
 #[track_caller]
 pub fn travel(duration: Duration) {
     let place = Location::caller();

@@ -67,7 +67,7 @@ impl Scheduler {
 ///
 /// No rate fits all bugs. A torn update of two neighbouring lines needs a switch at
 /// every point; a race between two long sections needs long stretches without one.
-/// So each run draws its rate, and a sweep of seeds tries them all.
+/// So [`Scheduler::USUAL`] has several rates, and a sweep of seeds tries them all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Preemption {
     /// At one visible operation in this many, on average. 1 means at each.
@@ -78,7 +78,7 @@ pub enum Preemption {
 }
 
 impl Preemption {
-    /// The rates that a seed chooses from.
+    /// The rates of the schedulers that a seed chooses from.
     pub const ALL: [Preemption; 5] = [
         Preemption::OneIn(1),
         Preemption::OneIn(3),

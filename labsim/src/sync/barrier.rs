@@ -68,7 +68,7 @@ impl Barrier {
     /// # Panics
     ///
     /// Fails the run if the calling thread holds a lock: a thread that needs it before it arrives
-    /// would never arrive.
+    /// would never arrive. The [`Rules`](crate::Rules) can allow it.
     #[track_caller]
     pub fn wait(&self) -> BarrierWaitResult {
         let place = Location::caller();

@@ -208,7 +208,7 @@ pub fn locks_held() -> Vec<&'static Location<'static>> {
 
 /// Fails the run if the calling thread holds a lock where it is about to wait
 /// for another thread. `doing` completes the sentence "thread `x` .. while it holds
-/// a lock". Notices nothing on OS threads.
+/// a lock". Notices nothing on OS threads, or if the [`Rules`](crate::Rules) allow it.
 #[track_caller]
 pub fn assert_no_lock_held(doing: &str) {
     let place = Location::caller();

@@ -99,7 +99,7 @@ fn park_until(timeout: Option<Duration>, place: CallSite) {
 /// # Panics
 ///
 /// Fails the run if the calling thread holds a lock: a thread that needs it would
-/// sleep too.
+/// sleep too. The [`Rules`](crate::Rules) can allow it.
 #[track_caller]
 pub fn sleep(duration: Duration) {
     let place = Location::caller();

@@ -55,7 +55,7 @@ use crate::{dispatch, real};
 /// # Panics
 ///
 /// If `body` panics, after the threads have ended; or if a thread panicked that was
-/// not joined. In a world the whole run has failed then.
+/// not joined. In a world that fails the run, unless its [`Rules`](crate::Rules) let panics be caught.
 ///
 /// A simulated run is given up if the calling thread must be unwound while one of
 /// its threads cannot be: when a destructor of that one needs a lock that the
@@ -419,7 +419,7 @@ impl<T, N> ScopedJoinHandle<'_, T, N> {
     ///
     /// # Errors
     ///
-    /// If it panicked (in a world the whole run has failed then), or never
+    /// If it panicked (see [`scope`]), or never
     /// started because its node was down.
     #[track_caller]
     pub fn join(self) -> Result<T> {
