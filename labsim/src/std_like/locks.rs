@@ -164,17 +164,7 @@ macro_rules! lock {
             }
         }
 
-        impl<T: Default> Default for $lock<T> {
-            fn default() -> Self {
-                Self::new(T::default())
-            }
-        }
-
-        impl<T> From<T> for $lock<T> {
-            fn from(value: T) -> Self {
-                Self::new(value)
-            }
-        }
+        sync::made_by_new!($lock);
 
         impl<T: ?Sized + fmt::Debug> fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

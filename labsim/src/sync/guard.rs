@@ -18,6 +18,24 @@ pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
     if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
 }
 
+/// `Default` and `From` for a lock.
+macro_rules! made_by_new {
+    ($lock:ident) => {
+        impl<T: Default> Default for $lock<T> {
+            fn default() -> Self {
+                Self::new(T::default())
+            }
+        }
+
+        impl<T> From<T> for $lock<T> {
+            fn from(value: T) -> Self {
+                Self::new(value)
+            }
+        }
+    };
+}
+pub(crate) use made_by_new;
+
 /// A lock owns a value, which lies in the parking_lot lock at this path.
 macro_rules! owns_value {
     ($lock:ident, $($data:ident).+) => {
@@ -40,17 +58,7 @@ macro_rules! owns_value {
             }
         }
 
-        impl<T: Default> Default for $lock<T> {
-            fn default() -> Self {
-                Self::new(T::default())
-            }
-        }
-
-        impl<T> From<T> for $lock<T> {
-            fn from(value: T) -> Self {
-                Self::new(value)
-            }
-        }
+        crate::sync::made_by_new!($lock);
 
         impl<T: ?Sized + std::fmt::Debug> std::fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
