@@ -13,6 +13,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use labsim::channel::{self, RecvTimeoutError, Sender};
+use labsim::decision::{self, Kind, Name};
 use labsim::links::{self, Fate};
 use labsim::node::Node;
 use labsim::rand::Stream;
@@ -22,6 +23,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::arrival::{Arrival, Arrived, Leg};
+use crate::chances::Chances;
 use crate::codec::{decode, encode};
 use crate::end::decode_reply;
 use crate::error::CallError;
@@ -38,19 +40,8 @@ const CUT_LONG_MS: u64 = 7000;
 /// links lose nothing, so this time is ours. If it were zero, a caller that asks again at once would
 /// flood the network.
 const LOSS_MS: u64 = 100;
-/// An unreliable network delays a request by less than this many milliseconds.
-const REQUEST_DELAY_MS: u64 = 27;
-/// The probability that an unreliable network loses a request; and a reply.
-const LOSS: f64 = 0.1;
 /// How often a waiting call checks whether it can still be answered.
 const DEADNESS_CHECK: Duration = Duration::from_millis(100);
-/// The probability that long reordering delays a reply.
-const REORDER: f64 = 2.0 / 3.0;
-/// The least time that a reordered reply waits, in milliseconds.
-const REORDER_MS_MIN: u64 = 200;
-/// It waits longer by a time below a bound, which is itself drawn up to this many milliseconds.
-const REORDER_MS: u64 = 2000;
-
 /// The way from one node of a world to another.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
@@ -67,15 +58,6 @@ enum GaveUp {
     Refused,
     /// The caller learns of it only after this long.
     LostAfter(Duration),
-}
-
-/// What is drawn for one call.
-#[derive(Default)]
-struct Chances {
-    request_delay: Duration,
-    request_lost: bool,
-    reply_lost: bool,
-    reply_delay: Duration,
 }
 
 impl Route {
@@ -126,21 +108,22 @@ impl Route {
 
         // 2. A cut link, or no server. The caller learns only that it took long.
         let server = network.server(self.to).filter(|server| server.is_alive());
-        let fate = links::send(self.from, self.to);
+        let fate = links::send_as(self.from, self.to, true, &|| call.describe(Leg::Request));
         let Some(server) = server.filter(|_| fate != Fate::Cut) else {
             passage.lost(if fate == Fate::Cut { "cut" } else { "crashed" });
             return Err(call.lost_after_cut(network));
         };
 
         // 3. The way there.
-        let chances = call.draw_chances(network);
+        let [there, back] = Chances::draw(call, network);
         let Fate::Arrives { after, again_after } = fate else {
             passage.lost("lost");
             return Err(call.lost_within(LOSS_MS));
         };
-        if chances.request_lost {
+        let there = there.kept(call, Leg::Request);
+        if there.is_lost {
             passage.lost("lost");
-            return Err(GaveUp::LostAfter(chances.request_delay));
+            return Err(GaveUp::LostAfter(there.delay));
         }
         let (reply_tx, reply_rx) = channel::bounded(1);
         let request = Request {
@@ -154,17 +137,17 @@ impl Route {
         };
         if let Some(again_after) = again_after {
             // The handler runs twice. The caller sees the first reply only.
-            carry(request.duplicate(), chances.request_delay + again_after);
+            carry(request.duplicate(), there.delay + again_after);
         }
         if links::is_instant(self.from, self.to) {
             // 4. The message is the receiver's from the start, and needs no thread on its way.
-            hand_over(&server, chances.request_delay, request);
+            hand_over(&server, there.delay, request);
         } else {
-            carry(request, chances.request_delay + after);
+            carry(request, there.delay + after);
         }
 
         // 5. Wait, and check now and then whether a reply can still come.
-        let mut next_check = Instant::now() + chances.request_delay + DEADNESS_CHECK;
+        let mut next_check = Instant::now() + there.delay + DEADNESS_CHECK;
         // The checks are the network's: the caller has set no timer.
         let Reply { bytes: reply, passage } = loop {
             match record::quietly(|| reply_rx.recv_deadline(next_check)) {
@@ -197,15 +180,17 @@ impl Route {
         }
 
         // 6. and 7. The way back.
-        if chances.reply_lost {
+        let back = back.kept(call, Leg::Reply);
+        if back.is_lost {
             passage.lost("lost");
             return lost;
         }
-        let Fate::Arrives { after, .. } = links::send(self.to, self.from) else {
+        let Fate::Arrives { after, .. } = links::send_as(self.to, self.from, false, &|| call.describe(Leg::Reply))
+        else {
             passage.lost("lost");
             return Err(call.lost_within(LOSS_MS));
         };
-        let delay = chances.reply_delay + after;
+        let delay = back.delay + after;
         if !delay.is_zero() {
             links::travel(delay);
         }
@@ -251,35 +236,38 @@ impl Call {
         GaveUp::LostAfter(Duration::from_millis(self.stream("gives up").below(wait_ms)))
     }
 
-    fn draw_chances(self, network: &Shared) -> Chances {
-        let unreliable = network.unreliable.load(Ordering::Relaxed);
-        let reordering = network.long_reordering.load(Ordering::Relaxed);
-        let mut chances = Chances::default();
-        if !unreliable && !reordering {
-            return chances;
-        }
-        let mut draws = self.stream("call");
-        if unreliable {
-            chances.request_delay = Duration::from_millis(draws.below(REQUEST_DELAY_MS));
-            chances.request_lost = draws.chance(LOSS);
-            chances.reply_lost = draws.chance(LOSS);
-        }
-        if reordering && draws.chance(REORDER) {
-            // A bound that is drawn itself: short delays are the likelier ones.
-            let bound = 1 + draws.below(REORDER_MS);
-            chances.reply_delay = Duration::from_millis(REORDER_MS_MIN + draws.below(bound));
-        }
-        chances
+    fn owner(self) -> u64 {
+        (u64::from(self.caller.id().0) << 32) | u64::from(self.server.id().0)
     }
 
-    fn stream(self, name: &str) -> Stream {
-        let owner = (u64::from(self.caller.id().0) << 32) | u64::from(self.server.id().0);
-        Stream::new(labsim::seed().unwrap_or_default(), name, owner, self.nth)
+    pub(crate) fn stream(self, name: &str) -> Stream {
+        Stream::new(labsim::seed().unwrap_or_default(), name, self.owner(), self.nth)
+    }
+
+    /// True if the run keeps a decision about one of its messages. `text` follows the name of the message.
+    pub(crate) fn keeps(self, kind: Kind, leg: Leg, text: &dyn Fn() -> String) -> bool {
+        // The bits of the leg tell it from the decisions of the link itself.
+        let name = Name(kind, self.owner() ^ ((leg as u64 + 1) << 28), self.nth);
+        decision::keeps(name, || format!("{} {}", self.describe(leg), text()))
+    }
+
+    fn describe(self, leg: Leg) -> String {
+        let (method, caller, server) = (self.method, self.caller.name(), self.server.name());
+        match leg {
+            Leg::Request | Leg::Duplicate => format!("{method} from {caller} to {server}"),
+            Leg::Reply => format!("the answer of {server} to {method} from {caller}"),
+        }
     }
 
     /// What the faults leave of one of its messages.
     fn arrive(self, network: &Shared, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
-        Arrival::new([self.caller, self.server], self.method, self.nth, leg, bytes).suffer(network.faults.iter())
+        let sent = decision::may_calm().then(|| bytes.clone());
+        let arrived =
+            Arrival::new([self.caller, self.server], self.method, self.nth, leg, bytes).suffer(network.faults.iter());
+        let text = || format!("is {} as it arrives", if arrived.is_some() { "changed" } else { "dropped" });
+        let is_hit = arrived.as_ref().is_none_or(|arrived| arrived.is_changed);
+        let calmed = sent.filter(|_| is_hit && !self.keeps(Kind::Fault, leg, &text));
+        calmed.map(|bytes| Arrived { bytes, is_changed: false }).or(arrived)
     }
 
     fn show(self, network: &Shared, event: u64, moment: Moment, value: &dyn Message) {

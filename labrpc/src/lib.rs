@@ -61,6 +61,7 @@
 
 mod arrival;
 mod call;
+mod chances;
 mod codec;
 mod end;
 mod error;

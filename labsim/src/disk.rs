@@ -21,7 +21,7 @@ use crate::base::ids::Life;
 use crate::base::mode::{Mode, mode};
 use crate::world::disks::DiskEntry;
 use crate::world::watchers::DiskObserver;
-use crate::{dispatch, real, record, sim};
+use crate::{decision, dispatch, real, record, sim};
 
 mod blob;
 mod directory;
@@ -308,7 +308,10 @@ impl Disk {
 
     fn wait_for_platter(&self, place: &'static Location<'static>) {
         let seed = dispatch::seed().unwrap_or_default();
-        let delay = self.with(|disk| disk.draw_sync_delay(seed, self.life().node)).unwrap_or_default();
+        let node = self.life().node;
+        let text = |delay| format!("a sync of {} takes {delay}", dispatch::on_world(|world| world.name_if_free(node)));
+        let drawn = self.with(|disk| disk.draw_sync_delay(seed, node)).flatten();
+        let delay = drawn.map_or(Duration::ZERO, |drawn| decision::delay(drawn, text));
         match mode() {
             Mode::Simulated => sim::with(|core| {
                 core.point(place);

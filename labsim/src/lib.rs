@@ -161,6 +161,7 @@ mod sim;
 mod world;
 
 pub mod channel;
+pub mod decision;
 pub mod disk;
 pub mod environment;
 pub mod links;
@@ -168,6 +169,7 @@ pub mod node;
 pub mod note;
 pub mod rand;
 pub mod record;
+pub mod shrink;
 pub mod std_like;
 pub mod sync;
 pub mod thread;

@@ -16,13 +16,15 @@
 use std::panic::Location;
 use std::time::Duration;
 
+use crate::base::clock::millis;
+use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::event::Class;
 use crate::base::ids::NodeId;
 use crate::base::mode::{Mode, mode};
 use crate::node::Node;
 use crate::sync::{Condvar, Mutex};
 use crate::world::World;
-use crate::{dispatch, real, record, sim};
+use crate::{decision, dispatch, real, record, sim};
 
 pub use crate::base::link::{Fate, Link};
 
@@ -82,8 +84,43 @@ fn record_change(from: NodeId, to: NodeId, former: &Link, now: &Link) {
 /// A message from a node to itself arrives at once.
 #[track_caller]
 pub fn send(from: Node, to: Node) -> Fate {
+    send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
+}
+
+/// As [`send`], for a message that a [decision](crate::decision) calls `what`. Without `may_double`, it has no copy.
+#[track_caller]
+pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();
-    dispatch::on_world(|world| world.links.send(world.seed, from.id(), to.id()))
+    dispatch::on_world(|world| {
+        let mut fate = world.links.send(world.seed, from.id(), to.id());
+        if let (Fate::Arrives { again_after, .. }, false) = (&mut fate, may_double) {
+            *again_after = None;
+        }
+        if world.decisions.get().is_some() { calmed(world, from.id(), to.id(), fate, what) } else { fate }
+    })
+}
+
+/// What the run keeps of the fate of the message that was just sent.
+#[cold]
+fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
+    let (number, least) = world.links.last_sent(from, to);
+    let name = |kind| Name(kind, (u64::from(from.0) << 32) | u64::from(to.0), number);
+    match fate {
+        Fate::Lost if !decision::keeps(name(Kind::Loss), || format!("{} is lost", what())) => {
+            Fate::Arrives { after: least, again_after: None }
+        }
+        Fate::Cut | Fate::Lost => fate,
+        Fate::Arrives { after, again_after } => Fate::Arrives {
+            after: decision::delay(Drawn { name: name(Kind::Delay), delay: after, least }, |delay| {
+                format!("{} takes {delay}", what())
+            }),
+            again_after: again_after.filter(|again| {
+                decision::keeps(name(Kind::Duplicate), || {
+                    format!("{} arrives once more, after {}", what(), millis(*again))
+                })
+            }),
+        },
+    }
 }
 
 /// True if a message that left now would not be cut off. A node is never cut off

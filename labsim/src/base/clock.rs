@@ -11,6 +11,11 @@
 use std::fmt;
 use std::time::Duration;
 
+/// A delay in words.
+pub(crate) fn millis(delay: std::time::Duration) -> String {
+    format!("{:.*} ms", usize::from(delay.as_millis() < 10), delay.as_secs_f64() * 1000.0)
+}
+
 /// Rates are in parts per this many.
 const MILLION: u128 = 1_000_000;
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod clock;
 pub(crate) mod config;
+pub(crate) mod decision;
 pub(crate) mod event;
 pub(crate) mod failure;
 pub(crate) mod hints;

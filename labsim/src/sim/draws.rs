@@ -18,7 +18,7 @@ const KINDS_MAX: usize = 64;
 pub(super) struct Draws {
     /// A hash of the seed and the thread's name.
     pub(super) key: u64,
-    points: u64,
+    pub(super) points: u64,
     last: u64,
 }
 

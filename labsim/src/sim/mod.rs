@@ -25,6 +25,7 @@ mod causes;
 mod core;
 mod crash;
 mod current;
+mod decide;
 mod draws;
 mod end;
 mod exit;

@@ -11,6 +11,8 @@ use super::fiber;
 use super::ready::Point;
 use super::slot::Why;
 use super::table::Schedule;
+use crate::base::clock::millis;
+use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 use crate::base::scheduler::Scheduler;
 use crate::base::stack;
@@ -45,7 +47,7 @@ impl Core {
             self.do_chores(place);
         }
         if u64::from(bits as u32) < self.share_of_points {
-            self.offer(point, place);
+            self.offer(point, false, place);
         }
     }
 
@@ -54,7 +56,7 @@ impl Core {
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {
         if self.preempts_holders.get() && self.draw(|draws| draws.below(1 << 32)) < self.share_of_points {
-            self.offer(Point::Lock, place);
+            self.offer(Point::Lock, true, place);
         }
     }
 
@@ -110,7 +112,7 @@ impl Core {
 
     /// Offers the processor to the other threads.
     #[inline(never)]
-    fn offer(&self, point: Point, place: CallSite) {
+    fn offer(&self, point: Point, with_lock: bool, place: CallSite) {
         if self.must_not_switch() || self.is_unwinding() {
             return;
         }
@@ -119,7 +121,7 @@ impl Core {
             && (self.next_due.get() < u64::MAX || self.schedule.borrow().ready.first_rank().is_some())
             && self.draw(|draws| draws.below(one_in.into())) == 0
         {
-            return self.delay(place);
+            return self.delay(with_lock, place);
         }
         let mut schedule = self.schedule.borrow_mut();
         let Schedule { ready, slots, .. } = &mut *schedule;
@@ -127,7 +129,10 @@ impl Core {
         let standing = &mut slots[self.current.get() as usize].standing;
         let Some(rank) = self.draw(|draws| ready.at_point(point, standing, draws)) else { return };
         drop(schedule);
-        self.preempt(rank, place);
+        let text = || format!("is preempted at {place}{}", if with_lock { ", with the lock held" } else { "" });
+        if self.decide_for_thread(Kind::Preemption, with_lock, text) {
+            self.preempt(rank, place);
+        }
     }
 
     #[inline]
@@ -142,15 +147,21 @@ impl Core {
     /// Lets the running thread stand still: until the next timer, to race with its thread; as long as it may; or for a
     /// random time.
     #[cold]
-    fn delay(&self, place: CallSite) {
+    fn delay(&self, with_lock: bool, place: CallSite) {
         let (left, to_timer) = (self.delay_left.get(), self.next_due.get().saturating_sub(self.now.get()));
         let nanos = self.draw(|draws| match draws.below(4) {
             0 | 1 if to_timer <= left => to_timer,
             2 => left,
             _ => 1 + draws.below(left),
         });
+        // A delay that is calmed is used up as well, so that the later ones stay as they were.
         self.delay_left.set(left - nanos);
         let delay = Duration::from_nanos(nanos);
+        if !self.decide_for_thread(Kind::Preemption, with_lock, || {
+            format!("is preempted at {place}, for {}", millis(delay))
+        }) {
+            return;
+        }
         if delay.as_millis() > 0 {
             let (name, millis) = (self.current_name(), delay.as_millis());
             self.world.remark(format!("`{name}` was delayed by {millis} ms at {place}, {OF_A_DELAY}"));

@@ -9,6 +9,7 @@ use super::core::Core;
 use super::slot::{Status, ThreadKey, Waiter, Why};
 use super::table::Schedule;
 use crate::base::clock::nanos;
+use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 
 impl Core {
@@ -94,7 +95,9 @@ impl Core {
 
     /// True if the wait that the running thread begins is to end for no reason.
     pub(crate) fn wakes_spuriously(&self) -> bool {
-        self.config.rules.spurious_wake_ups && self.pick(8) == 0
+        self.config.rules.spurious_wake_ups
+            && self.pick(8) == 0
+            && self.decide_for_thread(Kind::WakeUp, false, || "wakes without a notification".to_owned())
     }
 
     // Joining and parking.

@@ -18,7 +18,7 @@ use crate::base::ids::{CallSite, Down, Life};
 use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
-use crate::{dispatch, real};
+use crate::{decision, dispatch, real};
 
 /// What [`JoinHandle::join`] returns: the thread's value, or what ended it.
 pub type Result<T> = std::thread::Result<T>;
@@ -86,7 +86,8 @@ impl<N> Builder<N> {
         body: Box<dyn FnOnce() -> T + Send>,
     ) -> io::Result<JoinHandle<T, N>> {
         let result = Slot::default();
-        let Some((life, delay)) = life.ok().and_then(|life| Some((life, delay + prepare(life, place)?))) else {
+        let Some((life, delay)) = life.ok().and_then(|life| Some((life, delay + prepare(&self.name, life, place)?)))
+        else {
             return Ok(JoinHandle { thread: Thread::new(Handle::Never, self.name), end: End::Never, result });
         };
         let store = Arc::clone(&result);
@@ -149,7 +150,7 @@ pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnO
 
 /// Takes the step of a spawn, and draws by how much the node delays the thread's first step. `None`
 /// if its life is over, or the caller's.
-fn prepare(life: Option<Life>, place: CallSite) -> Option<Duration> {
+fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> {
     dispatch::step(place);
     if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {
         return None;
@@ -158,7 +159,10 @@ fn prepare(life: Option<Life>, place: CallSite) -> Option<Duration> {
     dispatch::on_world(|world| {
         // Other threads have run since the life was looked up.
         let mut nodes = world.nodes.lock();
-        nodes.is_current(life).then(|| nodes.draw_start_delay(world.seed, life.node))
+        let drawn = nodes.is_current(life).then(|| nodes.draw_start_delay(world.seed, life.node))?;
+        drop(nodes); // The text reads the node's name.
+        let text = |delay| format!("`{name}` of {} starts {delay} late", world.name_if_free(life.node));
+        Some(drawn.map_or(Duration::ZERO, |drawn| decision::delay(drawn, text)))
     })
 }
 

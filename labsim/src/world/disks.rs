@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::image::Image;
+use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::event::Value;
 use crate::base::ids::NodeId;
 use crate::base::stream::between_once;
@@ -88,11 +89,12 @@ impl DiskEntry {
         }
     }
 
-    pub(crate) fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Duration {
+    pub(crate) fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Option<Drawn> {
         self.syncs += 1;
         if self.sync_delay.is_empty() {
-            return Duration::ZERO;
+            return None;
         }
-        between_once(seed, "sync", u64::from(node.0), self.syncs, self.sync_delay.clone())
+        let delay = between_once(seed, "sync", u64::from(node.0), self.syncs, self.sync_delay.clone());
+        Some(Drawn { name: Name(Kind::SlowSync, node.0.into(), self.syncs), delay, least: self.sync_delay.start })
     }
 }

@@ -6,6 +6,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 
@@ -52,6 +53,11 @@ impl LinkTable {
         entry.sent += 1;
         let owner = (u64::from(from.0) << 32) | u64::from(to.0);
         entry.link.fate(|| Stream::new(seed, "link", owner, entry.sent))
+    }
+
+    /// The number of the last message of a link, and the least time that it could take.
+    pub(crate) fn last_sent(&self, from: NodeId, to: NodeId) -> (u64, Duration) {
+        self.entries.lock().get(&(from, to)).map(|entry| (entry.sent, entry.link.delay.start)).unwrap_or_default()
     }
 
     /// Returns the former link.

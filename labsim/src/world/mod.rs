@@ -9,8 +9,8 @@
 
 use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -20,11 +20,12 @@ use self::links::LinkTable;
 use self::nodes::NodeTable;
 use self::recorder::Recorder;
 use self::watchers::WatchTable;
+use crate::base::decision::{Kept, Taken};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{Life, NodeId};
 use crate::base::note::Note;
 use crate::base::outcome::{Outcome, Trace};
-use crate::base::stream::Stream;
+use crate::base::stream::{Stream, scramble};
 
 pub(crate) mod disks;
 pub(crate) mod image;
@@ -41,6 +42,13 @@ const REMARKS_KEPT: usize = 4;
 /// How long a table may stay locked when the run is over.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
 
+/// The decisions that a simulation keeps, and those that it has taken so far.
+#[derive(Debug)]
+pub(crate) struct Decisions {
+    pub(crate) kept: Kept,
+    pub(crate) taken: Mutex<Taken>,
+}
+
 pub(crate) struct World {
     pub(crate) seed: u64,
     /// When a real world began. A simulation has its own clock.
@@ -52,6 +60,8 @@ pub(crate) struct World {
     pub(crate) notes: Mutex<VecDeque<Note>>,
     pub(crate) watchers: Mutex<WatchTable>,
     pub(crate) environment: Values,
+    /// Not set in the run of a plain seed.
+    pub(crate) decisions: OnceLock<Arc<Decisions>>,
     /// On only in a simulation that is recorded.
     pub(crate) record: Mutex<Recorder>,
     /// The stream of threads that belong to no node.
@@ -78,6 +88,7 @@ impl World {
             notes: Mutex::default(),
             watchers: Mutex::default(),
             environment: Mutex::default(),
+            decisions: OnceLock::new(),
             record: Mutex::default(),
             draws: Mutex::new(Stream::new(seed, "no node", 0, 0)),
             entropy: Mutex::new(Stream::new(seed, "entropy", 0, 0)),
@@ -90,8 +101,15 @@ impl World {
 
     pub(crate) fn draw(&self, life: Option<Life>) -> u64 {
         match life {
-            Some(life) => self.nodes.lock().draw(self.seed, life),
+            Some(life) => self.nodes.lock().draw(self.seed_of_nodes(), life),
             None => self.draws.lock().next_u64(),
+        }
+    }
+
+    fn seed_of_nodes(&self) -> u64 {
+        match self.decisions.get().map(|decisions| decisions.kept.variant) {
+            None | Some(0) => self.seed,
+            Some(variant) => self.seed ^ scramble(variant),
         }
     }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::clock::NodeClock;
+use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::ids::{Life, NodeId};
 use crate::base::stream::{Stream, between_once};
 
@@ -97,14 +98,17 @@ impl NodeTable {
         self.get(id).clock
     }
 
-    /// How late a thread that starts now takes its first step.
-    pub(crate) fn draw_start_delay(&mut self, seed: u64, id: NodeId) -> Duration {
+    /// How late a thread that starts now takes its first step, if the node delays its threads.
+    #[inline]
+    pub(crate) fn draw_start_delay(&mut self, seed: u64, id: NodeId) -> Option<Drawn> {
         let node = self.get_mut(id);
         if node.start_delay.is_empty() {
-            return Duration::ZERO;
+            return None;
         }
         node.threads_delayed += 1;
-        between_once(seed, "thread start", u64::from(id.0), node.threads_delayed, node.start_delay.clone())
+        let (owner, index) = (u64::from(id.0), node.threads_delayed);
+        let delay = between_once(seed, "thread start", owner, index, node.start_delay.clone());
+        Some(Drawn { name: Name(Kind::LateStart, owner, index), delay, least: node.start_delay.start })
     }
 
     pub(crate) fn draw(&mut self, seed: u64, life: Life) -> u64 {

@@ -1,0 +1,91 @@
+//! A run is a seed, and the decisions that it keeps.
+//!
+//! A *decision* is something unusual that a run does and could leave out: a message is lost, a thread is preempted, a
+//! server crashes. Each has a [`Name`]. To *calm* it is to leave it out; all others keep their draws. A run of a plain
+//! seed keeps all of them. [`shrink`](crate::shrink) looks for the fewest that a failure needs.
+//!
+//! labsim names its own decisions. A test names what it does itself with [`keeps`]:
+//!
+//! ```
+//! use labsim::decision::{self, Decider, Kept, Kind, Name};
+//! use labsim::{Config, simulate};
+//!
+//! let decider = Decider::new(Kept { names: [Name(Kind::Operation, 0, 2)].into(), ..Kept::default() });
+//! let outcome = simulate(Config::seed(1), move || {
+//!     decider.install();
+//!     let is_sent = |n: &u64| decision::keeps(Name(Kind::Operation, 0, *n), || format!("{n} is sent"));
+//!     Vec::from_iter((0..5).filter(is_sent))
+//! });
+//! assert_eq!(outcome.result.unwrap(), [2]);
+//! ```
+//!
+//! Some choices have no calm value, and stay with the seed: which ready thread is next, which waiter is woken, the end
+//! of a time slice, and the numbers of [`rand`](crate::rand).
+//!
+//! Boundary: one run. Which decisions to keep is its caller's choice.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::clock::{millis, nanos};
+use crate::base::decision::Drawn;
+use crate::dispatch;
+use crate::world::Decisions;
+
+pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
+
+/// A delay that exceeds its least by less than this is calm. Were a calm delay zero, a client that calls again at once
+/// would make more calls than any real network lets it.
+const CALM: Duration = Duration::from_micros(200);
+
+/// True if this run keeps the decision; the caller then carries it out. Always true without a [`Decider`].
+///
+/// Draw the numbers of a decision before this is called, so that later draws do not depend on the answer. `text` says
+/// what happens. It is called only in a recorded run, and must not call labsim's locks or clocks.
+#[inline]
+pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
+    dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
+}
+
+/// True if this run has a [`Decider`].
+#[inline]
+pub fn may_calm() -> bool {
+    dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
+}
+
+/// A delay as it was drawn, or calmed. `text` gets the delay in words.
+#[inline]
+pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
+    if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
+        return delay;
+    }
+    least + Duration::from_nanos(nanos(delay.as_nanos() % CALM.as_nanos()))
+}
+
+/// Calms the decisions of one simulation, and lists the others. Clones are the same decider.
+#[derive(Clone, Debug)]
+pub struct Decider(Arc<Decisions>);
+
+impl Decider {
+    /// One that keeps these decisions.
+    pub fn new(kept: Kept) -> Self {
+        Self(Arc::new(Decisions { kept, taken: parking_lot::Mutex::default() }))
+    }
+
+    /// Lets it decide for the calling thread's simulation. Call this first in the body.
+    ///
+    /// # Panics
+    ///
+    /// Outside of a simulation, and in one that has a decider.
+    #[track_caller]
+    pub fn install(&self) {
+        let set = dispatch::in_simulation(|core| core.with_world(|world| world.decisions.set(Arc::clone(&self.0))));
+        assert!(matches!(set, Some(Ok(()))), "a decider is installed once, inside of `simulate`");
+    }
+
+    /// Takes the list out, when the run is over.
+    pub fn take(&self) -> Taken {
+        // A run that was abandoned may hold the lock.
+        self.0.taken.try_lock().map(|mut taken| std::mem::take(&mut *taken)).unwrap_or_default()
+    }
+}

@@ -1,0 +1,235 @@
+//! A run as a text that reads as its story.
+//!
+//! ```text
+//! labsim run, version 1
+//! test: persist1_2c
+//! seed: 17
+//! breaks: Persistent
+//! passes without: fault 0 1
+//!
+//!   0.310254  S1 crashes  [fault 0 1]
+//! ```
+//!
+//! A line of the story has the seconds, the words and the name of a decision. Only the name decides; the rest shows
+//! whether a later run is still the same. `variant:` and `all:` are the other fields of [`Kept`]. A `#` begins a line
+//! that is not read.
+//!
+//! Boundary: a format. Makes no run.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::Path;
+use std::str::FromStr;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::decision::{Decision, Kept, Kind, Name};
+
+const FIRST_LINE: &str = "labsim run, version ";
+const VERSION: u64 = 1;
+/// A longer file is refused.
+const BYTES_MAX: u64 = 64 << 20;
+/// The names stand in one column, behind the texts up to this length.
+const TEXT_WIDTH_MAX: usize = 90;
+
+/// A seed with the decisions that it keeps, and what happened in that run.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct RunFile {
+    /// The name of its test.
+    pub test: String,
+    /// Its seed.
+    pub seed: u64,
+    /// How it failed, in one line.
+    pub breaks: String,
+    /// The hash of that run. The next two fields are true of it, and need not be of a run with another hash.
+    pub hash: u64,
+    /// A decision without which it passed.
+    pub neighbour: Option<Name>,
+    /// The first effect of leaving that out, in words; or empty.
+    pub difference: String,
+    /// Its decisions. A file has those names that are in the story.
+    pub kept: Kept,
+    /// Its decisions in words.
+    pub story: Vec<Decision>,
+}
+
+impl RunFile {
+    /// Reads a file in UTF-8, UTF-16 or any encoding that contains ASCII, with any line ends.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be read, is no run, or is of a later version. The text names the file and the line.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let mut bytes = Vec::new();
+        let read = File::open(path).and_then(|file| file.take(BYTES_MAX + 1).read_to_end(&mut bytes));
+        match read {
+            Err(error) => Err(format!("{} cannot be read: {error}", path.display())),
+            Ok(count) if count as u64 > BYTES_MAX => {
+                Err(format!("{} is no run: it has more than 64 MiB", path.display()))
+            }
+            Ok(_) => decoded(&bytes).parse().map_err(|error| format!("{}, {error}", path.display())),
+        }
+    }
+
+    /// True if that file is meant to be one of these, by its extension or by its first line.
+    pub fn is_at(path: &Path) -> bool {
+        let mut bytes = Vec::new();
+        path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("run"))
+            || path.is_file()
+                && File::open(path).and_then(|file| file.take(4096).read_to_end(&mut bytes)).is_ok()
+                && lines(&decoded(&bytes)).next().is_some_and(|(_, line)| line.starts_with(FIRST_LINE))
+    }
+
+    /// Writes it, and makes its folder. A former file stays whole until the new one is.
+    ///
+    /// # Errors
+    ///
+    /// Those of the file system.
+    pub fn write(&self, path: &Path) -> io::Result<()> {
+        if path.symlink_metadata().is_ok_and(|file| !file.is_file()) {
+            return fs::write(path, self.to_string()); // A link or a device is not replaced.
+        }
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        let new = path.with_extension(format!("{}.new", std::process::id()));
+        fs::write(&new, self.to_string())
+            .and_then(|()| fs::rename(&new, path))
+            .inspect_err(|_| _ = fs::remove_file(&new))
+    }
+
+    /// The decision without which a run with this hash passes, if that is known.
+    pub fn neighbour_of(&self, hash: u64) -> Option<&Decision> {
+        self.story.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
+    }
+
+    /// The first line of its story that is not true of a run with the story `now`, in words.
+    pub fn misfit(&self, now: &[Decision]) -> Option<String> {
+        let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
+        now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
+        self.story.iter().find_map(|then| match by_name.get_mut(&then.name).and_then(Vec::pop) {
+            None => Some(format!("\"{}\" does not happen any more", then.text)),
+            // At the very same moment it is the same step, though its source line may have moved.
+            Some(now) if now.text == then.text || now.at == then.at => None,
+            Some(now) => Some(format!("\"{}\" has become \"{}\"", then.text, now.text)),
+        })
+    }
+
+    fn read_field(&mut self, key: &str, value: &str) -> Result<(), String> {
+        let number = || value.parse().map_err(|_| format!("`{key}:` needs a number from 0 on"));
+        match key {
+            "test" => value.clone_into(&mut self.test),
+            "seed" => self.seed = number()?,
+            "variant" => self.kept.variant = number()?,
+            "breaks" => value.clone_into(&mut self.breaks),
+            "hash" => self.hash = u64::from_str_radix(value, 16).map_err(|_| "`hash:` needs a hexadecimal number")?,
+            "difference" => value.clone_into(&mut self.difference),
+            "all" => self.kept.kinds = value.split_whitespace().map(kind).collect::<Result<_, _>>()?,
+            "passes without" => self.neighbour = Some(name(value)?),
+            _ => return Err(NO_LINE.to_owned()),
+        }
+        Ok(())
+    }
+}
+
+const NO_LINE: &str =
+    "expected a field, as `seed: 17`, or a decision, as `0.31 S1 crashes [fault 0 1]`; a comment begins with #";
+
+impl fmt::Display for RunFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let line = |text: &str| text.replace(char::is_control, " ");
+        writeln!(f, "{FIRST_LINE}{VERSION}\ntest: {}\nseed: {}", line(&self.test), self.seed)?;
+        if self.kept.variant != 0 {
+            writeln!(f, "variant: {}", self.kept.variant)?;
+        }
+        writeln!(f, "hash: {:016x}\nbreaks: {}", self.hash, line(&self.breaks))?;
+        if let Some(name) = self.neighbour {
+            writeln!(f, "passes without: {name}")?;
+        }
+        if !self.difference.is_empty() {
+            writeln!(f, "difference: {}", line(&self.difference))?;
+        }
+        if !self.kept.kinds.is_empty() {
+            let words: Vec<_> = self.kept.kinds.iter().map(|kind| kind.word()).collect();
+            writeln!(f, "# Of these kinds, all that the seed draws:\nall: {}", words.join(" "))?;
+        }
+        if self.story.is_empty() {
+            return writeln!(f, "\n# Nothing else that is unusual happens.");
+        }
+        writeln!(f, "\n# What happens that is unusual (seconds). Remove a line, and it does not happen.")?;
+        let width =
+            self.story.iter().map(|line| line.text.len()).filter(|width| *width <= TEXT_WIDTH_MAX).max().unwrap_or(0);
+        self.story.iter().try_for_each(|Decision { name, at, text }| {
+            writeln!(f, "{:3}.{:06}  {:width$}  [{name}]", at.as_secs(), at.subsec_micros(), line(text))
+        })
+    }
+}
+
+impl FromStr for RunFile {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut lines = lines(text);
+        let (number, first) = lines.next().unwrap_or((1, ""));
+        match first.strip_prefix(FIRST_LINE).and_then(|version| version.parse().ok()) {
+            Some(VERSION) => {}
+            Some(version) => {
+                return Err(format!(
+                    "line {number}: it is of version {version}, and this program reads {VERSION}: use the release that wrote it, or a later one"
+                ));
+            }
+            None => return Err(format!("line {number}: this is no run, which begins with `{FIRST_LINE}{VERSION}`")),
+        }
+        let (mut file, mut keys) = (Self::default(), Vec::new());
+        for (number, line) in lines {
+            let read = match line.split_once(':').filter(|_| line.starts_with(char::is_alphabetic)) {
+                Some((key, _)) if keys.contains(&key) => Err(format!("`{key}:` is there twice; remove one")),
+                Some((key, value)) => file.read_field(key, value.trim()).map(|()| keys.push(key)),
+                None => decision(line).map(|decision| file.story.push(decision)),
+            };
+            read.map_err(|error| format!("line {number}: {error}"))?;
+        }
+        if let Some(key) = ["test", "seed"].iter().find(|key| !keys.contains(key)) {
+            return Err(format!("at its end: a line `{key}: ..` is missing"));
+        }
+        file.kept.names = file.story.iter().map(|decision| decision.name).collect();
+        Ok(file)
+    }
+}
+
+/// The lines that are read, with their numbers.
+fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let all = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
+    (1..).zip(all.map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
+}
+
+/// UTF-16 shows by its mark, or by the zero in its first character, which is one of ASCII.
+fn decoded(bytes: &[u8]) -> String {
+    let unit = match bytes {
+        [0xff, 0xfe, ..] | [_, 0, ..] => u16::from_le_bytes,
+        [0xfe, 0xff, ..] | [0, ..] => u16::from_be_bytes,
+        _ => return String::from_utf8_lossy(bytes).into_owned(),
+    };
+    String::from_utf16_lossy(&Vec::from_iter(bytes.as_chunks().0.iter().copied().map(unit)))
+}
+
+fn decision(line: &str) -> Result<Decision, String> {
+    let (words, its_name) = line.strip_suffix(']').and_then(|line| line.rsplit_once('[')).ok_or(NO_LINE)?;
+    let (seconds, text) = words.split_once(char::is_whitespace).ok_or(NO_LINE)?;
+    let seconds = seconds.parse().ok().filter(|seconds: &f64| *seconds >= 0.0).ok_or(NO_LINE)?;
+    let at = Duration::from_micros((seconds * 1e6).round() as u64);
+    Ok(Decision { name: name(its_name)?, at, text: text.trim().to_owned() })
+}
+
+fn name(text: &str) -> Result<Name, String> {
+    const NO_NAME: &str = "the name of a decision is a kind and two numbers, as `fault 0 1`";
+    let [word, owner, index] = Vec::from_iter(text.split_whitespace())[..] else { return Err(NO_NAME.to_owned()) };
+    Ok(Name(kind(word)?, u64::from_str_radix(owner, 16).map_err(|_| NO_NAME)?, index.parse().map_err(|_| NO_NAME)?))
+}
+
+fn kind(word: &str) -> Result<Kind, String> {
+    Kind::all().find(|kind| kind.word() == word).ok_or_else(|| {
+        format!("this is no kind of decision; there are {}", Vec::from_iter(Kind::all().map(Kind::word)).join(", "))
+    })
+}

@@ -1,0 +1,256 @@
+//! The order in which smaller runs are tried.
+//!
+//! This is delta debugging (Zeller and Hildebrandt, 2002): calm all decisions of a kind, then halves, and at last single
+//! ones. But a run is chaotic. With one message less a server draws another time-out, another one wins the election, and
+//! the name of a later message means something else. Two things help.
+//!
+//! - A kind stays *open* until it is its turn: all of its decisions are kept, also those that the first run did not have.
+//!   So a scenario that is played alone still has its rough network.
+//! - A large step that loses the failure is tried again under other [variants](Kept::variant).
+//!
+//! Boundary: chooses trials by the results of earlier ones, and by nothing else.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
+
+use super::{Runner, Shrunk, Trial, Tried, Verdict};
+use crate::base::decision::{Kept, Kind, Name, Taken};
+
+/// The kinds that a test decides, in the order in which they are calmed.
+const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
+/// The kinds that its world decides. Their names mean something else after most changes.
+const NOISE: [Kind; 7] =
+    [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
+
+/// How much longer than the best run a trial may take: about one election.
+const TIME_SLACK: Duration = Duration::from_millis(500);
+/// A trial may take twice the steps of the best run, and this many more.
+const STEP_SLACK: u64 = 20_000;
+/// What any trial costs, counted as steps.
+const TRIAL_STEPS: u64 = 300;
+/// Up to this number of scenarios, each is tried alone.
+const ALONE_MAX: usize = 16;
+/// Noise of one kind stays open if there is more than this in the end: a list of it would be no story.
+const STORY_MAX: usize = 200;
+
+/// Looks for the fewest decisions of `kept` with which a run fails as `first` did, which is the run of all of them.
+///
+/// Trials begin until `budget` steps are spent; one for the neighbour is made in any case.
+pub fn shrink(kept: Kept, first: Tried, budget: u64, runner: &mut dyn Runner) -> Shrunk {
+    let horizon = first.elapsed;
+    let mut search = Search {
+        runner,
+        kept,
+        best: first,
+        horizon,
+        budget,
+        limit: 0,
+        spent: 0,
+        trials: 0,
+        known: BTreeSet::new(),
+        is_stopped: false,
+    };
+    search.with_tenths(5, Search::take_large_steps);
+    search.with_tenths(9, |search| search.halve(&[&NOISE[..], &OF_THE_TEST].concat(), 1));
+    search.close();
+    let is_minimal = search.with_tenths(9, Search::take_single_steps).is_some();
+    let neighbour = search.neighbour();
+    Shrunk { kept: search.kept, neighbour, trials: search.trials, is_minimal }
+}
+
+/// A search. Its methods return `None` if their part of the budget is spent.
+struct Search<'a> {
+    runner: &'a mut dyn Runner,
+    /// The best run so far, and its result.
+    kept: Kept,
+    best: Tried,
+    /// When the first run failed.
+    horizon: Duration,
+    budget: u64,
+    /// What may be spent by the end of the present stage.
+    limit: u64,
+    spent: u64,
+    trials: u64,
+    /// The digests of the runs that were tried.
+    known: BTreeSet<u64>,
+    is_stopped: bool,
+}
+
+impl Search<'_> {
+    fn with_tenths(&mut self, tenths: u64, stage: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+        self.limit = self.budget / 10 * tenths;
+        stage(self)
+    }
+
+    /// Leaves out whole kinds and parts of the test, while the noise that is needed is still open.
+    fn take_large_steps(&mut self) -> Option<()> {
+        self.adopt([Kept::default()], 1)?;
+        for variants in [1, 4, 16] {
+            self.play_one_scenario(variants)?;
+            self.adopt([self.without(&NOISE)], 4 * variants)?;
+            for kind in NOISE {
+                self.adopt([self.without(&[kind])], 2 * variants)?;
+            }
+            self.halve(&OF_THE_TEST, variants)?;
+        }
+        Some(())
+    }
+
+    /// Calms single decisions until each is needed.
+    fn take_single_steps(&mut self) -> Option<()> {
+        loop {
+            let before = self.kept.clone();
+            self.halve(&Vec::from_iter(Kind::all()), 1)?;
+            if self.kept == before {
+                return Some(());
+            }
+        }
+    }
+
+    /// Most failures need one scenario, and mostly the last one.
+    fn play_one_scenario(&mut self, variants: u64) -> Option<()> {
+        let (names, none) = (self.names(Kind::Scenario), self.without(&[Kind::Scenario]));
+        if (2..=ALONE_MAX).contains(&names.len()) {
+            self.adopt(names.iter().rev().map(|name| with(&none, [name])), variants)?;
+        }
+        Some(())
+    }
+
+    /// Calms all of a kind, then halves, quarters, and at last single decisions. The kinds take turns, so that one
+    /// which cannot be calmed does not use up the budget.
+    fn halve(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
+        let mut parts = 1;
+        loop {
+            for kind in kinds {
+                while self.calm_parts(*kind, parts, variants)? {}
+            }
+            if kinds.iter().all(|kind| self.names(*kind).len() <= parts) {
+                return Some(());
+            }
+            parts *= 2;
+        }
+    }
+
+    /// Divides the decisions of a kind by time, and calms each part that is not needed. Returns whether there was one.
+    fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
+        let size = self.names(kind).len().div_ceil(parts).max(1);
+        let (mut from, mut has_calmed) = (0, false);
+        loop {
+            let (names, none) = (self.names(kind), self.without(&[kind]));
+            let others = |at| with(&none, names[..at].iter().chain(names.iter().skip(at + size)));
+            let Some(nth) = self.adopt((from..names.len()).step_by(size).map(others), variants)? else {
+                return Some(has_calmed);
+            };
+            (from, has_calmed) = (from + nth * size, true);
+        }
+    }
+
+    /// The names of a kind in the best run, each once.
+    fn names(&self, kind: Kind) -> Vec<Name> {
+        let mut seen = BTreeSet::new();
+        self.best.taken.names.iter().copied().filter(|name| name.kind() == kind && seen.insert(*name)).collect()
+    }
+
+    /// The best run with these kinds calmed.
+    fn without(&self, kinds: &[Kind]) -> Kept {
+        let mut kept = self.kept.clone();
+        kept.kinds.retain(|kind| !kinds.contains(kind));
+        kept.names.retain(|name| !kinds.contains(&name.kind()));
+        kept
+    }
+
+    /// Keeps the decisions of the open kinds by their names. It is the same run.
+    fn close(&mut self) {
+        for kind in self.kept.kinds.clone() {
+            let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
+            if self.best.taken.count(|other| other == kind) <= most {
+                self.kept = with(&self.without(&[kind]), &self.names(kind));
+            }
+        }
+    }
+
+    /// Tries each candidate under this number of variants. The first that fails in the same way is the best run from
+    /// now on; returns its place among the candidates.
+    fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
+        let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
+        let step_limit = 2 * self.best.steps + STEP_SLACK;
+        let present = self.kept.clone();
+        let mut left =
+            candidates.into_iter().enumerate().filter(|(_, kept)| *kept != present).flat_map(|(nth, kept)| {
+                let own = kept.variant;
+                let variants = [own].into_iter().chain((1..variants).filter(move |variant| *variant != own));
+                variants
+                    .map(move |variant| (nth, Trial { kept: Kept { variant, ..kept.clone() }, time_limit, step_limit }))
+            });
+        loop {
+            let is_new = |(_, trial): &(usize, Trial)| !self.known.contains(&digest(&trial.kept));
+            let (places, trials): (Vec<_>, Vec<_>) =
+                left.by_ref().filter(is_new).take(self.runner.width().max(1)).unzip();
+            if trials.is_empty() {
+                return Some(None);
+            }
+            let results = (self.spent < self.limit).then(|| self.run(&trials))??;
+            // A result counts only if one worker would have got to it too.
+            for ((nth, trial), tried) in places.into_iter().zip(trials).zip(results) {
+                (self.spent < self.limit).then(|| self.pay(&trial, &tried))?;
+                self.known.insert(digest(&trial.kept));
+                if tried.verdict == Verdict::Same && tried.elapsed <= time_limit && tried.steps <= step_limit {
+                    let names =
+                        tried.taken.names.iter().copied().filter(|name| trial.kept.names.contains(name)).collect();
+                    (self.kept, self.best) = (Kept { names, ..trial.kept }, tried);
+                    return Some(Some(nth));
+                }
+            }
+        }
+    }
+
+    /// A decision without which the run passes. Of several, the last fault or preemption is most likely a cause of the
+    /// failure: an early one may only decide who leads.
+    fn neighbour(&mut self) -> Option<Name> {
+        let mut names: Vec<Name> =
+            self.best.taken.names.iter().rev().copied().filter(|name| self.kept.names.contains(name)).collect();
+        names.sort_by_key(|name| match name.kind() {
+            Kind::Operation => 1,
+            Kind::Scenario | Kind::Size | Kind::Pause => 2,
+            _ => 0,
+        });
+        for name in names {
+            let mut trial = Trial::whole(self.kept.clone());
+            trial.kept.names.remove(&name);
+            let tried = self.run(std::slice::from_ref(&trial))?.pop()?;
+            self.pay(&trial, &tried);
+            if tried.verdict == Verdict::Passed {
+                return Some(name);
+            }
+            if self.spent >= self.budget {
+                break;
+            }
+        }
+        None
+    }
+
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+        let results = if self.is_stopped { None } else { self.runner.run(trials) };
+        self.is_stopped = results.is_none();
+        results
+    }
+
+    fn pay(&mut self, trial: &Trial, tried: &Tried) {
+        let names = (trial.kept.names.len() + tried.taken.names.len()) as u64;
+        let cost = if tried.verdict == Verdict::Lost { self.budget / 2 } else { tried.steps + tried.overhead + names };
+        self.spent = self.spent.saturating_add(TRIAL_STEPS + cost);
+        self.trials += 1;
+        self.runner.progress(self.spent, &self.best);
+    }
+}
+
+fn with<'a>(kept: &Kept, names: impl IntoIterator<Item = &'a Name>) -> Kept {
+    let mut kept = kept.clone();
+    kept.names.extend(names);
+    kept
+}
+
+fn digest(kept: &Kept) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(kept)
+}

@@ -1,0 +1,50 @@
+//! Where a decision is kept or calmed. The run of a plain seed keeps all, and lists none.
+//!
+//! Boundary: looks a name up, and lists it. Takes no step, and draws nothing.
+
+use std::time::Duration;
+
+use super::causes::Causes;
+use super::core::Core;
+use crate::base::decision::{Decision, Kind, Name, Taken};
+use crate::base::event::Class;
+use crate::world::Decisions;
+
+impl Core {
+    /// True if the decision is kept.
+    #[inline]
+    pub(crate) fn decide(&self, name: Name, text: impl Fn() -> String) -> bool {
+        self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
+    }
+
+    /// The same for a decision about the running thread, at its last point or `after` it. `text` follows its name.
+    #[inline]
+    pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
+        let draws = self.draws.get();
+        self.decide(Name(kind, draws.key, 2 * draws.points + u64::from(after)), || {
+            format!("{} {}", self.name_with_node(&self.current_name(), self.life()), text())
+        })
+    }
+
+    #[cold]
+    fn look_up(&self, decisions: &Decisions, name: Name, text: &dyn Fn() -> String) -> bool {
+        let is_kept = decisions.kept.has(name);
+        if !is_kept || self.stopping.get() {
+            return is_kept;
+        }
+        let decision = (self.config.record && decisions.kept.names.contains(&name)).then(|| {
+            let text = text().replace(char::is_control, " ").trim().to_owned();
+            let fields = vec![("name", name.to_string().into()), ("text", text.clone().into())];
+            self.emit(Class::Milestone, "decision", Causes::Aside, fields);
+            Decision { name, at: Duration::from_micros(self.now.get() / 1000), text }
+        });
+        let Taken { counts, names, story } = &mut *decisions.taken.lock();
+        let count = counts.entry(name.kind()).or_default();
+        *count += 1;
+        if *count <= Taken::LISTED_MAX {
+            names.push(name);
+            story.extend(decision);
+        }
+        true
+    }
+}
