@@ -10,10 +10,10 @@ use indicatif::ProgressBar;
 
 use tests::check::Kind;
 use tests::cli::{print, processors, progress_bar, workspace};
-use tests::run::parse_seed;
+use tests::run::{Job, parse_seed};
 use tests::suites::{LabTest, Registry};
 
-use course::bank::{self, Assertions, Bug, HEADING, Row, Workshop, block_line, block_seeds, hunt};
+use course::bank::{self, Assertions, Bug, HEADING, Row, Shrunk, Workshop, block_line, block_seeds, hunt};
 
 /// Put known bugs into a copy of the solution, and see what finds them.
 #[derive(Args)]
@@ -30,6 +30,9 @@ pub(crate) struct Bugs {
     /// Keep the solution's own assertions, which a student's Raft does not have
     #[arg(long)]
     assertions: bool,
+    /// Also make each failed run smaller, as a report does, and replay it a hundred times
+    #[arg(long)]
+    shrink: bool,
     /// How many runs at a time [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -83,7 +86,8 @@ impl Bugs {
                 }
             };
             if !self.json {
-                bar.suspend(|| print(&format!("{}\n", row.render())));
+                let shrunk = row.blocks.iter().flat_map(|block| &block.shrunk).map(|shrunk| format!("  {shrunk}\n"));
+                bar.suspend(|| print(&format!("{}\n{}", row.render(), String::from_iter(shrunk))));
             }
             rows.push(row);
         }
@@ -117,7 +121,10 @@ impl Bugs {
         let workers = self.jobs.map_or_else(processors, usize::from);
         let mut blocks = Vec::new();
         for first_seed in (0..self.blocks).filter_map(first_seed) {
-            let block = hunt(&program, &tests, first_seed, workers)?;
+            let mut block = hunt(&program, &tests, first_seed, workers)?;
+            let find = block.find.as_ref().filter(|_| self.shrink);
+            block.shrunk =
+                find.and_then(|find| Shrunk::of(&program, Job { test: registry.find(find.test)?, seed: find.seed }));
             if self.json {
                 bar.suspend(|| print(&format!("{}\n", block_line(bug, &block))));
             }

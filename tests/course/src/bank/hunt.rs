@@ -10,6 +10,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
+use super::shrunk::Shrunk;
 use ::tests::check::Broken;
 use ::tests::run::{Job, Jobs, Limits, Mode, RunResult, Setting, again_alone, supervise};
 use ::tests::suites::LabTest;
@@ -23,6 +24,8 @@ pub struct Block {
     pub find: Option<Find>,
     /// CPU time of the runs up to and including that one.
     pub cpu: Duration,
+    /// What a report makes of that run, if that was asked for.
+    pub shrunk: Option<Shrunk>,
 }
 
 /// The first failed run of a block.
@@ -54,7 +57,7 @@ pub fn hunt(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers
         shows_output: false,
         program: Some(program.to_owned()),
     };
-    let mut block = Block { first_seed, find: None, cpu: Duration::ZERO };
+    let mut block = Block { first_seed, find: None, cpu: Duration::ZERO, shrunk: None };
     let mut red = None;
     let each = |result: RunResult| {
         block.cpu += result.cpu;

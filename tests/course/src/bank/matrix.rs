@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::bug::Bug;
 use super::hunt::Block;
+use super::shrunk::Shrunk;
 
 /// A bug is found reliably if this number of 100 blocks find it.
 const ENOUGH_PERCENT: usize = 95;
@@ -99,6 +100,8 @@ struct BlockLine<'a> {
     seed: Option<String>,
     kind: Option<&'a str>,
     message: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shrunk: Option<&'a Shrunk>,
 }
 
 /// A block as a line of JSON.
@@ -118,6 +121,7 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
         seed: find.map(|find| find.seed.to_string()),
         kind: find.map(|find| find.broken.kind.name()),
         message: find.map(|find| find.broken.message.as_str()),
+        shrunk: block.shrunk.as_ref(),
     };
     serde_json::to_string(&line).expect("plain data is valid JSON")
 }
@@ -141,7 +145,7 @@ mod tests {
             seed: 99 + seeds,
             broken: Broken::new(Kind::Safety, rule, "facts"),
         });
-        Block { first_seed: 100, find, cpu: Duration::from_millis(5) }
+        Block { shrunk: None, first_seed: 100, find, cpu: Duration::from_millis(5) }
     }
 
     #[test]

@@ -13,12 +13,14 @@ mod bug;
 mod edit;
 mod hunt;
 mod matrix;
+mod shrunk;
 mod workshop;
 
 pub use self::bug::{Bug, load};
 pub use self::edit::Edit;
 pub use self::hunt::{Block, Find, block_seeds, hunt};
 pub use self::matrix::{HEADING, Row, block_line};
+pub use self::shrunk::Shrunk;
 pub use self::workshop::{Assertions, Workshop};
 
 /// The folder of the bank, in a workspace.

@@ -40,6 +40,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("engines", &["sim", "real"]),
     ("dispatch", &["dispatch", "interposed"]),
     ("services", &["rand", "time", "record", "environment", "watch", "note"]),
+    ("decisions", &["decision", "shrink"]),
     ("threads", &["sync", "thread", "channel", "std_like"]),
     ("machines", &["disk", "node", "links"]),
     ("runs", &["run", "check"]),

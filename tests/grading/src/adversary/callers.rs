@@ -96,6 +96,9 @@ impl Callers {
 
 /// The work of one client until `is_over`.
 fn work(client: &mut Client, is_over: &AtomicBool) {
+    if !client.takes_part() {
+        return;
+    }
     for count in 0.. {
         if is_over.load(Ordering::Relaxed) {
             return;
@@ -103,9 +106,10 @@ fn work(client: &mut Client, is_over: &AtomicBool) {
         let key = client.draws.below(KEYS).to_string();
         let text = format!("{}.{count},", client.number());
         match client.draws.below(10) {
-            0 => client.put(&key, &text),
-            1..5 => client.append(&key, &text),
-            _ => _ = client.get(&key),
+            0 if client.keeps_call(count, "Put", &key) => client.put(&key, &text),
+            1..5 if client.keeps_call(count, "Append", &key) => client.append(&key, &text),
+            5.. if client.keeps_call(count, "Get", &key) => _ = client.get(&key),
+            _ => {}
         }
         let longest_ms = if client.draws.chance(0.1) { 400 } else { 40 };
         let pause = Duration::from_millis(client.draws.below(longest_ms));

@@ -15,16 +15,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use labsim::decision::Kind::Operation;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft::Term;
 
 use super::dice::Dice;
+pub(super) use super::injector::Leader;
+use super::injector::{Injector, Later, SIDE_LANE, State};
 use super::plan::Client;
 use super::scenario::Down;
 use super::triggers::{Armed, Deed, Trigger};
 use crate::check::{Broken, Kind};
-use crate::harness::{Happening, Lab, Service, WeakLab, command};
+use crate::harness::{Lab, Service, command, listed};
 
 /// How long the first leader may take, and the first of each episode, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
@@ -39,114 +42,6 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// More calls than any run makes that progresses: the reference solution makes some thousands.
 const CALLS_MAX: u64 = 80_000;
-
-/// A server that leads, and its term.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Leader {
-    pub(super) server: usize,
-    pub(super) term: Term,
-}
-
-/// An action on a server that is due later.
-#[derive(Clone, Copy)]
-enum Later {
-    Restart,
-    Rejoin,
-    Release,
-    /// It is down for this number of milliseconds.
-    Crash(u64),
-}
-
-/// Injects faults, on the servers' threads.
-pub(super) struct Injector {
-    lab: WeakLab,
-    /// Never locked during a call to a server or to the world.
-    state: Mutex<State>,
-}
-
-struct State {
-    armed: Armed,
-    /// The server that has sent messages as the leader of the highest term.
-    leader: Option<Leader>,
-    /// The servers that are cut off completely: a connection to one of them waits for its return.
-    apart: Vec<bool>,
-    later: BTreeMap<(Duration, u64), (usize, Later)>,
-    listed: u64,
-}
-
-impl Injector {
-    fn observe(&self, happening: &Happening<'_>) {
-        let deeds = {
-            let mut state = self.state.lock();
-            if let Happening::Message(wire) = happening
-                && wire.leaves
-                && wire.is_a_leaders()
-                && state.leader.is_none_or(|leader| leader.term < wire.term())
-            {
-                state.leader = Some(Leader { server: wire.from.0 as usize, term: wire.term() });
-            }
-            state.armed.due(happening)
-        };
-        if deeds.is_empty() {
-            return;
-        }
-        if let Some(lab) = self.lab.get() {
-            for (server, deed) in deeds {
-                self.inject(&lab, server, deed);
-            }
-        }
-    }
-
-    /// Causes a fault on a server, and lists its repair. Does not return if the fault is a crash of
-    /// the server whose thread this is.
-    fn inject(&self, lab: &Lab, server: usize, deed: Deed) {
-        let (after_ms, repair) = match deed {
-            Deed::Crash(ms) => (ms, Later::Restart),
-            Deed::CrashLater(after_ms, ms) => (after_ms, Later::Crash(ms)),
-            Deed::Isolate(ms) | Deed::Minority(ms) | Deed::Mute(ms) | Deed::Deaf(ms) => (ms, Later::Rejoin),
-            Deed::Hold(ms) => (ms, Later::Release),
-            Deed::ReleaseAll => return lab.release_all(),
-        };
-        {
-            let state = &mut *self.state.lock();
-            state.listed += 1;
-            let due = labsim::elapsed() + Duration::from_millis(after_ms);
-            state.later.insert((due, state.listed), (server, repair));
-        }
-        match deed {
-            Deed::Crash(_) => lab.crash(server),
-            Deed::Isolate(_) => self.isolate(lab, server),
-            Deed::Minority(_) => self.keep(lab, server, (lab.count() / 2).saturating_sub(1)),
-            Deed::Mute(_) => lab.mute(server),
-            Deed::Deaf(_) => lab.deafen(server),
-            Deed::Hold(_) => lab.hold_from(server, true),
-            Deed::CrashLater(..) | Deed::ReleaseAll => {}
-        }
-    }
-
-    fn isolate(&self, lab: &Lab, server: usize) {
-        self.state.lock().apart[server] = true;
-        (0..lab.count()).filter(|peer| *peer != server).for_each(|peer| lab.join(server, peer, false));
-    }
-
-    /// Leaves a server its links to this number of other servers, the next ones in a circle.
-    fn keep(&self, lab: &Lab, server: usize, peers: usize) {
-        for steps in 1 + peers..lab.count() {
-            lab.join(server, (server + steps) % lab.count(), false);
-        }
-    }
-
-    /// Connects a server with all servers that are not cut off completely.
-    fn rejoin(&self, lab: &Lab, server: usize) {
-        let apart = {
-            let mut state = self.state.lock();
-            state.apart[server] = false;
-            state.apart.clone()
-        };
-        let peers = (0..lab.count()).filter(|peer| *peer != server && !apart[*peer]);
-        peers.for_each(|peer| lab.join(server, peer, true));
-    }
-}
 
 /// Plays scenarios, on the test's own thread.
 pub(super) struct Director<'a> {
@@ -209,8 +104,13 @@ impl<'a> Director<'a> {
 
     // Waiting.
 
-    /// Lets time pass.
+    /// Lets time pass, unless a smaller run leaves that out.
     pub(super) fn pass(&mut self, ms: u64) {
+        self.sleep(self.lab.kept_pause(Duration::from_millis(ms)).as_millis() as u64);
+    }
+
+    /// Lets time pass in any case.
+    pub(super) fn sleep(&mut self, ms: u64) {
         self.wait(ms, |_| None::<()>);
     }
 
@@ -248,7 +148,7 @@ impl<'a> Director<'a> {
                 Later::Restart => self.restart(server),
                 Later::Rejoin => self.injector.rejoin(self.lab, server),
                 Later::Release => self.lab.hold_from(server, false),
-                Later::Crash(ms) => self.inject(server, Deed::Crash(ms)),
+                Later::Crash(ms) => self.injector.inject(self.lab, server, Deed::Crash(ms)),
             }
         }
         let Some((client, dice, due)) = &mut self.client else { return };
@@ -256,8 +156,10 @@ impl<'a> Director<'a> {
             return;
         }
         *due = labsim::elapsed() + Duration::from_millis(dice.from(client.every_ms.0, client.every_ms.1));
-        for server in 0..self.lab.count() {
-            self.give(server, 1);
+        if self.has_commands()
+            && self.lab.keeps(Operation, SIDE_LANE, || "a client offers a command to each server".to_owned())
+        {
+            (0..self.lab.count()).for_each(|server| self.offer(server, 1));
         }
     }
 
@@ -294,9 +196,17 @@ impl<'a> Director<'a> {
     /// Offers this number of different commands to a server. Stops at the first that it does not
     /// accept. If there is a key-value service, only its clients offer commands.
     pub(super) fn give(&mut self, server: usize, count: usize) {
-        if matches!(self.lab.service(), Service::KeyValue { .. }) {
-            return;
-        }
+        let is_kept = |_: &usize| {
+            self.has_commands() && self.lab.keeps(Operation, 0, || format!("a client offers a command to S{server}"))
+        };
+        self.offer(server, (0..count).filter(is_kept).count());
+    }
+
+    fn has_commands(&self) -> bool {
+        !matches!(self.lab.service(), Service::KeyValue { .. })
+    }
+
+    fn offer(&mut self, server: usize, count: usize) {
         for _ in 0..count {
             self.commands += 1;
             if self.lab.start(server, command(self.commands)).is_none() {
@@ -323,6 +233,9 @@ impl<'a> Director<'a> {
         let Service::Recorder { snapshot_every: Some(every) } = self.lab.service() else {
             return self.give(server, least);
         };
+        if !self.lab.keeps(Operation, 0, || format!("a client offers commands to S{server}, up to a snapshot")) {
+            return;
+        }
         for count in 1.. {
             let command = self.next_command();
             match self.lab.start(server, command) {
@@ -334,9 +247,21 @@ impl<'a> Director<'a> {
 
     /// Offers one command of this length.
     pub(super) fn give_large(&mut self, server: usize, bytes: usize) {
+        if !self.lab.keeps(Operation, 0, || format!("a client offers a command of {bytes} bytes to S{server}")) {
+            return;
+        }
         let mut command = self.next_command().to_vec();
         command.resize(bytes, b'.');
         let _ = self.lab.start(server, command); // It may no longer lead: then there is no such command.
+    }
+
+    /// Asks a server to change the members to these.
+    pub(super) fn give_members(&self, server: usize, members: &[usize]) {
+        if self.lab.keeps(Operation, 0, || {
+            format!("S{server} is asked to change the members to {}", listed(members.iter().copied()))
+        }) {
+            self.lab.offer_members(server, members);
+        }
     }
 
     /// A command that was not offered before.
@@ -346,21 +271,32 @@ impl<'a> Director<'a> {
     }
 
     pub(super) fn inject(&self, server: usize, deed: Deed) {
-        self.injector.inject(self.lab, server, deed);
+        if self.lab.keeps_fault(|| deed.of(server)) {
+            self.injector.inject(self.lab, server, deed);
+        }
     }
 
     pub(super) fn isolate(&self, server: usize) {
-        self.injector.isolate(self.lab, server);
+        if self.lab.keeps_fault(|| format!("S{server} is cut off")) {
+            self.injector.isolate(self.lab, server);
+        }
     }
 
     pub(super) fn keep(&self, server: usize, peers: usize) {
-        self.injector.keep(self.lab, server, peers);
+        let count = self.lab.count();
+        if self.lab.keeps_fault(|| {
+            format!("S{server} is cut off from {}", listed((1 + peers..count).map(|steps| (server + steps) % count)))
+        }) {
+            self.injector.keep(self.lab, server, peers);
+        }
     }
 
     /// Leaves a server only its links to that other one.
     pub(super) fn leave_with(&self, server: usize, other: usize) {
         let peers = (0..self.lab.count()).filter(|peer| ![server, other].contains(peer));
-        peers.for_each(|peer| self.lab.join(server, peer, false));
+        if self.lab.keeps_fault(|| format!("S{server} is cut off from all but S{other}")) {
+            peers.for_each(|peer| self.lab.join(server, peer, false));
+        }
     }
 
     /// Takes a server down until it is brought back.

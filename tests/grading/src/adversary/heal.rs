@@ -19,7 +19,7 @@ use raft::{Bytes, Index, Term};
 
 use super::director::Director;
 use super::recipes::Allowed;
-use crate::harness::Lab;
+use crate::harness::{Lab, listed};
 
 /// The time in which a bare majority must elect and commit, in milliseconds.
 const CORE_LIMIT_MS: u64 = 3000;
@@ -40,7 +40,8 @@ pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {
         lab.change_members(&Vec::from_iter(0..lab.count()));
     }
     let core = leave_core(lab);
-    progress(director, allowed, &core, CORE_LIMIT_MS, "a bare majority");
+    let name = if core.len() < lab.count() { "a bare majority" } else { "the whole cluster" };
+    progress(director, allowed, &core, CORE_LIMIT_MS, name);
     if !allowed.commands {
         stays(director, &core);
     }
@@ -59,6 +60,9 @@ pub(super) fn leave_core(lab: &Lab) -> Vec<usize> {
         core.remove(away);
     }
     core.sort_unstable();
+    if !lab.keeps_fault(|| format!("all servers but {} are cut off", listed(core.iter().copied()))) {
+        return (0..lab.count()).collect();
+    }
     for one in 0..lab.count() {
         for other in (0..one).filter(|other| !core.contains(&one) || !core.contains(other)) {
             lab.join(one, other, false);
@@ -115,7 +119,7 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
         } else if labsim::elapsed() >= since + Duration::from_millis(STAY_MS) && one_leads(&statuses) {
             return;
         }
-        director.pass(5);
+        director.sleep(5);
     }
     let message = format!(
         "{} are a majority and have reached each other since {:.3}s; within {} s no leader has lasted for {} s: terms and \
@@ -179,7 +183,7 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
             if one_leads(&statuses) {
                 return;
             }
-            director.pass(5);
+            director.sleep(5);
             continue;
         }
 
@@ -200,7 +204,7 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
         if offers.iter().any(is_done) {
             return;
         }
-        director.pass(5);
+        director.sleep(5);
     }
 
     let rule = if led.is_empty() || !allowed.commands { "NoLeader" } else { "NoProgress" };

@@ -27,6 +27,7 @@ mod callers;
 mod dice;
 mod director;
 mod heal;
+mod injector;
 mod plan;
 mod play;
 mod recipes;

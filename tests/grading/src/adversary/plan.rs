@@ -63,8 +63,13 @@ pub struct Plan {
 impl Plan {
     /// The plan of `seed`.
     pub fn draw(recipe: &Recipe, seed: u64) -> Self {
+        Self::draw_for(recipe, seed, usize::MAX)
+    }
+
+    /// The same, for at most this number of servers.
+    pub(super) fn draw_for(recipe: &Recipe, seed: u64, servers_max: usize) -> Self {
         let mut dice = Dice::of_run(seed);
-        let servers = dice.one_of(recipe.servers);
+        let servers = dice.one_of(recipe.servers).min(servers_max);
         let batch_entries = dice.one_of(&[2, 10, 1000]);
         let every = dice.one_of(&[3, 10]);
         let snapshot_every = usize::try_from(every).expect("a small number");

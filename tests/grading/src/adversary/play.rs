@@ -13,11 +13,14 @@ use crate::harness::{Lab, Service};
 /// The index of the stream of an episode's client, among its triggers.
 const CLIENT_STREAM: u64 = 1 << 32;
 
+/// The round by which the faults of the heal test are named, above the number of any scenario.
+const HEAL_ROUND: u64 = 0xfe;
+
 /// Plays the plan of this run's seed, by which the lab was set up, or one scenario of the plan if
 /// the lab wants only that; and then the heal test.
 pub fn run(lab: &Lab, recipe: &Recipe) {
     let seed = labsim::seed().expect("a lab is in a world");
-    let mut plan = Plan::draw(recipe, seed);
+    let mut plan = Plan::draw_for(recipe, seed, lab.count());
     if let Some(number) = lab.only() {
         plan.episodes.retain(|episode| episode.number == number);
     }
@@ -29,11 +32,16 @@ pub fn run(lab: &Lab, recipe: &Recipe) {
     director.leader_after(0, LEADER_LIMIT_MS);
     let callers = calls.map(|calls| calls.begin(lab));
     for episode in &plan.episodes {
+        if !lab.plays(episode.number, || format!("the test plays scenario {}, {}", episode.number, episode.kind.name()))
+        {
+            continue;
+        }
         lab.note_fault(format!("{:.3}s {episode}", labsim::elapsed().as_secs_f64()));
         // None if the scenario ended too soon.
         let _ = play_episode(&mut director, episode, seed);
         director.repair();
     }
+    lab.begin_round(HEAL_ROUND);
     lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));
     match callers {
         Some(callers) => callers.heal_test(&mut director),

@@ -95,6 +95,22 @@ pub enum Deed {
     ReleaseAll,
 }
 
+impl Deed {
+    /// What it does to a server, as a sentence.
+    pub(super) fn of(self, server: usize) -> String {
+        match self {
+            Self::Crash(ms) => format!("S{server} crashes, and is down for {ms} ms"),
+            Self::CrashLater(after_ms, ms) => format!("S{server} crashes {after_ms} ms later, and is down for {ms} ms"),
+            Self::Isolate(ms) => format!("S{server} is cut off for {ms} ms"),
+            Self::Minority(ms) => format!("S{server} reaches only a minority for {ms} ms"),
+            Self::Mute(ms) => format!("all messages from S{server} are lost for {ms} ms"),
+            Self::Deaf(ms) => format!("all messages to S{server} are lost for {ms} ms"),
+            Self::Hold(ms) => format!("all messages from S{server} are held back for up to {ms} ms"),
+            Self::ReleaseAll => "all messages that are held back arrive".to_owned(),
+        }
+    }
+}
+
 impl fmt::Display for Deed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

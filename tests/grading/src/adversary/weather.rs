@@ -7,11 +7,15 @@
 
 use std::fmt;
 
+use labsim::decision::Kind;
 use labsim::links::Link;
 use labsim::time::Duration;
 
 use super::dice::Dice;
 use crate::harness::Lab;
+
+/// The lane of the decisions about slow links.
+const WEATHER_LANE: u64 = 2;
 
 /// The least time that a message takes, in microseconds.
 const DELAY_US_MIN: u64 = 200;
@@ -79,7 +83,11 @@ impl Weather {
         let millis = Duration::from_millis;
         for from in 0..lab.count() {
             for to in (0..lab.count()).filter(|to| *to != from) {
-                let slow = self.slow.iter().find(|link| (link.0, link.1) == (from, to)).map_or(0, |link| link.2);
+                let slow = self.slow.iter().find(|link| (link.0, link.1) == (from, to)).map(|link| link.2);
+                let is_kept = |ms: &u64| {
+                    lab.keeps(Kind::Fault, WEATHER_LANE, || format!("the link from S{from} to S{to} is {ms} ms slower"))
+                };
+                let slow = slow.filter(is_kept).unwrap_or(0);
                 let (least, most) = (micros(DELAY_US_MIN), millis(self.delay_ms_max) + micros(1));
                 lab.change_link(from, to, |link| {
                     *link = Link {

@@ -40,6 +40,9 @@ pub struct Header {
     pub seed: String,
     /// The command that runs it again.
     pub rerun: String,
+    /// The text of its `.run` file, if it is not the run of the plain seed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
     /// The number of servers: they are the first nodes.
     pub servers: usize,
     /// The name of each thread, by its number in the events.

@@ -56,6 +56,7 @@ pub fn words(record: &Record, event: &Event) -> String {
         },
         "order" => format!("one order explains {} calls of clients, and no order more", numbers(event, "calls").len()),
         "invoke" | "check" => text("what").to_owned(),
+        "decision" => text("text").to_owned(),
         "result" => format!("is answered: {}", text("outcome")),
         "note" => format!("{}: {}", text("topic"), text("text")),
         "write" => format!("writes {}: {before} -> {} bytes", text("file"), number("after")),

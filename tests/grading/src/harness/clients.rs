@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use labrpc::Moment;
 use labsim::channel::{self, Receiver, RecvTimeoutError};
+use labsim::decision::{self, Name};
 use labsim::links::{self, Link};
 use labsim::node::Node;
 use labsim::rand::Stream;
@@ -40,6 +41,9 @@ const THREADS_NAMED: usize = 3;
 
 /// How often a waiting client is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The owner of the decisions of client 0, above those of any round.
+const CLIENT_OWNERS: u64 = 0xc00_0000;
 
 /// The calls of a run, and the clients that made them.
 #[derive(Default)]
@@ -233,7 +237,7 @@ impl Lab {
                 events::explains(&breach.prefix);
                 let moments = [Some(breach.first_bad), breach.other].into_iter().flatten();
                 let moments = moments.map(|call| Duration::from_nanos(history[call].called_at));
-                self.fail(Broken::new(Kind::NotLinearizable, rule, breach.message).since(moments));
+                self.fail_in_any_case(Broken::new(Kind::NotLinearizable, rule, breach.message).since(moments));
             }
             Verdict::Unknown(why) => {
                 let message = format!("whether {} calls are linearizable was not decided: {why}", history.len());
@@ -252,6 +256,17 @@ impl Client {
     /// Its lab.
     pub fn lab(&self) -> &Lab {
         &self.lab
+    }
+
+    /// True unless a smaller run leaves all of its calls out.
+    pub fn takes_part(&self) -> bool {
+        decision::keeps(Name(decision::Kind::Size, 1, self.number), || format!("client C{} takes part", self.number))
+    }
+
+    /// True unless a smaller run leaves out its call with this number.
+    pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
+        let name = Name(decision::Kind::Operation, CLIENT_OWNERS + self.number, count);
+        decision::keeps(name, || format!("C{} calls {method} on key {key}", self.number))
     }
 
     /// A key's value.

@@ -24,27 +24,33 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft::{Bytes, Index, ServerId, Settings, StartError, Term};
 
-use crate::check::{Broken, Kind, Spent};
+use crate::check::Spent;
 use crate::watch::{self, Applies, Coverage, Watchers};
 use crate::{events, student};
 
 use self::clients::Clients;
+use self::decisions::Names;
 use self::memory::Memory;
 use self::observer::Observer;
 
 mod agreement;
 mod clients;
+mod decisions;
 mod leaders;
 mod members;
 mod memory;
 mod observer;
 mod servers;
+mod setup;
 mod thrift;
+mod verdicts;
 mod ways;
 
 pub use self::agreement::Retry;
 pub use self::clients::{Client, Working};
+pub(crate) use self::decisions::listed;
 pub use self::observer::{Events, Happening, Reports, WeakLab};
+pub use self::setup::{Service, Setup, Watching};
 pub use self::thrift::advice;
 
 /// The time limit of every test: virtual time, or real time on OS threads.
@@ -67,98 +73,6 @@ const KV_THREAD_START_US: [u64; 3] = [3000, 6000, 10000];
 /// The file in which servers keep their snapshot; all other files have Raft's state.
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// The setup of a test.
-#[derive(Clone, Copy, Debug)]
-pub struct Setup {
-    /// The number of servers.
-    pub servers: usize,
-    /// Whether the network is reliable at first.
-    pub reliable: bool,
-    /// The service on each server, on top of Raft.
-    pub service: Service,
-    /// The most entries in an AppendEntries: one of these numbers, drawn for each run.
-    pub batches: &'static [usize],
-    /// The setup under a given seed, if the seed decides more than random numbers.
-    pub drawn: Option<fn(u64) -> Setup>,
-    /// No server crashes, and nothing need be on a disk.
-    pub volatile: bool,
-    /// How closely the run is watched.
-    pub watching: Watching,
-    /// If given, the only scenario that an adversary plays.
-    pub only: Option<u64>,
-}
-
-impl Setup {
-    /// This number of servers, and a network that loses nothing.
-    pub const fn reliable(servers: usize) -> Self {
-        let service = Service::Recorder { snapshot_every: None };
-        Self {
-            servers,
-            reliable: true,
-            service,
-            batches: &[10, 1000],
-            drawn: None,
-            volatile: false,
-            watching: Watching::Steps,
-            only: None,
-        }
-    }
-
-    /// This number of servers, and the course's unreliable network.
-    pub const fn unreliable(servers: usize) -> Self {
-        Self { reliable: false, ..Self::reliable(servers) }
-    }
-
-    /// This setup without crashes: what a server promises need not be on its disk.
-    pub const fn volatile(self) -> Self {
-        Self { volatile: true, ..self }
-    }
-
-    /// This setup with the key-value service, which makes a snapshot when the log has this number of
-    /// bytes.
-    pub const fn key_value(self, max_raft_state: Option<usize>) -> Self {
-        Self { service: Service::KeyValue { max_raft_state }, ..self }
-    }
-
-    /// This setup with a service that makes a snapshot at every index for which `index + 1` is a
-    /// multiple of `every`.
-    pub const fn snapshot_every(self, every: Index) -> Self {
-        Self { service: Service::Recorder { snapshot_every: Some(every) }, ..self }
-    }
-
-    /// The setup under this seed.
-    pub fn under(&self, seed: u64) -> Self {
-        self.drawn.map_or(*self, |draw| Self { only: self.only, ..draw(seed) })
-    }
-}
-
-/// How closely a run is watched.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub enum Watching {
-    /// Not at all, to measure the cost of watching.
-    Nothing,
-    /// Every step; now and then a server is started from a copy of a disk.
-    #[default]
-    Steps,
-    /// Every step; a server is started from a copy of a disk for every promise.
-    Promises,
-}
-
-/// The service on each server, on top of Raft.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Service {
-    /// It records the commands that it receives, and compares them with those that the others received.
-    Recorder {
-        /// It makes a snapshot at every index for which `index + 1` is a multiple of this.
-        snapshot_every: Option<Index>,
-    },
-    /// The key-value service.
-    KeyValue {
-        /// It makes a snapshot when the log has this number of bytes. None: never.
-        max_raft_state: Option<usize>,
-    },
-}
-
 /// The results that a run leaves to its caller, even if it failed.
 #[derive(Clone, Debug, Default)]
 pub struct Trail {
@@ -174,6 +88,10 @@ pub struct Trail {
     pub spent: Arc<Mutex<BTreeMap<String, Spent>>>,
     /// When all of its servers were killed, if they were.
     pub killed: Arc<Mutex<Option<Duration>>>,
+    /// The number of its servers.
+    pub servers: Arc<OnceLock<usize>>,
+    /// Its failure does not count: the test's expectation needs a fault that the run has left out.
+    pub is_excused: Arc<AtomicBool>,
     /// The watchers of its servers.
     pub watchers: Arc<OnceLock<Arc<Mutex<Watchers>>>>,
 }
@@ -195,6 +113,8 @@ struct Shared {
     settings: Settings,
     service: Service,
     only: Option<u64>,
+    is_flexible: bool,
+    names: Mutex<Names>,
     /// The key-value service answers reads without an entry in the log, if it can.
     reads_by_index: bool,
     clients: Clients,
@@ -256,6 +176,7 @@ impl Lab {
         let (shown, shown_written) = (Arc::clone(&observer), Arc::clone(&observer));
         let watchers = Arc::new(Mutex::new(watchers));
         let _ = trail.watchers.set(Arc::clone(&watchers)); // A run has one lab.
+        let _ = trail.servers.set(setup.servers);
         if setup.watching != Watching::Nothing {
             watch::install(
                 &watchers,
@@ -276,6 +197,8 @@ impl Lab {
                 settings,
                 service: setup.service,
                 only: setup.only,
+                is_flexible: setup.fewest_servers.is_some(),
+                names: Mutex::default(),
                 reads_by_index,
                 clients: Clients::default(),
                 draws: Mutex::new(Stream::new(seed, "harness", 0, 0)),
@@ -337,7 +260,9 @@ impl Lab {
 
     /// Cuts all links of a server, in both directions.
     pub fn disconnect(&self, server: usize) {
-        self.set_connected(server, false);
+        if self.keeps_fault(|| format!("S{server} is cut off")) {
+            self.set_connected(server, false);
+        }
     }
 
     /// Connects a server with every other one that is connected.
@@ -462,90 +387,6 @@ impl Lab {
     /// Records a fault of the servers: a report shows the last of these.
     pub fn note_fault(&self, line: impl Into<String>) {
         self.shared.trail.faults.lock().push(line.into());
-    }
-
-    /// Ends the run.
-    pub fn fail(&self, broken: Broken) -> ! {
-        events::violation(&broken);
-        labsim::fail(broken.message.clone(), broken);
-        unreachable!("the run is over")
-    }
-
-    /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`,
-    /// and `message` is what the test waited for. The watchers add what `servers` have been doing
-    /// instead since that moment.
-    pub fn fail_waiting(&self, rule: &'static str, since: Duration, servers: &[usize], message: &str) -> ! {
-        self.fail_waiting_beside(rule, since, servers, message, &[], &[])
-    }
-
-    /// As [`fail_waiting`](Self::fail_waiting), with `threads` that wait, and the moments of the
-    /// test's calls.
-    fn fail_waiting_beside(
-        &self,
-        rule: &'static str,
-        since: Duration,
-        servers: &[usize],
-        message: &str,
-        threads: &[String],
-        moments: &[Duration],
-    ) -> ! {
-        let among: Vec<ServerId> = servers.iter().map(|server| ServerId(*server as u32)).collect();
-        // It is not known which commands a student's own service has received.
-        let is_known = matches!(self.shared.service, Service::Recorder { .. });
-        let received: Vec<Index> = (0..self.count()).filter(|_| is_known).map(|server| self.applied(server)).collect();
-        let reason = self.shared.watchers.lock().why_no_progress(since, &among, &received);
-        // A test that waits for a leader needs nothing else.
-        let rule = if rule == "NoLeader" { rule } else { reason.rule };
-        let kind = if rule == "Stuck" { Kind::Stuck } else { Kind::Liveness };
-        // The threads come first: the servers may have nothing to do with the failure.
-        let mut message = message.to_owned();
-        threads.iter().for_each(|thread| message += &format!("\n{thread}"));
-        message += &format!("\n{}", reason.text);
-        // If no server has done anything, a thread sleeps that should not.
-        if let Some(idle) = servers.first().filter(|_| reason.is_idle) {
-            message += &format!("\nthreads of S{idle} that wait until they are woken:");
-            watch::threads::waiting(servers::server_id(*idle))
-                .iter()
-                .for_each(|thread| message += &format!("\n  {thread}"));
-        }
-        message += &format!("\n{}", self.describe());
-        let moments = reason.moments.iter().chain(moments).copied();
-        let broken = Broken::new(kind, rule, message).since(moments).by_omission();
-        self.fail(Broken { waited_since: Some(since), ..broken });
-    }
-
-    /// The servers that the test has not cut off.
-    pub(super) fn connected(&self) -> Vec<usize> {
-        (0..self.count()).filter(|server| self.is_connected(*server)).collect()
-    }
-
-    /// Ends the run if it used more of something than is allowed; the report card shows the most
-    /// that any run used. `what` continues the sentence after a number.
-    pub fn economy(&self, most: u64, allowed: u64, what: &str) {
-        self.limit(None, most, allowed, what);
-    }
-
-    /// As [`economy`](Self::economy), for the messages that were sent since `begun`: the report lists
-    /// them.
-    pub fn economy_since(&self, begun: Duration, most: u64, allowed: u64, what: &str) {
-        self.limit(Some(begun), most, allowed, what);
-    }
-
-    fn limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
-        let spent = Spent { most, allowed, is_usual: false };
-        self.shared.trail.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
-        if most > allowed {
-            let message = format!("{most} {what}, where {allowed} are allowed");
-            self.fail(Broken { sent_since: begun, ..Broken::new(Kind::Limit, "Economy", message) });
-        }
-    }
-
-    /// Ends the run unless `holds`. `message` is the condition that does not hold, and `rule` the
-    /// broken promise. For something that is only late, use [`fail_waiting`](Self::fail_waiting).
-    pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
-        if !holds {
-            self.fail(Broken::new(Kind::Safety, rule, message()));
-        }
     }
 }
 

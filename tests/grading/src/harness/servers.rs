@@ -29,6 +29,13 @@ impl Lab {
     /// Stops a server abruptly: its threads end where they are, and data that it has not synced to
     /// its disk is lost. Does nothing if it is down.
     pub fn crash(&self, server: usize) {
+        if self.keeps_fault(|| format!("S{server} crashes")) {
+            self.stop(server);
+        }
+    }
+
+    /// A crash that is decided.
+    pub(crate) fn stop(&self, server: usize) {
         self.disturb();
         let (node, raft) = {
             let mut servers = self.shared.servers.lock();
@@ -44,6 +51,9 @@ impl Lab {
     /// Starts a server that is down from its disk. Its links stay as they are. It may be down again
     /// when this returns: an observer may crash it.
     pub fn restart(&self, server: usize) {
+        if self.is_up(server) && self.shared.names.lock().lacks_a_fault {
+            return; // Its crash was left out.
+        }
         self.node(server).restart();
         self.start_server(server);
     }
@@ -163,7 +173,7 @@ impl Lab {
         if let Err(broken) = judged
             && !is_killed
         {
-            self.fail(broken);
+            self.fail_in_any_case(broken);
         }
         self.shared.observer.show(&happening);
         if let (ApplyMsg::Command { index, .. }, Some(every)) = (message, self.snapshot_every())

@@ -9,7 +9,7 @@
 use labsim::links::{self, Link};
 use labsim::time::Duration;
 
-use super::Lab;
+use super::{Lab, listed};
 
 impl Lab {
     /// Changes the link from one server to another.
@@ -27,6 +27,13 @@ impl Lab {
     /// Splits the servers into two groups: the given ones can reach each other, and so can all
     /// others. Clients can still reach the servers that they know.
     pub fn split(&self, group: &[usize]) {
+        let side = |is_in| listed((0..self.count()).filter(|server| group.contains(server) == is_in));
+        // A split that is left out still ends the one before it.
+        let group = if self.keeps_fault(|| format!("a partition separates {} from {}", side(true), side(false))) {
+            group
+        } else {
+            &[]
+        };
         for one in 0..self.count() {
             for other in 0..one {
                 self.join(one, other, group.contains(&one) == group.contains(&other));
@@ -36,22 +43,38 @@ impl Lab {
 
     /// Cuts the messages that a server sends: it still receives.
     pub fn mute(&self, server: usize) {
-        self.others(server).for_each(|peer| self.change_link(server, peer, |link| link.up = false));
+        if self.keeps_fault(|| format!("all messages from S{server} are lost")) {
+            self.change_links_from(server, |link| link.up = false);
+        }
     }
 
     /// Cuts the messages to a server: it can still send.
     pub fn deafen(&self, server: usize) {
-        self.others(server).for_each(|peer| self.change_link(peer, server, |link| link.up = false));
+        if self.keeps_fault(|| format!("all messages to S{server} are lost")) {
+            self.change_links_to(server, |link| link.up = false);
+        }
     }
 
     /// Holds back the messages that a server sends, or delivers all of them at once.
     pub fn hold_from(&self, server: usize, held: bool) {
-        self.others(server).for_each(|peer| self.change_link(server, peer, |link| link.held = held));
+        if !held || self.keeps_fault(|| format!("all messages from S{server} are held back")) {
+            self.change_links_from(server, |link| link.held = held);
+        }
     }
 
     /// Holds back the messages to a server, or delivers all of them at once.
     pub fn hold_to(&self, server: usize, held: bool) {
-        self.others(server).for_each(|peer| self.change_link(peer, server, |link| link.held = held));
+        if !held || self.keeps_fault(|| format!("all messages to S{server} are held back")) {
+            self.change_links_to(server, |link| link.held = held);
+        }
+    }
+
+    pub(crate) fn change_links_from(&self, server: usize, change: impl Fn(&mut Link)) {
+        self.others(server).for_each(|peer| self.change_link(server, peer, &change));
+    }
+
+    pub(crate) fn change_links_to(&self, server: usize, change: impl Fn(&mut Link)) {
+        self.others(server).for_each(|peer| self.change_link(peer, server, &change));
     }
 
     /// Delivers every message that is held back anywhere.
@@ -81,7 +104,7 @@ impl Lab {
         for server in 0..self.count() {
             self.others(server).for_each(|peer| self.change_link(server, peer, |link| *link = Link::PERFECT));
             if !self.is_up(server) {
-                self.crash(server); // Its node may be up, if it crashed as it started.
+                self.stop(server); // Its node may be up, if it crashed as it started.
                 self.restart(server);
             }
         }

@@ -25,6 +25,7 @@
 //! | `causes.rs` | the steps to any other failure: its evidence, and back along the causes |
 //! | `chapters.rs` | what there is to see in a run that passed |
 //! | `contacts.rs` | the last message that each server received and refused, and how elections went |
+//! | `diff.rs` | where two runs part |
 //! | `table.rs` | the state of each server |
 //! | `faults.rs` | faults of machines and links |
 //!
@@ -36,6 +37,7 @@ mod calls;
 mod causes;
 mod chapters;
 mod contacts;
+mod diff;
 mod disks;
 mod elections;
 mod entries;
@@ -64,6 +66,7 @@ use std::time::Duration;
 use labsim::record::{Event, Record};
 use serde::{Deserialize, Serialize};
 
+pub use self::diff::{diff, first_effect};
 use self::failed::Failed;
 use self::stepped as step;
 use crate::check::{Broken, Kind, often, says};
@@ -104,6 +107,9 @@ pub struct Story {
     /// The threads of a deadlock; a page draws them in place of the facts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_orders: Vec<LockOrder>,
+    /// The decision without which the run passes, if it was made smaller.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub neighbour: Option<Step>,
     /// The headline. Only `tell` fills this field and the next two.
     #[deprecated(note = "use `headline`")]
     #[serde(skip)]

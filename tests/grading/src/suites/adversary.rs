@@ -58,8 +58,9 @@ fn setup(recipe: &Recipe, seed: u64) -> Setup {
     };
     let service = Service::Recorder { snapshot_every: plan.snapshot_every };
     // Crashes begin with part C.
+    let fewest = recipe.servers.iter().copied().min().unwrap_or(plan.servers);
     let volatile = !recipe.allowed.crashes;
-    Setup { batches, service, volatile, ..Setup::reliable(plan.servers) }
+    Setup { batches, service, volatile, ..Setup::reliable(plan.servers).flexible(fewest) }
 }
 
 /// The same with the key-value service.

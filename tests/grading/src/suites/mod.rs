@@ -105,6 +105,7 @@ impl LabTest {
 
     /// Starts its cluster, with its setup under the seed of this world.
     pub fn lab(&self, setup: &Setup, trail: Trail) -> Lab {
+        let setup = &setup.kept();
         if self.part != PART_2E {
             return Lab::new(setup, trail);
         }

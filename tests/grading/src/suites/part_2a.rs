@@ -15,7 +15,7 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_2A, "reelection_2a", 4, Setup::reliable(3).volatile(), reelection)
         .shows("a new leader follows a lost one, and none without a majority")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
-    test(PART_2A, "many_elections_2a", 5, Setup::reliable(7).volatile(), many_elections)
+    test(PART_2A, "many_elections_2a", 5, Setup::reliable(7).volatile().flexible(7), many_elections)
         .shows("elections go on while servers come and go")
         .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
 ];
@@ -85,7 +85,7 @@ fn many_elections(lab: &Lab) {
     const ROUNDS: u32 = 9;
 
     lab.check_one_leader();
-    for _ in 0..ROUNDS {
+    for _ in lab.rounds(ROUNDS) {
         // Three draws of seven may name one server twice: then fewer are cut.
         // Four at the least remain, and four of seven are a majority.
         let cut = [lab.any_server(), lab.any_server(), lab.any_server()];

@@ -5,36 +5,38 @@
 use super::{LabTest, PART_2C, Setup, test};
 use crate::harness::{ELECTION_TIME, Lab, Retry, command};
 use crate::watch::Goal;
+use labsim::decision::Kind;
 use labsim::thread;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft::Bytes;
 use std::collections::HashSet;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// On a network as bad as that of `figure8_unreliable`, short messages make too little progress.
-const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5) };
+const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).flexible(3) };
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2C, "persist1_2c", 2, Setup::reliable(3), persist1)
+    test(PART_2C, "persist1_2c", 2, Setup::reliable(3).flexible(3), persist1)
         .shows("committed commands survive crashes of one server and of all"),
-    test(PART_2C, "persist2_2c", 2, Setup::reliable(5), persist2)
+    test(PART_2C, "persist2_2c", 2, Setup::reliable(5).flexible(5), persist2)
         .shows("the log survives while the majority that is up changes")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_2C, "persist3_2c", 2, Setup::reliable(3), persist3)
+    test(PART_2C, "persist3_2c", 2, Setup::reliable(3).flexible(3), persist3)
         .shows("a leader and a follower crash while the third is cut off"),
-    test(PART_2C, "figure8_2c", 4, Setup::reliable(5), figure8).shows("leaders crash at the worst moments"),
-    test(PART_2C, "unreliable_agree_2c", 2, Setup::unreliable(5), unreliable_agree)
+    test(PART_2C, "figure8_2c", 4, Setup::reliable(5).flexible(3), figure8).shows("leaders crash at the worst moments"),
+    test(PART_2C, "unreliable_agree_2c", 2, Setup::unreliable(5).flexible(3), unreliable_agree)
         .shows("agreement over a network that loses messages"),
     test(PART_2C, "figure8_unreliable_2c", 3, LONG_MESSAGES, figure8_unreliable)
         .shows("leaders are cut off while messages are lost and late")
         .must_see(&[Goal::Conflict]),
-    test(PART_2C, "reliable_churn_2c", 2, Setup::reliable(5), churn)
+    test(PART_2C, "reliable_churn_2c", 2, Setup::reliable(5).flexible(3), churn)
         .shows("clients lose nothing while servers come and go")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_2C, "unreliable_churn_2c", 3, Setup::unreliable(5), churn)
+    test(PART_2C, "unreliable_churn_2c", 3, Setup::unreliable(5).flexible(3), churn)
         .shows("clients lose nothing while servers come and go, and messages are lost")
         .must_see(&[Goal::LeaderDeposed]),
 ];
@@ -72,14 +74,14 @@ fn persist1(lab: &Lab) {
 /// 2C. Of five servers, changing groups of three are up. Each majority shares a server with the one
 /// before, and that is enough.
 fn persist2(lab: &Lab) {
-    const ROUNDS: u64 = 5;
+    const ROUNDS: u32 = 5;
 
     let mut value = 10;
     let mut next = || {
         value += 1;
         command(value)
     };
-    for _ in 0..ROUNDS {
+    for _ in lab.rounds(ROUNDS) {
         lab.one(next(), 5, Retry::Yes);
         let leader = lab.check_one_leader();
         let server = |steps| (leader + steps) % lab.count();
@@ -132,12 +134,14 @@ struct Losses {
 
 /// Offers a command to each server, and loses the last one that accepted it soon afterwards, in each of these rounds.
 /// Servers come back if fewer than a majority are there.
-fn lose_leaders(lab: &Lab, rounds: u32, losses: &Losses) {
+fn lose_leaders(lab: &Lab, rounds: Range<u64>, losses: &Losses) {
     const PAUSE_MS: u64 = 13;
     const LONG_PAUSE_MS: u64 = 500;
 
     let Losses { lose, is_there, bring_back } = losses;
-    for _ in 0..rounds {
+    for _ in
+        rounds.filter(|round| lab.plays(*round, || "a client offers a command to each server, and waits".to_owned()))
+    {
         let takes = |server: &usize| lab.start(*server, lab.any_command()).is_some() && lab.is_connected(*server);
         let taken_by = (0..lab.count()).filter(takes).max();
         let max_ms = if lab.chance(0.1) { LONG_PAUSE_MS } else { PAUSE_MS };
@@ -157,18 +161,18 @@ fn lose_leaders(lab: &Lab, rounds: u32, losses: &Losses) {
 /// many terms, and committed entries must not be replaced (Figure 8, §5.4.2).
 fn figure8(lab: &Lab) {
     lab.one(lab.any_command(), 1, Retry::Yes);
-    lose_leaders(lab, 1000, &Losses { lose: Lab::crash, is_there: Lab::is_up, bring_back: Lab::restart });
+    lose_leaders(lab, 0..1000, &Losses { lose: Lab::crash, is_there: Lab::is_up, bring_back: Lab::restart });
     lab.restart_missing();
-    lab.one(lab.any_command(), 5, Retry::Yes);
+    lab.one(lab.any_command(), lab.count(), Retry::Yes);
 }
 
 /// 2C. Many clients at once, over a network that loses one message in ten.
 fn unreliable_agree(lab: &Lab) {
-    const ROUNDS: u64 = 49;
+    const ROUNDS: u32 = 49;
     const CLIENTS: u64 = 4;
 
     let mut clients = Vec::new();
-    for round in 1..=ROUNDS {
+    for round in lab.rounds(ROUNDS).map(|round| u64::from(round) + 1) {
         for client in 0..CLIENTS {
             let lab = lab.clone();
             clients.push(thread::spawn("client", move || {
@@ -181,7 +185,7 @@ fn unreliable_agree(lab: &Lab) {
     for client in clients {
         client.join().expect("a client that fails ends the run");
     }
-    lab.one(command(100), 5, Retry::Yes);
+    lab.one(command(100), lab.count(), Retry::Yes);
 }
 
 /// 2C. As `figure8`, with leaders that are cut off instead of crashed, and replies that come
@@ -199,11 +203,11 @@ fn figure8_unreliable(lab: &Lab) {
     };
     let losses = Losses { lose, is_there: Lab::is_connected, bring_back: Lab::connect };
     lab.one(lab.any_command(), 1, Retry::Yes);
-    lose_leaders(lab, 200, &losses);
+    lose_leaders(lab, 0..200, &losses);
     lab.network().set_long_reordering(true);
-    lose_leaders(lab, 800, &losses);
+    lose_leaders(lab, 200..1000, &losses);
     lab.connect_all();
-    lab.one_within(LAST_AGREEMENT, lab.any_command(), 5, Retry::Yes);
+    lab.one_within(LAST_AGREEMENT, lab.any_command(), lab.count(), Retry::Yes);
 }
 
 /// 2C. Clients remember the commands that they saw committed. However many servers were cut off and
@@ -215,9 +219,9 @@ fn churn(lab: &Lab) {
 
     let stop = Arc::new(AtomicBool::new(false));
     let seen = Arc::new(Mutex::new(Vec::new()));
-    let client = |_| {
+    let client = |number| {
         let (lab, stop, seen) = (lab.clone(), Arc::clone(&stop), Arc::clone(&seen));
-        thread::spawn("client", move || churn_client(&lab, &stop, &seen))
+        thread::spawn("client", move || churn_client(&lab, number, &stop, &seen))
     };
     let clients: Vec<_> = (0..CLIENTS).map(client).collect();
     for _ in 0..ROUNDS {
@@ -235,7 +239,7 @@ fn churn(lab: &Lab) {
             lab.crash(lab.any_server());
         }
         // Long enough for an election, but not always for a commit.
-        lab.run_for(ROUND);
+        lab.run_for(lab.kept_pause(ROUND));
     }
     lab.run_for(ELECTION_TIME);
     lab.network().set_reliable(true);
@@ -251,7 +255,7 @@ fn churn(lab: &Lab) {
     }
 
     lab.run_for(ELECTION_TIME);
-    lab.one(lab.any_command(), 5, Retry::Yes);
+    lab.one(lab.any_command(), lab.count(), Retry::Yes);
     let log: HashSet<Bytes> = lab.all_committed().into_iter().collect();
     for value in seen.lock().iter() {
         lab.expect(log.contains(value), "Figure3.LeaderCompleteness", || {
@@ -261,13 +265,17 @@ fn churn(lab: &Lab) {
 }
 
 /// Offers one command after the other, and records those that it saw committed.
-fn churn_client(lab: &Lab, stop: &AtomicBool, seen: &Mutex<Vec<Bytes>>) {
+fn churn_client(lab: &Lab, number: u64, stop: &AtomicBool, seen: &Mutex<Vec<Bytes>>) {
     const POLLS_MS: [u64; 5] = [10, 20, 50, 100, 200];
     const PAUSE_MS: u64 = 80;
 
     let mut draws = lab.stream();
     while !stop.load(Ordering::Relaxed) {
         let value = command(draws.next_u64());
+        if !lab.keeps(Kind::Operation, 1 + number, || "a client offers a command to each server".to_owned()) {
+            lab.run_for(Duration::from_millis(POLLS_MS[1]));
+            continue;
+        }
         // Every server is asked: if two believe that they lead, the last one counts.
         let mut taken = None;
         for server in 0..lab.count() {

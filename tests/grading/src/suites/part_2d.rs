@@ -2,6 +2,8 @@
 //!
 //! Boundary: seven tests. Their functions are in `harness`.
 
+use labsim::decision::Kind;
+
 use super::{LabTest, PART_2D, Setup, test};
 use crate::harness::{Lab, Retry};
 use crate::watch::Goal;
@@ -17,8 +19,8 @@ const STATE_BYTES_MAX: u64 = 1999;
 /// snapshot, and as many that are being removed.
 const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
 
-const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY);
-const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY);
+const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
+const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
@@ -58,7 +60,7 @@ fn snapshots(lab: &Lab, fault: Fault) {
     const STARTS_MORE: u64 = 10;
 
     lab.one(lab.any_command(), lab.count(), Retry::Yes);
-    for round in 0..ROUNDS {
+    for round in lab.rounds(ROUNDS) {
         let leader = lab.check_one_leader();
         let follower = (leader + 1) % lab.count();
         // Sometimes the leader is the one that is away.
@@ -73,7 +75,10 @@ fn snapshots(lab: &Lab, fault: Fault) {
         }
         // This may or may not be enough for another snapshot.
         for _ in 0..STARTS_MIN + lab.below(STARTS_MORE) {
-            lab.start(sender, lab.any_command());
+            let command = lab.any_command();
+            if lab.keeps(Kind::Operation, 0, || format!("a client offers a command to S{sender}")) {
+                lab.start(sender, command);
+            }
         }
         // Wait until all that are up have applied them.
         let up = if fault == Fault::None { lab.count() } else { lab.count() - 1 };
@@ -105,7 +110,7 @@ fn snapshot_all_crash(lab: &Lab) {
     const COMMANDS_MORE: u64 = 10;
 
     lab.one(lab.any_command(), 3, Retry::Yes);
-    for _ in 0..ROUNDS {
+    for _ in lab.rounds(ROUNDS) {
         for _ in 0..COMMANDS_MIN + lab.below(COMMANDS_MORE) {
             lab.one(lab.any_command(), 3, Retry::Yes);
         }

@@ -15,8 +15,8 @@ use crate::harness::{ELECTION_TIME, Lab};
 /// interval.
 const SPEED_LIMIT: Duration = Duration::from_millis(33_300);
 
-const RELIABLE: Setup = Setup::reliable(5).key_value(None);
-const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None);
+const RELIABLE: Setup = Setup::reliable(5).key_value(None).flexible(3);
+const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None).flexible(3);
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
@@ -29,7 +29,7 @@ pub(super) const TESTS: &[LabTest] = &[
         .shows("many clients over a network that loses messages"),
     test(PART_3A, "unreliable_one_key_3a", 4, Setup::unreliable(3).key_value(None), unreliable_one_key)
         .shows("many clients append to one key, and each append is there once"),
-    test(PART_3A, "one_partition_3a", 4, RELIABLE, one_partition)
+    test(PART_3A, "one_partition_3a", 4, Setup::reliable(5).key_value(None), one_partition)
         .shows("a minority answers no client, and a majority goes on"),
     test(PART_3A, "many_partitions_one_client_3a", 4, RELIABLE, |lab| workload(lab, 1, &[Partitions]))
         .shows("the servers are split again and again"),
@@ -44,7 +44,7 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_3A, "persist_partition_3a", 4, RELIABLE, crashes_and_partitions).shows("crashes and partitions"),
     test(PART_3A, "persist_partition_unreliable_3a", 4, UNRELIABLE, crashes_and_partitions)
         .shows("crashes, partitions and lost messages"),
-    test(PART_3A, "persist_partition_unreliable_linearizable_3a", 5, Setup::unreliable(7).key_value(None), shared_keys)
+    test(PART_3A, "persist_partition_unreliable_linearizable_3a", 5, Setup { servers: 7, ..UNRELIABLE }, shared_keys)
         .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
 ];
 
@@ -86,7 +86,13 @@ fn unreliable_one_key(lab: &Lab) {
     let all: Vec<usize> = (0..lab.count()).collect();
     lab.with_client(|client| client.put("k", ""));
     let work = |number| {
-        lab.client(&all, move |client| (0..APPENDS).for_each(|count| client.append("k", &text(0, number, count))))
+        lab.client(&all, move |client| {
+            for count in 0..APPENDS {
+                if client.keeps_call(count, "Append", "k") {
+                    client.append("k", &text(0, number, count));
+                }
+            }
+        })
     };
     let clients: Vec<_> = (0..CLIENTS).map(work).collect();
     clients.into_iter().for_each(|client| lab.finish(client));

@@ -15,10 +15,10 @@ pub(super) const MAX_RAFT_STATE: Option<usize> = Some(1000);
 /// The allowed size of a snapshot with one key, a value of one digit, and a few clients.
 const SMALL_SNAPSHOT: u64 = 500;
 
-const RELIABLE: Setup = Setup::reliable(5).key_value(MAX_RAFT_STATE);
-const UNRELIABLE: Setup = Setup::unreliable(5).key_value(MAX_RAFT_STATE);
+const RELIABLE: Setup = Setup::reliable(5).key_value(MAX_RAFT_STATE).flexible(3);
+const UNRELIABLE: Setup = Setup::unreliable(5).key_value(MAX_RAFT_STATE).flexible(3);
 const THREE: Setup = Setup::reliable(3).key_value(MAX_RAFT_STATE);
-const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE);
+const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE).flexible(3);
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[

@@ -18,6 +18,8 @@ const ROUND: Duration = Duration::from_secs(5);
 const ROUNDS: u32 = 3;
 /// How long they work before the first partition, if there are any.
 const QUIET: Duration = Duration::from_secs(1);
+/// How long a client waits in place of a call that a smaller run leaves out.
+const USUAL_CALL: Duration = Duration::from_millis(15);
 
 /// A complication of a workload.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,20 +35,24 @@ pub(super) enum With {
 /// Lets this number of clients work at a time, and judges all answers.
 pub(super) fn workload(lab: &Lab, clients: u64, with: &[With]) {
     let shared_keys = with.contains(&With::SharedKeys).then_some(clients);
-    for round in 0..ROUNDS {
+    for round in lab.rounds(ROUNDS) {
         let is_over = Arc::new(AtomicBool::new(false));
         let all: Vec<usize> = (0..lab.count()).collect();
         let client = |number| {
             let is_over = Arc::clone(&is_over);
-            lab.client(&all, move |client| work(client, round, number, shared_keys, &is_over))
+            lab.client(&all, move |client| {
+                client.takes_part().then(|| work(client, round, number, shared_keys, &is_over))
+            })
         };
         let clients: Vec<_> = (0..clients).map(client).collect();
         let partitioner = with.contains(&With::Partitions).then(|| {
-            lab.run_for(QUIET);
+            lab.run_for(lab.kept_pause(QUIET));
             let (lab, is_over) = (lab.clone(), Arc::clone(&is_over));
             thread::spawn("partitioner", move || split_again_and_again(&lab, &is_over))
         });
-        lab.run_for(ROUND);
+        // In halves, of which a smaller run keeps those that it needs.
+        let halves = [2, 4, 8, 16, 16].map(|part| lab.kept_pause(ROUND / part));
+        lab.run_for(halves.into_iter().sum());
         is_over.store(true, Ordering::Relaxed);
 
         if let Some(partitioner) = partitioner {
@@ -60,11 +66,11 @@ pub(super) fn workload(lab: &Lab, clients: u64, with: &[With]) {
             lab.run_for(ELECTION_TIME);
             lab.restart_missing();
         }
-        let appended: Vec<u64> = clients.into_iter().map(|client| lab.finish(client)).collect();
+        let appended: Vec<Option<u64>> = clients.into_iter().map(|client| lab.finish(client)).collect();
         if shared_keys.is_none() {
             lab.with_client(move |client| {
                 for (number, appends) in (0..).zip(appended) {
-                    expect_appends(client, round, number, appends);
+                    appends.into_iter().for_each(|appends| expect_appends(client, round, number, appends));
                 }
             });
         }
@@ -90,18 +96,29 @@ fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, 
     if shared_keys.is_none() {
         client.put(&own, &expected);
     }
-    while !is_over.load(Ordering::Relaxed) {
+    for count in (0..).take_while(|_| !is_over.load(Ordering::Relaxed)) {
         let key = shared_keys.map_or_else(|| own.clone(), |keys| client.draws.below(keys).to_string());
         let value = text(round, number, appends);
-        if client.draws.chance(0.5) {
+        let is_append = client.draws.chance(0.5);
+        let is_put = !is_append && shared_keys.is_some() && client.draws.chance(0.1);
+        let method = if is_append {
+            "Append"
+        } else if is_put {
+            "Put"
+        } else {
+            "Get"
+        };
+        if !client.keeps_call(count, method, &key) {
+            client.lab().run_for(USUAL_CALL);
+        } else if is_append {
             client.append(&key, &value);
             expected.push_str(&value);
             appends += 1;
-        } else if shared_keys.is_none() {
-            client.expect(&key, &expected);
-        } else if client.draws.chance(0.1) {
+        } else if is_put {
             client.put(&key, &value);
             appends += 1; // No two values are the same.
+        } else if shared_keys.is_none() {
+            client.expect(&key, &expected);
         } else {
             client.get(&key);
         }

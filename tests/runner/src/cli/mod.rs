@@ -1,9 +1,11 @@
-//! The `lab` command: `cargo lab list`, `run`, `replay`, `why`, `explain`, `history`.
+//! The `lab` command: `cargo lab list`, `run`, `replay`, `why`, `shrink`, `diff`, `explain`, `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
+mod chosen;
 mod course;
 mod delegate;
+mod diff;
 mod explain;
 mod history;
 mod list;
@@ -11,7 +13,9 @@ mod record;
 mod replay;
 mod report;
 mod run;
+mod saved;
 mod select;
+mod shrink;
 mod sweep;
 
 use std::io::IsTerminal;
@@ -45,6 +49,8 @@ enum Verb {
     Report(report::Report),
     Replay(replay::Replay),
     Why(replay::Why),
+    Shrink(shrink::Shrink),
+    Diff(diff::Diff),
     Explain(explain::Explain),
     History(history::History),
     /// Make runs for the process that started this one
@@ -84,6 +90,8 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Report(report) => report.execute(registry),
         Verb::Replay(replay) => with_own_code().and_then(|()| replay.execute(registry)),
         Verb::Why(why) => with_own_code().and_then(|()| why.execute(registry)),
+        Verb::Shrink(shrink) => with_own_code().and_then(|()| shrink.execute(registry)),
+        Verb::Diff(diff) => with_own_code().and_then(|()| diff.execute(registry)),
         Verb::Explain(explain) => explain.execute(),
         Verb::History(history) => history.execute(),
         Verb::Worker => return serve(registry),

@@ -1,38 +1,30 @@
 //! `lab replay` and `lab why`: one run again, with the record on.
 //!
-//! A run that ends its process also loses its record, and a run that hangs has none. So the run is
-//! first made in a process of its own, and here only if it finished there. A file is shown as it is, without a run.
+//! A file with a record is shown as it is, without a run.
 //!
 //! Boundary: chooses the run, and the place of its record. The contents of the record are the work of `events`.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, BufWriter, ErrorKind, Write};
+use std::io::{BufReader, BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
 use labsim::record::Record;
+use labsim::shrink::RunFile;
 
-use super::select::{only, select};
+use super::chosen::Named;
 use super::{exit_code, record, workspace};
 use crate::report;
-use crate::run::sources::digest;
-use crate::run::{Job, Limits, RunResult, parse_seed, run_alone, run_recorded};
+use crate::run::RunResult;
 use grading::events::{LogFormat, read_ndjson, why, write_log};
-use grading::suites::{LabTest, Registry};
+use grading::suites::Registry;
 
-/// Run one seed again, with the record on.
+/// Make one run again, with the record on.
 #[derive(Args)]
 pub(super) struct Replay {
-    /// The test, or a file that --ndjson has written
-    #[arg(value_name = "TEST or FILE")]
-    what: String,
-    /// Its seed, decimal or 0x; a file has it
-    #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
-    seed: Option<u64>,
-    /// Of an adversary's scenarios this one alone; a file has it
-    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
-    only: Option<u64>,
+    #[command(flatten)]
+    run: Named,
     /// Write the record to this file, or - to print it: a header, then an event a line
     #[arg(long, value_name = "FILE")]
     ndjson: Option<PathBuf>,
@@ -106,30 +98,14 @@ pub(super) fn show(page: &Path) {
 /// Tell each change of one thing on one server, and what it came from.
 #[derive(Args)]
 pub(super) struct Why {
-    /// The test
-    test: String,
-    /// Its seed, decimal or 0x
-    #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
-    seed: u64,
-    /// Of an adversary's scenarios this one alone
-    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
-    only: Option<u64>,
+    #[command(flatten)]
+    run: Named,
     /// The server, from 0 on
     #[arg(long)]
     server: usize,
     /// term, role, vote, log, snapshot, commit, applied, saved, match or timer
     #[arg(long)]
     field: String,
-}
-
-/// The one test that `word` names, or one scenario of it.
-fn one(registry: &Registry, word: &str, scenario: Option<u64>) -> Result<&'static LabTest, String> {
-    let tests = select(registry, &[word.to_owned()])?;
-    if tests.len() > 1 {
-        let names: Vec<&str> = tests.iter().map(|test| test.name).collect();
-        return Err(format!("`{word}` may be any of {}; say which", names.join(", ")));
-    }
-    Ok(only(tests, scenario)?[0])
 }
 
 /// A file that is opened before the run, so that a path that cannot be written is reported at once. An existing file
@@ -167,24 +143,24 @@ impl Output {
 impl Replay {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let is_shown = self.html.is_some() || self.open || self.log.is_some();
-        if is_shown
-            && self.ndjson.is_none()
-            && self.seed.is_none()
-            && self.only.is_none()
-            && Path::new(&self.what).is_file()
-        {
+        if is_shown && self.ndjson.is_none() && self.run.is_record() {
             return self.draw();
         }
-        let (test, seed) = self.chosen(registry)?;
+        let chosen = self.run.choose(registry)?;
+        if let Some(path) =
+            [&self.ndjson, &self.html].into_iter().flatten().find(|path| path.is_file() && RunFile::is_at(path))
+        {
+            return Err(format!("that would replace the run in {}; give the output another name", path.display()));
+        }
         let prints_ndjson = self.ndjson.as_ref().is_some_and(|path| path.as_os_str() == "-");
         if self.log.is_some() && prints_ndjson {
             return Err("--log and --ndjson - both print; name a file for one, as --ndjson FILE".to_owned());
         }
         let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(Output::open).transpose()?;
-        let kept: Vec<&Path> = ndjson.iter().map(|file| &*file.path).chain([Path::new(&self.what)]).collect();
-        let html = page(self.html, self.open, test.name, &kept)?;
+        let kept: Vec<&Path> = ndjson.iter().map(|file| &*file.path).chain([Path::new(&self.run.what)]).collect();
+        let html = page(self.html, self.open, chosen.job.test.name, &kept)?;
         let shown = html.as_ref().filter(|_| self.open).map(|page| page.path.clone());
-        let (result, record) = recorded(test, seed);
+        let (result, record) = chosen.recorded();
         let Some(record) = record else {
             [ndjson, html].into_iter().flatten().for_each(Output::forget);
             return Ok(without_record(&result));
@@ -213,7 +189,7 @@ impl Replay {
 
     /// Shows the events of a file. They may be of another build, in which the seed meant another run.
     fn draw(self) -> Result<ExitCode, String> {
-        let path = Path::new(&self.what);
+        let path = Path::new(&self.run.what);
         let shown = path.display();
         let file = File::open(path).map_err(|error| format!("{shown} cannot be read: {error}"))?;
         let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"));
@@ -238,46 +214,19 @@ impl Replay {
         }
         Ok(exit_code(recorded.broken().map(|broken| broken.kind)))
     }
-
-    fn chosen(&self, registry: &Registry) -> Result<(&'static LabTest, u64), String> {
-        let path = Path::new(&self.what);
-        if !path.is_file() {
-            let test = one(registry, &self.what, self.only)?;
-            let seed = self.seed.ok_or("which run? say --seed S, as the report of a failure does")?;
-            return Ok((test, seed));
-        }
-        if self.seed.is_some() || self.only.is_some() {
-            return Err(format!(
-                "{} is a record, which has its seed and scenario: leave --seed and --only out",
-                path.display()
-            ));
-        }
-        let shown = path.display();
-        let mut first = String::new();
-        let read = File::open(path).and_then(|file| BufReader::new(file).read_line(&mut first));
-        read.map_err(|error| format!("{shown} cannot be read: {error}"))?;
-        let recorded = read_ndjson(first.as_bytes()).map_err(|error| format!("{shown}, {error}"))?;
-        let text = |name: &str| recorded.header.get(name).and_then(|value| value.as_str()).unwrap_or_default();
-        if text("fingerprint") != digest() {
-            eprintln!("note: {} was recorded by another build, in which this seed meant another run", path.display());
-        }
-        let seed = text("seed").parse().map_err(|_| format!("{shown}, line 1: no seed"))?;
-        Ok((one(registry, text("test"), None)?, seed))
-    }
 }
 
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let test = one(registry, &self.test, self.only)?;
-        let servers = test.setup.under(self.seed).servers;
+        let (result, record) = self.run.choose(registry)?.recorded();
+        let Some(record) = record else { return Ok(without_record(&result)) };
+        let servers = result.servers;
         if self.server >= servers {
             return Err(match servers {
                 0 => "this run has no servers".to_owned(),
                 _ => format!("this run has the servers 0 to {}", servers - 1),
             });
         }
-        let (result, record) = recorded(test, self.seed);
-        let Some(record) = record else { return Ok(without_record(&result)) };
         let lines = why(&record, servers, self.server, &self.field)?;
         let mut text = lines.iter().map(|line| format!("{line}\n")).collect::<String>();
         if lines.is_empty() {
@@ -286,17 +235,6 @@ impl Why {
         record::print(&text);
         say_dropped(&record);
         Ok(exit(&result))
-    }
-}
-
-/// The run, with its record; without one if it did not end by itself.
-fn recorded(test: &'static LabTest, seed: u64) -> (RunResult, Option<Record>) {
-    match run_alone(Job { test, seed }, Limits::default(), None) {
-        Some(result) if !result.has_record() => (result, None),
-        alone => {
-            let (result, record) = run_recorded(test, seed);
-            (RunResult { page: alone.and_then(|run| run.page), ..result }, Some(record))
-        }
     }
 }
 
@@ -327,6 +265,7 @@ fn told(result: &RunResult, record: &Record) -> String {
     let count = record.events.last().map_or(0, |event| event.number);
     match &result.broken {
         Some(_) => report::failure(result),
+        None if result.saved.is_some() => report::passed(result),
         None => {
             let (test, seed) = (result.test.name, result.seed);
             format!(

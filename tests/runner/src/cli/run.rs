@@ -2,18 +2,20 @@
 //!
 //! Boundary: from arguments to the plan of a sweep. `sweep.rs` carries it out.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
+use labsim::shrink::RunFile;
 
 use super::record::{self, Asked, Found, Made, Runs, Shelf, Writer};
+use super::saved::{Verdicts, run_files, run_saved};
 use super::select::{only, select};
-use super::sweep::Sweep;
+use super::sweep::{Sweep, Way};
 use super::{processors, workspace};
-use crate::run::{Limits, Mode, SeedRange, note_signals, parse_seed, sources};
-use grading::suites::{self, Registry};
+use crate::run::{Limits, Mode, SeedRange, Setting, note_signals, parse_seed, sources};
+use grading::suites::{self, LabTest, Registry};
 
 /// The seeds of a run on OS threads, which cannot be reproduced by a seed.
 const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
@@ -21,8 +23,8 @@ const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 /// Run tests: all of them, or those of the named parts and tests.
 #[derive(Args)]
 pub(super) struct Run {
-    /// Parts and tests; an exact name first, then any part of a name
-    #[arg(value_name = "PART or TEST")]
+    /// Parts and tests; an exact name first, then any part of a name. Or .run files
+    #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
     /// This one seed, decimal or 0x
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
@@ -42,6 +44,9 @@ pub(super) struct Run {
     /// Run each seed twice, in two processes, and fail it if the two differ
     #[arg(long)]
     check_determinism: bool,
+    /// Report the first failed run of each test as it is, and not a smaller one
+    #[arg(long)]
+    no_shrink: bool,
     /// One JSON object a line for each run, and a summary at the end
     #[arg(long)]
     json: bool,
@@ -77,6 +82,12 @@ impl Run {
         {
             eprintln!("note: Ctrl-C will end this at once, without a card: {error}");
         }
+        let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
+        if self.has_files()? {
+            let setting = Setting { shows_output: self.words.len() == 1, ..of_files };
+            return run_files(&self.words, registry, &setting, self.json);
+        }
+        let mut saved = Verdicts::default();
         let sweep = if let Some(word) = &self.resume {
             self.rest(word, registry)?
         } else if let Some(word) = &self.failed {
@@ -87,16 +98,36 @@ impl Run {
             }
             begin(asked, registry)
         } else {
-            self.sweep(registry)?
+            let tests = only(select(registry, &self.words)?, self.only)?;
+            if self.seed.is_none() && !self.real {
+                saved = run_saved(&tests, registry, &of_files, self.json);
+            }
+            self.sweep(&tests, registry)
         };
         // On OS threads two clusters at once would disturb each other's timers.
         let alone = sweep.asked.mode == Mode::Real;
         let workers = self.jobs.map_or_else(|| if alone { 1 } else { processors() }, usize::from);
-        Ok(sweep.carry_out(registry, workers, self.limits(), self.json, self.debug))
+        let way = Way { workers, limits: self.limits(), json: self.json, debug: self.debug, shrinks: !self.no_shrink };
+        Ok(sweep.carry_out(registry, way, &saved))
+    }
+
+    /// True if the words are files. No name of a test has a dot or a slash.
+    fn has_files(&self) -> Result<bool, String> {
+        let is_file =
+            |word: &&String| RunFile::is_at(Path::new(word)) || word.contains(['.', '/']) && Path::new(word).is_file();
+        let Some(file) = self.words.iter().find(is_file) else { return Ok(false) };
+        let chooses =
+            self.seed.is_some() || self.seeds.is_some() || self.only.is_some() || self.real || self.check_determinism;
+        if chooses || !self.words.iter().all(|word| is_file(&word)) {
+            return Err(format!(
+                "{file} is one simulated run, with its test and seed: name files alone, without tests, seeds, --only, --real or --check-determinism"
+            ));
+        }
+        Ok(true)
     }
 
     /// The sweep that the arguments describe.
-    fn sweep(&self, registry: &Registry) -> Result<Sweep, String> {
+    fn sweep(&self, tests: &[&'static LabTest], registry: &Registry) -> Sweep {
         let mode = match (self.real, self.check_determinism) {
             (true, _) => Mode::Real,
             (_, true) => Mode::Twice,
@@ -104,10 +135,10 @@ impl Run {
         };
         let seeds = self.seed.map(SeedRange::only).or(self.seeds).or(self.real.then_some(REAL_SEEDS));
         let mut runs = Runs::default();
-        for test in only(select(registry, &self.words)?, self.only)? {
+        for test in tests {
             runs.add(test.name, seeds.unwrap_or(SeedRange { first: 0, end: test.seeds() }));
         }
-        Ok(begin(Asked::new(&digest(registry), mode, runs), registry))
+        begin(Asked::new(&digest(registry), mode, runs), registry)
     }
 
     /// The rest of a sweep that was stopped.

@@ -9,10 +9,13 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
+use super::progress_bar;
 use super::record::{self, Asked, Made, Writer};
-use super::{exit_code, progress_bar};
+use super::saved::Verdicts;
 use crate::report::{self, RunLine, Told};
-use crate::run::{Job, Jobs, Limits, Mode, RunResult, Setting, again_alone, interrupted, supervise_after, sweep};
+use crate::run::{
+    Job, Jobs, Limits, Mode, Pool, RunResult, Setting, again_alone, interrupted, smaller, supervise_after, sweep,
+};
 use grading::check::Kind;
 use grading::suites::Registry;
 
@@ -30,16 +33,32 @@ pub(super) struct Sweep {
     pub(super) record: Option<Writer>,
 }
 
+/// How a sweep is made and reported.
+#[derive(Clone, Copy)]
+pub(super) struct Way {
+    pub(super) workers: usize,
+    pub(super) limits: Limits,
+    pub(super) json: bool,
+    /// In this process.
+    pub(super) debug: bool,
+    pub(super) shrinks: bool,
+}
+
+impl Way {
+    /// The run that is reported for a failed one, with its story. It is made anew, which also checks that the command in
+    /// the report repeats it.
+    fn reported(self, red: RunResult) -> RunResult {
+        // The other workers go on with the sweep.
+        let setting = Setting { limits: self.limits, ..Setting::of(1) };
+        let small = self.shrinks.then(|| smaller(&red, &mut Pool::new(&setting))).flatten();
+        small.map_or_else(|| again_alone(red, self.limits, None), |small| small.result)
+    }
+}
+
 impl Sweep {
-    /// Makes the runs, with `debug` in this process.
-    pub(super) fn carry_out(
-        self,
-        registry: &Registry,
-        workers: usize,
-        limits: Limits,
-        json: bool,
-        debug: bool,
-    ) -> ExitCode {
+    /// Makes the runs, after the `saved` ones.
+    pub(super) fn carry_out(self, registry: &Registry, way: Way, saved: &Verdicts) -> ExitCode {
+        let Way { workers, limits, json, debug, .. } = way;
         let Self { asked, jobs, mut made, record } = self;
         let (begun, earlier) = (Instant::now(), made.card.total().runs);
         // The output of a single run is shown as it comes.
@@ -76,10 +95,8 @@ impl Sweep {
                 // The first failed run of each test is reported as soon as it is known.
                 let mut text = told.notices(&result);
                 if result.broken.is_some() && reported.insert(result.test.name) {
-                    // The recorded rerun shows the events that led to the failure, and checks that
-                    // the command in the report repeats it.
                     let is_again = asked.mode == Mode::Simulated && !debug;
-                    let result = if is_again { again_alone(result, limits, None) } else { result };
+                    let result = if is_again { way.reported(result) } else { result };
                     text = told.report(&result) + "\n" + &text;
                 }
                 if !text.is_empty() {
@@ -108,6 +125,7 @@ impl Sweep {
             record::print(&told.more_notices());
             record::print(&card.render(registry, made.wall + begun.elapsed()));
         }
+        eprint!("{}", saved.reminder());
         let fault = done.err().map(|fault| {
             eprintln!("error: {fault}\n{missing} runs were not made; this is a fault of the tests or of the machine");
             Kind::Harness
@@ -126,7 +144,7 @@ impl Sweep {
             eprintln!("stopped after {count} of {} runs; {how}", count + missing);
             return ExitCode::from(code);
         }
-        exit_code(worst)
+        worst.map(Kind::exit_code).into_iter().chain(saved.code()).min().map_or(ExitCode::SUCCESS, ExitCode::from)
     }
 }
 

@@ -7,6 +7,7 @@ mod history;
 mod json;
 mod line;
 mod recorded;
+mod small;
 mod text;
 mod told;
 
@@ -15,6 +16,7 @@ pub use self::history::write_history;
 pub use self::json::{run_line, summary_line, test_line};
 pub use self::line::{RunLine, Verdict, micros};
 pub(crate) use self::recorded::write_page_of_error;
-pub use self::recorded::{keep_page, page_of, write_page, write_page_of, write_record};
+pub use self::recorded::{file_of, keep_page, page_of, write_page, write_page_of, write_record};
+pub use self::small::passed;
 pub use self::text::{announce, failure, to_stderr};
-pub use self::told::{Told, are_alike, notices};
+pub use self::told::{Told, are_alike, notices, way_to_fail};

@@ -4,13 +4,14 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
+use std::path::Path;
 
 use grading::events::{Header, Recorded, VERSION, write_ndjson};
 use grading::story::Story;
 use labsim::record::Record;
 
-use crate::run::RunResult;
 use crate::run::sources::{digest, root};
+use crate::run::{Job, RunResult};
 
 /// Writes a header and all events, a line each.
 ///
@@ -35,14 +36,26 @@ const PAGES: &str = "target/lab";
 
 /// The file with the page of a test, from the root of a workspace.
 pub fn page_of(test: &str) -> String {
-    format!("{PAGES}/{}.html", test.replace(" --", "-").replace(' ', "-"))
+    format!("{}.html", stem(test))
+}
+
+/// The file for a smaller run of a job, from the root of a workspace.
+pub fn file_of(job: Job, suffix: &str) -> String {
+    format!("{}-{}{suffix}.run", stem(job.test.name), job.seed)
+}
+
+fn stem(test: &str) -> String {
+    format!("{PAGES}/{}", test.replace(" --", "-").replace(' ', "-"))
 }
 
 /// Writes the page of a failed run into its workspace, in place of that test's last one. Returns its path from there;
 /// None if the run passed, there is no workspace, or the file cannot be written.
 pub fn keep_page(result: &RunResult, record: &Record) -> Option<String> {
     result.broken.as_ref()?;
-    let (root, path) = (root()?, page_of(result.test.name));
+    // A student's own file may be reported beside a seed of its test.
+    let own = result.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|path| !path.starts_with(PAGES));
+    let name = own.and_then(Path::file_stem).map(|stem| format!("run-{}", stem.display()));
+    let (root, path) = (root()?, page_of(name.as_deref().unwrap_or(result.test.name)));
     // Another process may write it too, or a browser read it.
     let new = root.join(format!("{path}.{}", std::process::id()));
     let written = fs::create_dir_all(root.join(PAGES)).and_then(|()| {
@@ -92,8 +105,9 @@ fn header(result: &RunResult, record: &Record) -> Header {
         test: result.test.name,
         part: result.test.part.name,
         seed: result.seed.to_string(),
-        rerun: format!("cargo lab replay {} --seed {}", result.test.name, result.seed),
-        servers: result.test.setup.under(result.seed).servers,
+        rerun: format!("cargo lab replay {}", result.arguments()),
+        run: result.saved.as_ref().map(|saved| saved.file.to_string()),
+        servers: result.servers,
         faults: result.faults.clone(),
         end_us: u64::try_from(result.elapsed.as_micros()).unwrap_or(u64::MAX),
         steps: result.steps,
@@ -103,7 +117,8 @@ fn header(result: &RunResult, record: &Record) -> Header {
         ..Header::default()
     };
     header.take(record, result.broken.as_ref());
-    let story = Story::of(record, header.servers, result.broken.as_ref());
+    let mut story = Story::of(record, header.servers, result.broken.as_ref());
+    story.neighbour = result.story.as_ref().and_then(|story| story.neighbour.clone());
     header.story = serde_json::to_value(story).expect("it has no maps");
     header
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use labsim::ThreadStack;
 
+use super::small;
 use crate::run::{Output, RunResult};
 use grading::check::{Broken, Kind, says, section};
 use grading::story::{Step, Story};
@@ -70,7 +71,7 @@ pub fn failure(result: &RunResult) -> String {
     let mut end = printed(&result.output);
     end.extend(again(result, broken));
     end.extend(see(result));
-    let plan = plan(&result.faults);
+    let plan = if result.saved.is_none() { plan(&result.faults) } else { Vec::new() };
     add_below(&mut end, LINES_MAX, "you need not read this: what the test did, at the end:", &plan);
     let most = LINES_MAX - end.len();
     let mut page = head(result, broken);
@@ -78,12 +79,10 @@ pub fn failure(result: &RunResult) -> String {
     page.extend(culprit(result, broken));
     page.extend(result.symptom.map(|(symptom, at)| {
         let at = seconds(at);
-        format!("  found by a look at the disk; without that, this run would go on and break {symptom} at {at}")
+        let run = if result.whole.is_some() { "the whole" } else { "this" };
+        format!("  found by a look at the disk; without that, {run} run would go on and break {symptom} at {at}")
     }));
-    page.extend(result.whole.map(|whole| {
-        let at = seconds(whole);
-        format!("  this part of the test is enough to show it; the whole test fails in the same way at {at}")
-    }));
+    page.extend(small::summary(result));
     let no_story = Story::default();
     let story = result.story.as_ref().unwrap_or(&no_story);
     page.extend(story.beside.iter().map(|line| format!("  {line}")));
@@ -94,6 +93,8 @@ pub fn failure(result: &RunResult) -> String {
     ] {
         add_below(&mut page, most, heading, lines);
     }
+    let left = small::story(result, most.saturating_sub(page.len() + 1));
+    add_below(&mut page, most, "what is unusual in this run (seconds):", &left);
     page.extend(notes(result, most.saturating_sub(page.len())));
     page.truncate(most);
     page.extend(end);
@@ -236,9 +237,8 @@ fn see(result: &RunResult) -> Option<String> {
     if let Some(page) = &result.page {
         return Some(format!("  see it: {page}"));
     }
-    let (test, seed) = (result.test.name, result.seed);
     let is_recorded = result.story.is_some() && crate::run::has_ended(result);
-    is_recorded.then(|| format!("  see it: cargo lab replay {test} --seed {seed} --open"))
+    is_recorded.then(|| format!("  see it: cargo lab replay {} --open", result.arguments()))
 }
 
 /// The command that runs it again.
@@ -249,10 +249,12 @@ fn again(result: &RunResult, broken: &Broken) -> Vec<String> {
     }
     // A single run would pass: only two runs can differ.
     let twice = if broken.kind == Kind::NotDeterministic { " --check-determinism" } else { "" };
-    let (test, seed) = (result.test.name, result.seed);
-    end.push(format!("  again: cargo lab run {test} --seed {seed}{twice}"));
-    if result.test.setup.only.is_some() {
-        end.push(format!("  after your fix: cargo lab run {test} --seeds 200"));
+    end.push(format!("  again: cargo lab run {}{twice}", result.arguments()));
+    if result.whole.is_some() {
+        end.push(format!("  the whole run: cargo lab run {} --seed {} --no-shrink", result.test.name, result.seed));
+    }
+    if result.test.setup.only.is_some() || result.saved.is_some() {
+        end.push(format!("  after your fix: {}", small::sweep_like(result)));
     }
     if let Some(alone) = &result.alone {
         end.push(format!("  but not by this seed alone: in a process that made no other run, {alone}"));

@@ -75,6 +75,25 @@ pub fn are_alike(one: &RunResult, other: &RunResult) -> bool {
     how(one) == how(other)
 }
 
+/// How a run fails, without what differs from run to run: the rule, the source line, the thread, and how the message
+/// begins. A smaller run has to have the same.
+pub fn way_to_fail(run: &RunResult) -> Option<String> {
+    let broken = run.broken.as_ref()?;
+    let words = match broken.kind {
+        Kind::Limit => usize::MAX,
+        // These begin with whichever call or command it was.
+        Kind::NotLinearizable => 0,
+        _ if broken.waited_since.is_some() => 0,
+        _ => 2,
+    };
+    let clause = broken.message.trim_start_matches("panicked: ").split([':', ';', '\n']).next().unwrap_or_default();
+    let words = Vec::from_iter(clause.split(' ').filter(|word| word.chars().all(char::is_alphabetic)).take(words));
+    // A history is judged by the thread that looks first.
+    let by = run.caused_by.as_ref().filter(|_| !broken.is_omission && broken.kind != Kind::NotLinearizable);
+    let by = by.map(|by| (without_numbers(&by.thread), &by.place));
+    Some(format!("{:?}", (broken.kind, broken.rule, words, by)))
+}
+
 /// The features that distinguish mistakes: the broken rule, the action, and its lines and threads.
 /// None if they are not known, for example after a wait for a leader or an answer.
 fn mistake(result: &RunResult) -> Option<String> {

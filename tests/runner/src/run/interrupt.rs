@@ -28,3 +28,8 @@ pub fn note_signals() -> std::io::Result<()> {
 pub fn interrupted() -> Option<u8> {
     u8::try_from(DUE.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
 }
+
+/// The same, and runs are made again from now on. A second signal still ends the process.
+pub(super) fn take_signal() -> Option<u8> {
+    interrupted().inspect(|_| DUE.store(0, Ordering::Relaxed))
+}

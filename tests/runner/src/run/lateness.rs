@@ -11,7 +11,7 @@
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use super::once::RunResult;
+use super::result::RunResult;
 use grading::check::Kind;
 
 /// How long the thread sleeps at a time.

@@ -2,28 +2,27 @@
 //!
 //! Boundary: sets up a lab in a world, runs a test's body, and collects the results.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use grading::raft::ServerId;
+use labsim::decision::Decider;
 use labsim::load;
-use labsim::note::Note;
 use labsim::record::Record;
-use labsim::{Config, Failure, FailureKind, Outcome, ThreadStack, Trace};
-use serde::{Deserialize, Serialize};
+use labsim::shrink::Trial;
+use labsim::{Config, Failure, FailureKind, Outcome, Trace};
 
-use super::output::Output;
+use super::result::{CausedBy, Mode, RunResult, TRIES_MAX};
 use super::sweep::Job;
 use super::{lateness, seeds, twice};
 use crate::report;
-use grading::check::{Broken, Kind, Spent};
+use grading::check::{Broken, Kind};
 pub(super) use grading::harness::TIME_LIMIT;
 use grading::harness::{Setup, Trail, Watching};
 use grading::story::Story;
 use grading::suites::{LabTest, Service};
-use grading::watch::Goal;
 
 /// The CPU time that a run may use. The solution needs about a second. The rest is for correct Rafts that write their
 /// whole log at each save, and for slow or busy machines: there, one such run has used more than 8 s.
@@ -41,148 +40,8 @@ const THREAD_LIMIT: usize = 10_000;
 /// lines are busy for longer, and correct: then labsim's own limit applies.
 const BUSY_LIMIT: u64 = 2_000_000;
 
-/// How a test is run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Mode {
-    /// In virtual time, under its seed.
-    Simulated,
-    /// Simulated, with the record on and every promise checked against the disk. It is the same
-    /// run, unless the checks find something earlier.
-    Recorded,
-    /// Twice, with results that must be the same: in two processes if there are workers, and
-    /// otherwise in this one.
-    Twice,
-    /// On OS threads, in real time.
-    Real,
-}
-
-/// The result of one run. A worker process sends it to its supervisor, without the facts that only that one knows.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct RunResult {
-    /// The test.
-    #[serde(skip)]
-    pub test: &'static LabTest,
-    /// Its seed.
-    pub seed: u64,
-    /// On OS threads: no seed reproduces it.
-    pub real: bool,
-    /// The broken promise, if there is one.
-    pub broken: Option<Broken>,
-    /// Why the result is unknown, if the machine did not let the run finish. Then nothing was
-    /// broken.
-    pub unknown: Option<String>,
-    /// The step that broke it.
-    pub caused_by: Option<CausedBy>,
-    /// Its OS thread could not be ended.
-    pub abandoned: bool,
-    /// It reached a limit of the machine: on another machine, or the next time, that may happen
-    /// earlier, later, or not at all.
-    pub by_machine: bool,
-    /// It will also end the process: see `labsim::exit`.
-    pub fatal: bool,
-    /// The stack of every thread that was alive, if `LAB_STACKS` asked for them.
-    pub stacks: Vec<ThreadStack>,
-    /// Its process ended with it. Only its output and `wall` are known; other times, coverage goals
-    /// and notes are lost.
-    #[serde(skip)]
-    pub died: Option<Died>,
-    /// Its result when it was made once more in a process of its own, if that differs.
-    #[serde(skip)]
-    pub alone: Option<String>,
-    /// When the whole run broke the same rule, if this is one scenario of it.
-    #[serde(skip)]
-    pub whole: Option<Duration>,
-    /// The events that led to its failure, if it was recorded.
-    pub story: Option<Story>,
-    /// The file with its page, from the root of the workspace, if it was recorded and there is one.
-    pub page: Option<String>,
-    /// The rule that the run broke at first, and when, before its record showed an earlier cause.
-    #[serde(skip)]
-    pub symptom: Option<(&'static str, Duration)>,
-    /// Its output, if it failed in a worker process and the output was not shown.
-    #[serde(skip)]
-    pub output: Output,
-    /// The last notes.
-    pub notes: Vec<Note>,
-    /// Things worth a mention that are no failures.
-    pub warnings: Vec<String>,
-    /// The faults of its servers, one per line.
-    pub faults: Vec<String>,
-    /// The coverage goals that it has reached.
-    pub sights: BTreeSet<Goal>,
-    /// How much it used of things that have a limit, by their names.
-    pub spent: BTreeMap<String, Spent>,
-    /// Virtual time that passed; on OS threads, real time.
-    pub elapsed: Duration,
-    /// Wall time that passed.
-    pub wall: Duration,
-    /// How much of the wall time a worker process could use: on a busy machine it waits for a processor.
-    #[serde(skip)]
-    pub usable: Duration,
-    /// CPU time of the simulation's thread; of both runs, if there were two.
-    pub cpu: Duration,
-    /// Steps of all threads.
-    pub steps: u64,
-    /// The number of calls.
-    pub rpcs: u64,
-    /// Bytes that crossed the network.
-    pub bytes: u64,
-    /// The digest of every step.
-    pub hash: u64,
-}
-
-impl RunResult {
-    /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
-    pub(crate) fn has_record(&self) -> bool {
-        self.died.is_none() && !self.fatal && !self.by_machine
-    }
-
-    /// The result of a run of which nothing is known yet.
-    pub(super) fn empty(Job { test, seed }: Job, mode: Mode) -> Self {
-        Self { test, seed, real: mode == Mode::Real, ..Self::default() }
-    }
-
-    /// The run.
-    pub(super) fn job(&self) -> Job {
-        Job { test: self.test, seed: self.seed }
-    }
-
-    /// The last try of a run whose result is unknown, with a remark on that.
-    pub(super) fn left_out(mut self) -> Self {
-        let why = self.unknown.as_deref().unwrap_or_default();
-        self.warnings.push(format!("unknown after {TRIES_MAX} tries, and left out of the points: {why}"));
-        self
-    }
-}
-
-/// How often a run is tried if the machine does not let it finish.
-pub(super) const TRIES_MAX: u32 = 3;
-
 /// When the system refuses a thread, others may end meanwhile.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
-
-/// A run that ended with its process, whichever of the two ended first.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Died {
-    /// How many runs the process had made before. Each may have left something behind.
-    pub runs_before: u64,
-}
-
-/// The step that failed a run: its thread, time and place.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct CausedBy {
-    /// The node, if the thread belongs to one.
-    pub node: Option<String>,
-    /// The thread.
-    pub thread: String,
-    /// When.
-    pub at: Duration,
-    /// The source line, if one is to blame.
-    pub place: Option<String>,
-    /// The stack of a panic, if it was asked for.
-    pub backtrace: Option<String>,
-}
 
 /// Runs `test` under `seed`, and returns its result in every case.
 ///
@@ -217,9 +76,14 @@ pub(super) fn run_traced(test: &'static LabTest, seed: u64) -> (RunResult, Trace
 /// As [`run_once`] with [`Mode::Recorded`], with the record. The result of a failed run has its
 /// story.
 pub fn run_recorded(test: &'static LabTest, seed: u64) -> (RunResult, Record) {
-    let way = Way { record: true, watching: Watching::Promises, ..Way::default() };
+    record_trial(test, seed, None)
+}
+
+/// As [`run_recorded`], with the decisions of a trial.
+pub(super) fn record_trial(test: &'static LabTest, seed: u64, trial: Option<&Trial>) -> (RunResult, Record) {
+    let way = Way { record: true, watching: Watching::Promises, trial, ..Way::default() };
     let (mut result, _, mut record) = attempt(test, seed, way);
-    let servers = test.setup.under(seed).servers;
+    let servers = result.servers;
     grading::events::complete(&mut record, servers);
     result.story = result.broken.as_ref().map(|broken| Story::of(&record, servers, Some(broken)));
     (result, record)
@@ -231,9 +95,16 @@ pub fn run_watching(test: &'static LabTest, seed: u64, watching: Watching, recor
     attempt(test, seed, Way { watching, record, ..Way::default() }).0
 }
 
+/// As a simulated [`run_once`], with the decisions and the limits of a trial.
+pub(super) fn run_trial(test: &'static LabTest, seed: u64, trial: &Trial, checks_disks: bool) -> RunResult {
+    let watching = if checks_disks { Watching::Promises } else { Watching::Steps };
+    attempt(test, seed, Way { watching, trial: Some(trial), ..Way::default() }).0
+}
+
 /// How one attempt is made.
 #[derive(Clone, Copy, Default)]
-struct Way {
+struct Way<'a> {
+    trial: Option<&'a Trial>,
     real: bool,
     trace: bool,
     record: bool,
@@ -241,33 +112,19 @@ struct Way {
 }
 
 /// Makes a run, and returns its result, trace and record.
-fn attempt(test: &'static LabTest, seed: u64, way: Way) -> (RunResult, Trace, Record) {
-    let real = way.real;
+fn attempt(test: &'static LabTest, seed: u64, way: Way<'_>) -> (RunResult, Trace, Record) {
+    let Way { real, watching, .. } = way;
     let trail = Trail::default();
-    let theirs = trail.clone();
+    let decider = way.trial.map(|trial| Decider::new(trial.kept.clone()));
+    let (theirs, their_decider) = (trail.clone(), decider.clone());
     let body = move || {
+        their_decider.iter().for_each(Decider::install);
         let setup = test.setup.under(seed);
-        let lab = test.lab(&Setup { watching: way.watching, ..setup }, theirs);
+        let lab = test.lab(&Setup { watching, ..setup }, theirs);
         (test.body)(&lab);
         lab.sum_up();
     };
-    let stacks = std::env::var_os("LAB_STACKS").is_some_and(|value| !value.is_empty() && value != "0");
-    // Recording takes time, which must not count against the run.
-    let has_clients = matches!(test.setup.service, Service::KeyValue { .. });
-    let cpu_limit = if has_clients { CPU_LIMIT_OF_SERVICES } else { CPU_LIMIT };
-    let cpu_limit = seeds::cpu_limit_from_environment().unwrap_or(cpu_limit);
-    let cpu_limit = if way.record { cpu_limit * 4 } else { cpu_limit };
-    let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(seed) }.time_limit(TIME_LIMIT);
-    let busy_limit = if has_clients { limits.busy_limit } else { BUSY_LIMIT };
-    let config = Config {
-        rules: labsim::Rules::STRICT,
-        busy_limit,
-        lock_order: true,
-        trace: way.trace,
-        record: way.record,
-        stacks,
-        ..limits
-    };
+    let config = config(test, seed, way);
     let begun = Instant::now();
     let ran = catch_unwind(AssertUnwindSafe(|| {
         if real { labsim::run_real(config, body) } else { labsim::simulate(config, body) }
@@ -280,6 +137,8 @@ fn attempt(test: &'static LabTest, seed: u64, way: Way) -> (RunResult, Trace, Re
         faults: std::mem::take(&mut trail.faults.lock()),
         sights: trail.sights.lock().seen().clone(),
         spent: std::mem::take(&mut trail.spent.lock()),
+        taken: decider.as_ref().map(Decider::take).unwrap_or_default(),
+        servers: trail.servers.get().copied().unwrap_or_default(),
         wall,
         rpcs: traffic.calls(),
         bytes: traffic.bytes(),
@@ -301,6 +160,28 @@ fn attempt(test: &'static LabTest, seed: u64, way: Way) -> (RunResult, Trace, Re
     (result, trace, record)
 }
 
+fn config(test: &LabTest, seed: u64, way: Way<'_>) -> Config {
+    let stacks = std::env::var_os("LAB_STACKS").is_some_and(|value| !value.is_empty() && value != "0");
+    // Recording takes time, which must not count against the run.
+    let has_clients = matches!(test.setup.service, Service::KeyValue { .. });
+    let cpu_limit = if has_clients { CPU_LIMIT_OF_SERVICES } else { CPU_LIMIT };
+    let cpu_limit = seeds::cpu_limit_from_environment().unwrap_or(cpu_limit);
+    let cpu_limit = if way.record { cpu_limit * 4 } else { cpu_limit };
+    let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(seed) };
+    let busy_limit = if has_clients { limits.busy_limit } else { BUSY_LIMIT };
+    Config {
+        rules: labsim::Rules::STRICT,
+        busy_limit,
+        lock_order: true,
+        trace: way.trace,
+        record: way.record,
+        stacks,
+        time_limit: way.trial.map_or(TIME_LIMIT, |trial| trial.time_limit.min(TIME_LIMIT)),
+        step_limit: way.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
+        ..limits
+    }
+}
+
 fn fill_in(result: &mut RunResult, outcome: Outcome<()>, trail: &Trail) -> (Trace, Record) {
     let killed = *trail.killed.lock();
     result.elapsed = outcome.elapsed;
@@ -318,6 +199,10 @@ fn fill_in(result: &mut RunResult, outcome: Outcome<()>, trail: &Trail) -> (Trac
         && !is_after_kill(&failure)
     {
         let mut broken = why_panicked(&failure, trail).unwrap_or_else(|| Broken::from_failure(&failure));
+        if trail.is_excused.load(Ordering::Relaxed) {
+            result.excused = Some(broken);
+            return (outcome.trace, outcome.record);
+        }
         if let Some(killed) = killed.filter(|_| failure.kind == FailureKind::Stuck) {
             broken.message += &format!(
                 "\nall servers were killed at {:.3}s: `Raft::kill` notifies whatever their threads wait for",

@@ -4,7 +4,8 @@
 
 use std::ops::ControlFlow;
 
-use super::once::{Mode, RunResult, run_until_known};
+use super::once::run_until_known;
+use super::result::{Mode, RunResult};
 use super::seeds::SeedRange;
 use grading::suites::LabTest;
 

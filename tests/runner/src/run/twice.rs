@@ -13,7 +13,8 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::interrupt::interrupted;
-use super::once::{Mode, RunResult, run_once, run_traced};
+use super::once::{run_once, run_traced};
+use super::result::{Mode, RunResult};
 use super::supervisor::{Pass, Patience, Setting, results};
 use super::sweep::{Job, Jobs};
 use super::trace::{self, Made};

@@ -12,9 +12,11 @@
 use std::hash::{BuildHasher, RandomState};
 use std::io::Write;
 
+use labsim::shrink::Trial;
 use serde::{Deserialize, Serialize};
 
-use super::once::{Mode, RunResult};
+use super::result::{Mode, RunResult};
+use super::saved::Saved;
 
 /// The number of bytes that POSIX lets any pipe accept in one piece.
 const FRAME_BYTES_MAX: usize = 512;
@@ -36,8 +38,23 @@ pub(super) struct Order {
     pub(super) test: String,
     pub(super) seed: u64,
     pub(super) mode: Mode,
-    /// The file that takes its trace, if one is wanted, in the system's folder for temporary files.
-    pub(super) trace: Option<String>,
+    pub(super) task: Task,
+}
+
+/// Which run of a seed that is.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(super) enum Task {
+    /// That of the plain seed.
+    #[default]
+    Seed,
+    /// The same, with its trace in this file of the system's folder for temporary files.
+    Traced(String),
+    /// A smaller one. If a way to fail is `wanted`, its decisions are listed only if it fails in that way.
+    Trial { trial: Trial, checks_disks: bool, wanted: Option<String> },
+    /// That of a file, which is to be completed.
+    Describe(Saved),
+    /// That of a file, with its page.
+    Saved(Saved),
 }
 
 /// The messages of a worker.
@@ -151,7 +168,7 @@ mod tests {
 
     use labsim::note::Note;
 
-    use super::super::once::CausedBy;
+    use super::super::result::CausedBy;
     use super::super::sweep::Job;
     use super::*;
     use grading::check::{Broken, Kind, Spent};

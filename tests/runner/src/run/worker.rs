@@ -14,9 +14,12 @@ use std::process::ExitCode;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use super::once::{RunResult, printing_works, run_once, run_traced};
+use super::once::{printing_works, run_once, run_traced, run_trial};
+use super::result::{Mode, RunResult};
+use super::sweep::Job;
 use super::trace;
-use super::wire::{Order, Said, say};
+use super::wire::{Order, Said, Task, say};
+use crate::report;
 use grading::suites::Registry;
 
 /// How long standard output may be locked after a run. If it is locked for longer, that is for
@@ -37,9 +40,10 @@ pub fn serve(registry: &Registry) -> ExitCode {
     };
     tell(&Said::Ready);
     for line in lines {
-        let order = serde_json::from_str(&line).expect("the supervisor sends orders");
+        let order: Order = serde_json::from_str(&line).expect("the supervisor sends orders");
         tell(&Said::Begin);
-        let result = make(registry, &order);
+        let test = registry.find(&order.test).expect("the supervisor has the same registry");
+        let result = make(Job { test, seed: order.seed }, order.mode, &order.task);
         // A run that could not be ended sleeps for ever with every lock that it holds.
         let leaves = result.abandoned || result.fatal || !printing_works(PRINT_PATIENCE);
         tell(&Said::Done { leaves, result: Box::new(result) });
@@ -50,15 +54,32 @@ pub fn serve(registry: &Registry) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn make(registry: &Registry, order: &Order) -> RunResult {
-    let test = registry.find(&order.test).expect("the supervisor has the same registry");
-    let Some(name) = &order.trace else { return run_once(test, order.seed, order.mode) };
-    let (result, trace) = run_traced(test, order.seed);
-    // The file is the supervisor's. If the trace cannot be written to it, the supervisor finds out
-    // when it reads the file.
-    let file = File::options().write(true).truncate(true).open(trace::path(name));
-    let _ = file.and_then(|file| trace::write(&trace, file));
-    result
+/// Makes a run in this process.
+pub(super) fn make(Job { test, seed }: Job, mode: Mode, task: &Task) -> RunResult {
+    match task {
+        Task::Seed => run_once(test, seed, mode),
+        Task::Traced(name) => {
+            let (result, trace) = run_traced(test, seed);
+            // The file is the supervisor's. If the trace cannot be written to it, the supervisor finds out
+            // when it reads the file.
+            let file = File::options().write(true).truncate(true).open(trace::path(name));
+            let _ = file.and_then(|file| trace::write(&trace, file));
+            result
+        }
+        Task::Trial { trial, checks_disks, wanted } => {
+            let mut result = run_trial(test, seed, trial, *checks_disks);
+            result.notes.clear();
+            if wanted.is_some() && report::way_to_fail(&result) != *wanted {
+                result.taken.names.clear();
+            }
+            result
+        }
+        Task::Describe(saved) => saved.describe(test),
+        Task::Saved(saved) => {
+            let (result, record) = saved.run(test);
+            RunResult { page: report::keep_page(&result, &record), ..result }
+        }
+    }
 }
 
 /// Reads lines on a thread of its own. It ends the process when no more can come: a run without end dies with its

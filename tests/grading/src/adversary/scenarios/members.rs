@@ -39,7 +39,7 @@ pub(super) fn interrupted_change(dice: &mut Dice, ground: &Ground) -> Scenario {
     );
     Scenario::new(text, move |director, l1| {
         director.lab.slow_links();
-        director.lab.offer_members(l1.server, &first);
+        director.give_members(l1.server, &first);
         reach(director, l1.server, step);
         director.lab.split(&group);
         director.give(l1.server, commands);
@@ -49,7 +49,7 @@ pub(super) fn interrupted_change(dice: &mut Dice, ground: &Ground) -> Scenario {
             (0..director.lab.count()).for_each(|server| director.bring_back(server));
             director.leader_after(0, NEXT_LIMIT_MS)
         })?;
-        director.lab.offer_members(l2.server, &second);
+        director.give_members(l2.server, &second);
         director.give_slowly(l2.server, commands);
         director.bring_back(l1.server);
         director.pass(DEAF_LIMIT_MS);
@@ -74,7 +74,7 @@ pub(super) fn rival_changes(dice: &mut Dice, ground: &Ground) -> Scenario {
                 director.isolate(leader.server);
             }
             if !members.is_empty() {
-                director.lab.offer_members(leader.server, &members);
+                director.give_members(leader.server, &members);
                 reach(director, leader.server, step);
             }
             director.isolate(leader.server);

@@ -154,8 +154,10 @@ pub(super) fn overlap(dice: &mut Dice, ground: &Ground) -> Scenario {
         let follower = director.other(&[l1.server], which);
         let peers = (0..lab.count()).filter(|peer| *peer != l1.server);
         peers.clone().for_each(|peer| lab.hold_from(peer, true));
+        let is_slow = lab.keeps_fault(|| format!("the link from S{} to S{follower} is {slow} ms slower", l1.server));
+        let least = if is_slow { slow } else { 0 };
         lab.change_link(l1.server, follower, |link| {
-            (link.duplicate, link.delay) = (1.0, ms(slow)..ms(slow + 20));
+            (link.duplicate, link.delay) = (1.0, ms(least)..ms(least + 20));
         });
         director.give(l1.server, commands);
         director.pass(HEARTBEAT_MS);
@@ -195,7 +197,9 @@ pub(super) fn refused_snapshot(dice: &mut Dice, ground: &Ground) -> Scenario {
         director.isolate(follower);
         director.give_slowly(l1.server, missed);
         director.pass(away);
-        lab.change_link(follower, l1.server, |link| link.held = true);
+        if lab.keeps_fault(|| format!("the messages from S{follower} to S{} are held back", l1.server)) {
+            lab.change_link(follower, l1.server, |link| link.held = true);
+        }
         director.bring_back(follower);
         // The other servers learn the follower's term when it asks for their votes, and L1 learns it from them.
         director.wait(NEXT_LIMIT_MS, |_| lab.status(l1.server).is_none_or(|(_, leads)| !leads).then_some(()))?;

@@ -12,6 +12,7 @@
 mod death;
 mod limits;
 mod patience;
+mod pool;
 mod process;
 mod quiet;
 
@@ -27,14 +28,17 @@ use parking_lot::Mutex;
 
 pub use self::limits::Limits;
 pub use self::patience::{Patience, had_to_be_stopped};
+pub use self::pool::Pool;
+pub(super) use self::process::AS_WORKER;
 pub use self::process::VERB;
 
 use self::process::Process;
 use super::interrupt::interrupted;
-use super::once::{Mode, RunResult, TRIES_MAX};
 use super::output::Output;
+use super::result::{Mode, RunResult, TRIES_MAX};
 use super::sweep::{Job, Jobs};
 use super::twice;
+use super::wire::Task;
 
 /// How many runs may be made ahead of the one whose result is due next, so that results do not pile up behind a slow
 /// run.
@@ -62,6 +66,13 @@ pub struct Setting {
     pub shows_output: bool,
     /// The program that makes the runs, if it is not this one: another build of it.
     pub program: Option<PathBuf>,
+}
+
+impl Setting {
+    /// For simulated runs of this program, with the usual limits.
+    pub fn of(workers: usize) -> Self {
+        Self { workers, mode: Mode::Simulated, limits: Limits::default(), shows_output: false, program: None }
+    }
 }
 
 /// Makes all runs in worker processes and gives `each` the results in the order of `jobs`. `begins`
@@ -248,7 +259,7 @@ impl Sweep<'_> {
     fn start(&self, news: &Sender<News>) -> Result<Process<'_>, String> {
         let mut how = String::new();
         for _ in 0..FALSE_STARTS_MAX {
-            match Process::start(self.setting, &self.is_over, news.clone()) {
+            match Process::start(self.setting, None, &self.is_over, news.clone()) {
                 Ok(process) => return Ok(process),
                 Err(end) => how = end,
             }
@@ -270,7 +281,10 @@ impl Sweep<'_> {
         let mut tries = 0;
         while !is_over(&self.is_over) {
             let worker = process.take().map_or_else(|| self.start(news), Ok)?;
-            let Some((mut result, worker)) = worker.run(job, self.pass.trace.clone()) else { continue };
+            let Some((mut result, worker)) = worker.run(job, self.pass.trace.clone().map_or(Task::Seed, Task::Traced))
+            else {
+                continue;
+            };
             *process = worker;
             let is_new = |worker: &mut Process| worker.rehearsed.insert(job.test.name);
             if self.pass.rehearses && process.as_mut().is_some_and(is_new) {

@@ -18,13 +18,16 @@ use labsim::load::{self, Load};
 use super::death::{self, Killed};
 use super::quiet::{Quiet, Time};
 use super::{News, Setting, is_over, limits};
-use crate::run::once::{Died, RunResult};
 use crate::run::output::Output;
+use crate::run::result::{Died, RunResult};
 use crate::run::sweep::Job;
-use crate::run::wire::{Heard, Listener, Order, Said, draw_token};
+use crate::run::wire::{Heard, Listener, Order, Said, Task, draw_token};
 
 /// The hidden verb of the command that makes a process a worker.
 pub const VERB: &str = "worker";
+
+/// The variable that makes a `#[test]` a worker.
+pub(crate) const AS_WORKER: &str = "LAB_WORKER";
 
 /// How much is read from a pipe at once: the capacity of a pipe on Linux.
 const READ_BYTES: usize = 64 * 1024;
@@ -80,9 +83,15 @@ pub(super) struct Process<'a> {
 }
 
 impl<'a> Process<'a> {
-    /// Starts a process, and waits until it is ready. An error says how it has ended instead.
-    pub(super) fn start(setting: &'a Setting, is_over: &'a AtomicBool, news: Sender<News>) -> Result<Self, String> {
-        let mut process = Self::spawn(setting, is_over, news).map_err(|error| error.to_string())?;
+    /// Starts a process, and waits until it is ready. An error says how it has ended instead. If the program is one
+    /// of `cargo test`, the worker is its `#[test]` with the name `as_test`.
+    pub(super) fn start(
+        setting: &'a Setting,
+        as_test: Option<&str>,
+        is_over: &'a AtomicBool,
+        news: Sender<News>,
+    ) -> Result<Self, String> {
+        let mut process = Self::spawn(setting, as_test, is_over, news).map_err(|error| error.to_string())?;
         match process.hear() {
             Ok(_) | Err(None) => Ok(process),
             Err(Some((status, output))) => {
@@ -92,11 +101,20 @@ impl<'a> Process<'a> {
         }
     }
 
-    fn spawn(setting: &'a Setting, is_over: &'a AtomicBool, news: Sender<News>) -> std::io::Result<Self> {
+    fn spawn(
+        setting: &'a Setting,
+        as_test: Option<&str>,
+        is_over: &'a AtomicBool,
+        news: Sender<News>,
+    ) -> std::io::Result<Self> {
         let (pipe, its_end) = std::io::pipe()?;
         let program = setting.program.clone().map_or_else(own_program, Ok)?;
         let mut command = Command::new(program);
-        command.arg(VERB).stdin(Stdio::piped()).stdout(its_end.try_clone()?).stderr(its_end);
+        match as_test {
+            Some(test) => command.args([test, "--exact", "--nocapture", "--include-ignored"]).env(AS_WORKER, "1"),
+            None => command.arg(VERB),
+        };
+        command.stdin(Stdio::piped()).stdout(its_end.try_clone()?).stderr(its_end);
         let mut child = command.spawn()?;
         drop(command); // And with it our copies of its end of the pipe.
         let load = Load::of(child.id());
@@ -132,9 +150,9 @@ impl<'a> Process<'a> {
 
     /// Makes a run, and returns itself if it is fit for another. None if the process has died before it began, or the
     /// sweep is over.
-    pub(super) fn run(mut self, job: Job, trace: Option<String>) -> Option<(RunResult, Option<Self>)> {
+    pub(super) fn run(mut self, job: Job, task: Task) -> Option<(RunResult, Option<Self>)> {
         let Job { test, seed } = job;
-        let order = Order { test: test.name.to_owned(), seed, mode: self.setting.mode, trace };
+        let order = Order { test: test.name.to_owned(), seed, mode: self.setting.mode, task };
         let order = serde_json::to_string(&order).expect("plain data is valid JSON") + "\n";
         let _ = self.orders.write_all(order.as_bytes()); // If it is dead, its pipe will show it.
         (self.looked, self.quiet) = (Instant::now(), Quiet::default());

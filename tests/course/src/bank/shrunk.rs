@@ -1,0 +1,80 @@
+//! What a report makes of the first failed run of a bug: how small it gets, and whether it is still that bug.
+//!
+//! Boundary: measures one run of one program. Prints nothing.
+
+use std::fmt;
+use std::path::Path;
+
+use labsim::decision::{Kind, Taken};
+use serde::Serialize;
+
+use ::tests::report::micros;
+use ::tests::run::{Job, Limits, Pool, RunResult, Setting, run_alone, smaller};
+
+/// How often the small run is made again, each time in a new process.
+const REPLAYS: usize = 100;
+
+/// A failed run before and after it was made smaller.
+#[derive(Clone, Debug, Serialize)]
+pub struct Shrunk {
+    faults: [usize; 2],
+    preemptions: [usize; 2],
+    decisions: [usize; 2],
+    virtual_us: [u64; 2],
+    /// CPU time of the trials.
+    cpu_us: u64,
+    minimal: bool,
+    /// The rule and the source line are those of the whole run.
+    same_place: bool,
+    /// In how many replays the same rule is broken.
+    replays: usize,
+    /// Without the bug, the small run passes.
+    solution_passes: bool,
+    /// The text of its file.
+    file: String,
+}
+
+impl Shrunk {
+    /// Makes a failed run of `program` smaller. None if a report would show it as it is.
+    pub fn of(program: &Path, job: Job) -> Option<Self> {
+        let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
+        let pool = &mut Pool::new(&setting);
+        let whole = run_alone(job, Limits::default(), setting.program.clone())?;
+        let smaller = smaller(&whole, pool)?;
+        let (small, saved) = (&smaller.result, smaller.result.saved.as_ref()?);
+        let rule = |run: &RunResult| run.broken.as_ref().map(|broken| (broken.kind, broken.rule));
+        // No line is to blame for what was not done.
+        let place = |run: &RunResult| {
+            run.broken.as_ref().filter(|broken| !broken.is_omission).and(run.caused_by.as_ref())?.place.clone()
+        };
+        let count = |is_counted: fn(Kind) -> bool| {
+            [&small.taken_by_whole, &small.taken].map(|taken: &Taken| taken.count(is_counted))
+        };
+        Some(Self {
+            faults: count(Kind::is_fault),
+            preemptions: count(Kind::is_preemption),
+            decisions: count(|_| true),
+            virtual_us: [whole.elapsed, small.elapsed].map(micros),
+            cpu_us: micros(smaller.cpu),
+            minimal: smaller.is_minimal,
+            same_place: rule(small) == rule(&whole) && place(small) == place(&whole),
+            replays: (0..REPLAYS)
+                .filter_map(|_| pool.run_saved(job, saved))
+                .filter(|run| rule(run) == rule(&whole))
+                .count(),
+            solution_passes: saved.run(job.test).0.broken.is_none(),
+            file: saved.file.to_string(),
+        })
+    }
+}
+
+impl fmt::Display for Shrunk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { faults, preemptions, replays, .. } = self;
+        let [before, after, cpu] = [self.virtual_us[0], self.virtual_us[1], self.cpu_us].map(|us| us as f64 / 1e6);
+        write!(f, "faults {} to {}, preemptions {} to {}, ", faults[0], faults[1], preemptions[0], preemptions[1])?;
+        write!(f, "{before:.3}s to {after:.3}s, in {cpu:.2}s of CPU; {replays} of {REPLAYS} replays")?;
+        f.write_str(if self.same_place { "" } else { "; ANOTHER PLACE" })?;
+        f.write_str(if self.solution_passes { "" } else { "; THE SOLUTION FAILS TOO" })
+    }
+}

@@ -1,0 +1,93 @@
+//! What a smaller run may leave out of a test: faults, rounds, commands and pauses.
+//!
+//! Every crash and every cut is a [decision](labsim::decision). But most tests are scripts whose expectations need their
+//! faults: "there is no leader now" is wrong if the cut before it is left out. So once a fault is calmed, the test's
+//! own verdicts are *excused*: they end the run, and do not fail it. The watchers' verdicts always count, and so do all of
+//! a test whose setup is [flexible](super::Setup::flexible).
+//!
+//! Boundary: names decisions. Which of them are kept is the choice of the run's caller.
+
+use std::collections::BTreeMap;
+
+use labsim::decision::{self, Kind, Name};
+use labsim::time::Duration;
+
+use super::Lab;
+
+/// The number of lanes in a round. Each counts its decisions by itself, so that threads do not change each other's names.
+const LANES: u64 = 0x100;
+
+/// The names that a run has given so far.
+#[derive(Default)]
+pub(super) struct Names {
+    /// The present round, from 1 on.
+    round: u64,
+    /// By kind and owner.
+    counts: BTreeMap<(Kind, u64), u64>,
+    /// A fault was calmed.
+    pub(super) lacks_a_fault: bool,
+}
+
+impl Lab {
+    /// Begins a part of the test that a smaller run may leave out, and returns whether it is played. Each has its own
+    /// number, by which its faults are named.
+    pub fn plays(&self, number: u64, text: impl Fn() -> String) -> bool {
+        self.begin_round(number);
+        decision::keeps(Name(Kind::Scenario, 0, number), text)
+    }
+
+    pub(crate) fn begin_round(&self, number: u64) {
+        self.shared.names.lock().round = number.wrapping_add(1);
+    }
+
+    /// Those of the rounds `0..count` that are [played](Self::plays).
+    pub fn rounds(&self, count: u32) -> impl Iterator<Item = u32> {
+        (0..count).filter(|round| self.plays((*round).into(), || format!("the test plays round {round}")))
+    }
+
+    /// True if the run keeps the next decision of this kind in this lane. Lane 0 is that of the test's own thread.
+    pub fn keeps(&self, kind: Kind, lane: u64, text: impl Fn() -> String) -> bool {
+        !decision::may_calm() || self.keeps_next(kind, lane, &text)
+    }
+
+    fn keeps_next(&self, kind: Kind, lane: u64, text: &dyn Fn() -> String) -> bool {
+        let name = {
+            let names = &mut *self.shared.names.lock();
+            let owner = names.round.wrapping_mul(LANES) + lane % LANES;
+            let count = names.counts.entry((kind, owner)).or_default();
+            *count += 1;
+            Name(kind, owner, *count)
+        };
+        let is_kept = decision::keeps(name, text);
+        self.shared.names.lock().lacks_a_fault |= kind == Kind::Fault && !is_kept;
+        is_kept
+    }
+
+    /// True if the run keeps the test's next fault. For faults that are made with [`change_link`](Self::change_link) or
+    /// [`join`](Self::join); all other functions ask by themselves.
+    pub fn keeps_fault(&self, text: impl Fn() -> String) -> bool {
+        self.keeps(Kind::Fault, 0, text)
+    }
+
+    /// What the run keeps of a pause that no verdict depends on.
+    pub(crate) fn kept_pause(&self, pause: Duration) -> Duration {
+        let is_kept =
+            !pause.is_zero() && self.keeps(Kind::Pause, 0, || format!("the test waits {} ms", pause.as_millis()));
+        if is_kept { pause } else { Duration::ZERO }
+    }
+
+    /// True if the test's own verdicts do not count any more.
+    pub(super) fn is_excused(&self) -> bool {
+        !self.shared.is_flexible && self.shared.names.lock().lacks_a_fault
+    }
+}
+
+/// Servers by their names.
+pub(crate) fn listed(servers: impl IntoIterator<Item = usize>) -> String {
+    let names: Vec<_> = servers.into_iter().map(|server| format!("S{server}")).collect();
+    match &names[..] {
+        [] => "no server".to_owned(),
+        [one] => one.clone(),
+        [others @ .., last] => format!("{} and {last}", others.join(", ")),
+    }
+}

@@ -1,0 +1,125 @@
+//! `lab diff`: where two runs part.
+//!
+//! Boundary: from words to two records. They are compared in `events`.
+
+use std::fs::File;
+use std::io::BufReader;
+use std::path::Path;
+use std::process::ExitCode;
+
+use clap::Args;
+use labsim::record::Record;
+use labsim::shrink::RunFile;
+
+use super::chosen::{Chosen, Named};
+use super::print;
+use crate::run::parse_seed;
+use grading::check::Broken;
+use grading::events::read_ndjson;
+use grading::story::diff;
+use grading::suites::Registry;
+
+const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or `cargo lab diff a.run b.ndjson`";
+
+/// Say where two runs part. Exits with 0 if they are the same, and with 1 if not.
+#[derive(Args)]
+#[command(override_usage = "cargo lab diff [TEST] A B\n       cargo lab diff FILE.run")]
+pub(super) struct Diff {
+    /// Each run is a seed, a .run file, or a file that --ndjson has written. A seed is one of TEST, or else of the test of
+    /// the other run. One .run file alone is compared with its neighbour that passes
+    #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
+    words: Vec<String>,
+}
+
+/// One of the two runs.
+struct Side {
+    test: String,
+    /// Its name, and how it ends.
+    title: String,
+    record: Record,
+}
+
+impl Diff {
+    pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        let side = |word, test| Side::named(word, test, registry);
+        let [a, b] = match &self.words[..] {
+            [file] => with_neighbour(file, registry)?,
+            [a, b] if parse_seed(a).is_ok() => {
+                let b = side(b, None)?;
+                [side(a, Some(b.test.clone()))?, b]
+            }
+            [a, b] => {
+                let a = side(a, None)?;
+                let b = side(b, Some(a.test.clone()))?;
+                [a, b]
+            }
+            [test, a, b] if !Path::new(test).is_file() => [side(a, Some(test.clone()))?, side(b, Some(test.clone()))?],
+            _ => return Err(USAGE.to_owned()),
+        };
+        if a.record.dropped + b.record.dropped > 0 {
+            eprintln!(
+                "note: a record has no room for all of so long a run; early on, only elections and answers are compared"
+            );
+        }
+        let difference = diff([&a.record, &b.record]);
+        print(&format!(
+            "A: {}\nB: {}\n{}",
+            a.title,
+            b.title,
+            difference.as_deref().unwrap_or("they have the same events\n")
+        ));
+        Ok(ExitCode::from(u8::from(difference.is_some())))
+    }
+}
+
+fn with_neighbour(file: &str, registry: &Registry) -> Result<[Side; 2], String> {
+    if !RunFile::is_at(Path::new(file)) {
+        return Err(USAGE.to_owned());
+    }
+    let own = Named { what: file.to_owned(), seed: None, only: None }.choose(registry)?;
+    let found =
+        own.saved.as_ref().and_then(|saved| Some((saved.neighbour()?, saved.file.neighbour_of(saved.file.hash)?)));
+    let (neighbour, decision) =
+        found.ok_or_else(|| format!("{file} has no decision without which it passes; {USAGE}"))?;
+    let without = format!(" without \"{}\"", decision.text);
+    Ok([Side::made(&own, "")?, Side::made(&Chosen { job: own.job, saved: Some(neighbour) }, &without)?])
+}
+
+impl Side {
+    fn named(word: &str, test: Option<String>, registry: &Registry) -> Result<Self, String> {
+        let run = match parse_seed(word) {
+            Ok(seed) => Named {
+                what: test.ok_or(format!("of which test are these seeds? {USAGE}"))?,
+                seed: Some(seed),
+                only: None,
+            },
+            Err(_) => Named { what: word.to_owned(), seed: None, only: None },
+        };
+        if run.seed.is_some() || RunFile::is_at(Path::new(word)) {
+            return Self::made(&run.choose(registry)?, "");
+        }
+        let file =
+            File::open(word).map_err(|error| format!("`{word}` is no seed, and cannot be read: {error}; {USAGE}"))?;
+        let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{word}, {error}"))?;
+        if let Some(why) = &recorded.ends_at {
+            eprintln!("note: {word} is compared up to {why}");
+        }
+        let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
+        Ok(Self { test, title: title(word, recorded.broken().as_ref()), record: recorded.record })
+    }
+
+    fn made(run: &Chosen, remark: &str) -> Result<Self, String> {
+        let (result, record) = run.recorded();
+        let name = result.arguments();
+        let record = record
+            .ok_or_else(|| format!("{name} does not end by itself, so it has no record; see `cargo lab run {name}`"))?;
+        Ok(Self { test: result.test.name.to_owned(), title: title(&(name + remark), result.broken.as_ref()), record })
+    }
+}
+
+fn title(name: &str, broken: Option<&Broken>) -> String {
+    match broken {
+        Some(broken) => format!("{name} fails with {}", broken.rule.unwrap_or(broken.kind.name())),
+        None => format!("{name} passes"),
+    }
+}

@@ -1,0 +1,162 @@
+//! `lab shrink`: the smallest run that fails as a given one does.
+//!
+//! Boundary: arguments, progress, and the place of the file. The search is in `run/smaller.rs`.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Args;
+use labsim::decision::{Kept, Kind, Taken};
+use labsim::shrink::{RunFile, Tried};
+use serde_json::json;
+
+use super::chosen::{Chosen, Named};
+use super::{exit_code, print, processors, progress_bar};
+use crate::report;
+use crate::run::{Effort, Pool, Setting, Shrinker, Smaller, has_ended, interrupted, note_signals, sources};
+use grading::suites::Registry;
+
+/// More workers do not help: most of their trials would come after one that succeeds.
+const WORKERS_MAX: usize = 8;
+/// A longer file is not printed.
+const LINES_PRINTED: usize = 60;
+
+/// Find the smallest run that fails in the same way, and write it to a file.
+#[derive(Args)]
+pub(super) struct Shrink {
+    #[command(flatten)]
+    run: Named,
+    /// The file; one in raft/runs is tried before all seeds from now on [default: one in target/lab]
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<String>,
+    /// The budget, in steps of all runs that are tried; two million take about a second
+    #[arg(long, value_name = "N", default_value_t = 10 * Effort::REPORT.steps, allow_negative_numbers = true)]
+    steps: u64,
+    /// How many runs at a time; the result is the same [default: one for each processor, up to 8]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+    /// One JSON object, with the sizes before and after
+    #[arg(long)]
+    json: bool,
+}
+
+impl Shrink {
+    pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        let Chosen { job, saved } = self.run.choose(registry)?;
+        let (name, path) = match &self.output {
+            Some(name) => (name.clone(), PathBuf::from(name)),
+            None => {
+                let name = report::file_of(job, "-shrunk");
+                let path = sources::root().ok_or("in which file? say -o FILE")?.join(&name);
+                (name, path)
+            }
+        };
+        may_write(&path)?;
+        if let Err(error) = note_signals() {
+            eprintln!("note: Ctrl-C will end this at once, without a file: {error}");
+        }
+        let setting = Setting::of(self.jobs.map_or(processors().min(WORKERS_MAX), usize::from));
+        let (pool, effort) = (&mut Pool::new(&setting), Effort { steps: self.steps, cpu: Duration::MAX });
+        let Some(shrinker) = Shrinker::begin(pool, job, saved.map_or_else(Kept::all, |saved| saved.file.kept), effort)
+        else {
+            return stopped_or("the machine does not let this run finish; try again when it is less busy");
+        };
+        if shrinker.first.broken.is_none() {
+            return Err(format!(
+                "this run passes, so there is nothing to shrink; `cargo lab run {}` looks for one that fails",
+                job.test.name
+            ));
+        }
+        if !has_ended(&shrinker.first) {
+            eprint!("{}", report::failure(&shrinker.first));
+            return Err("a run that has to be ended by force cannot be made smaller; begin with what its report says"
+                .to_owned());
+        }
+        let bar = progress_bar(self.steps);
+        let watcher = |spent: u64, best: &Tried| {
+            bar.set_position(spent.min(self.steps));
+            bar.set_message(format!("{}, {:.3}s", best.taken, best.elapsed.as_secs_f64()));
+        };
+        let smaller = shrinker.watched(&watcher).finish(&name);
+        bar.finish_and_clear();
+        let Some((smaller, saved)) =
+            smaller.as_ref().and_then(|smaller| Some((smaller, smaller.result.saved.as_ref()?)))
+        else {
+            return stopped_or(&format!(
+                "the same run ends in two ways; find out why: cargo lab run {} --check-determinism",
+                job.test.name
+            ));
+        };
+        if let Err(error) = saved.file.write(&path) {
+            print(&saved.file.to_string());
+            return Err(format!("{name} cannot be written: {error}; its text is above"));
+        }
+        print(&if self.json { line(smaller, &name) } else { self.text(smaller, &saved.file) });
+        Ok(smaller.signal.map_or(exit_code(smaller.result.broken.as_ref().map(|broken| broken.kind)), ExitCode::from))
+    }
+
+    fn text(&self, Smaller { result, trials, is_minimal, signal, .. }: &Smaller, file: &RunFile) -> String {
+        let name = result.arguments();
+        let end = match (signal, is_minimal) {
+            (Some(_), _) => format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {name}"),
+            (None, true) => "each line is needed".to_owned(),
+            (None, false) => format!(
+                "the budget is spent; to go on: cargo lab shrink {name} --steps {}",
+                self.steps.max(Effort::REPORT.steps).saturating_mul(10)
+            ),
+        };
+        format!(
+            "{}before: {}, in {:.3}s\nafter:  {}, in {:.3}s\n{trials} runs were tried; {end}\nits report: cargo lab run {name}\n",
+            if file.story.len() <= LINES_PRINTED { format!("{file}\n") } else { String::new() },
+            result.taken_by_whole,
+            result.whole.unwrap_or_default().as_secs_f64(),
+            result.taken,
+            result.elapsed.as_secs_f64(),
+        )
+    }
+}
+
+fn stopped_or(error: &str) -> Result<ExitCode, String> {
+    let code = interrupted().ok_or(error)?;
+    eprintln!("stopped; no file was written");
+    Ok(ExitCode::from(code))
+}
+
+/// Finds out before the search whether the file can be written, and replaces nothing but a run.
+fn may_write(path: &Path) -> Result<(), String> {
+    if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
+        return Err(format!("-o needs the name of a file, as {}", path.join("mine.run").display()));
+    }
+    if path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) && RunFile::read(path).is_err() {
+        return Err(format!("{} is there already, and is no run; give -o another name", path.display()));
+    }
+    path.parent()
+        .map_or(Ok(()), std::fs::create_dir_all)
+        .map_err(|error| format!("{} cannot be written: {error}", path.display()))
+}
+
+fn line(Smaller { result, trials, cpu, is_minimal, .. }: &Smaller, name: &str) -> String {
+    let size = |taken: &Taken, elapsed| {
+        json!({
+            "faults": taken.count(Kind::is_fault),
+            "preemptions": taken.count(Kind::is_preemption),
+            "decisions": taken.count(|_| true),
+            "virtual_us": report::micros(elapsed),
+        })
+    };
+    let line = json!({
+        "test": result.test.name,
+        "seed": result.seed.to_string(),
+        "file": name,
+        "kind": result.broken.as_ref().map(|broken| broken.kind.name()),
+        "rule": result.broken.as_ref().and_then(|broken| broken.rule),
+        "before": size(&result.taken_by_whole, result.whole.unwrap_or_default()),
+        "after": size(&result.taken, result.elapsed),
+        "neighbour": result.story.as_ref().and_then(|story| Some(&story.neighbour.as_ref()?.text)),
+        "minimal": is_minimal,
+        "trials": trials,
+        "cpu_us": report::micros(*cpu),
+    });
+    format!("{line}\n")
+}

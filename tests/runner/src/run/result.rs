@@ -1,0 +1,178 @@
+//! The result of one run.
+//!
+//! Boundary: plain data. `once.rs` fills it in.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use labsim::ThreadStack;
+use labsim::decision::Taken;
+use labsim::note::Note;
+use serde::{Deserialize, Serialize};
+
+use super::output::Output;
+use super::saved::Saved;
+use super::sources::quoted;
+use super::sweep::Job;
+use grading::check::{Broken, Spent};
+use grading::story::Story;
+use grading::suites::LabTest;
+use grading::watch::Goal;
+
+/// How a test is run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    /// In virtual time, under its seed.
+    Simulated,
+    /// Simulated, with the record on and every promise checked against the disk. It is the same
+    /// run, unless the checks find something earlier.
+    Recorded,
+    /// Twice, with results that must be the same: in two processes if there are workers, and
+    /// otherwise in this one.
+    Twice,
+    /// On OS threads, in real time.
+    Real,
+}
+
+/// The result of one run. A worker process sends it to its supervisor, without the facts that only that one knows.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct RunResult {
+    /// The test.
+    #[serde(skip)]
+    pub test: &'static LabTest,
+    /// Its seed.
+    pub seed: u64,
+    /// On OS threads: no seed reproduces it.
+    pub real: bool,
+    /// The broken promise, if there is one.
+    pub broken: Option<Broken>,
+    /// Why the result is unknown, if the machine did not let the run finish. Then nothing was
+    /// broken.
+    pub unknown: Option<String>,
+    /// The step that broke it.
+    pub caused_by: Option<CausedBy>,
+    /// Its OS thread could not be ended.
+    pub abandoned: bool,
+    /// It reached a limit of the machine: on another machine, or the next time, that may happen
+    /// earlier, later, or not at all.
+    pub by_machine: bool,
+    /// It will also end the process: see `labsim::exit`.
+    pub fatal: bool,
+    /// The stack of every thread that was alive, if `LAB_STACKS` asked for them.
+    pub stacks: Vec<ThreadStack>,
+    /// Its process ended with it. Only its output and `wall` are known; other times, coverage goals
+    /// and notes are lost.
+    #[serde(skip)]
+    pub died: Option<Died>,
+    /// Its result when it was made once more in a process of its own, if that differs.
+    #[serde(skip)]
+    pub alone: Option<String>,
+    /// When the whole run broke the same rule, if this one was made smaller.
+    #[serde(skip)]
+    pub whole: Option<Duration>,
+    /// The decisions of that whole run.
+    #[serde(skip)]
+    pub taken_by_whole: Taken,
+    /// Its file, if it is not the run of the plain seed.
+    pub saved: Option<Saved>,
+    /// Its decisions. The run of a plain seed does not list them.
+    pub taken: Taken,
+    /// The test's verdict, if that does not count: it needs a fault that the run has left out.
+    pub excused: Option<Broken>,
+    /// The number of its servers.
+    pub servers: usize,
+    /// The events that led to its failure, if it was recorded.
+    pub story: Option<Story>,
+    /// The file with its page, from the root of the workspace, if it was recorded and there is one.
+    pub page: Option<String>,
+    /// The rule that the run broke at first, and when, before its record showed an earlier cause.
+    #[serde(skip)]
+    pub symptom: Option<(&'static str, Duration)>,
+    /// Its output, if it failed in a worker process and the output was not shown.
+    #[serde(skip)]
+    pub output: Output,
+    /// The last notes.
+    pub notes: Vec<Note>,
+    /// Things worth a mention that are no failures.
+    pub warnings: Vec<String>,
+    /// The faults of its servers, one per line.
+    pub faults: Vec<String>,
+    /// The coverage goals that it has reached.
+    pub sights: BTreeSet<Goal>,
+    /// How much it used of things that have a limit, by their names.
+    pub spent: BTreeMap<String, Spent>,
+    /// Virtual time that passed; on OS threads, real time.
+    pub elapsed: Duration,
+    /// Wall time that passed.
+    pub wall: Duration,
+    /// How much of the wall time a worker process could use: on a busy machine it waits for a processor.
+    #[serde(skip)]
+    pub usable: Duration,
+    /// CPU time of the simulation's thread; of both runs, if there were two.
+    pub cpu: Duration,
+    /// Steps of all threads.
+    pub steps: u64,
+    /// The number of calls.
+    pub rpcs: u64,
+    /// Bytes that crossed the network.
+    pub bytes: u64,
+    /// The digest of every step.
+    pub hash: u64,
+}
+
+impl RunResult {
+    /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
+    pub(crate) fn has_record(&self) -> bool {
+        self.died.is_none() && !self.fatal && !self.by_machine
+    }
+
+    /// The words by which a command names it.
+    pub fn arguments(&self) -> String {
+        self.saved
+            .as_ref()
+            .map_or_else(|| format!("{} --seed {}", self.test.name, self.seed), |saved| quoted(&saved.path))
+    }
+
+    /// The result of a run of which nothing is known yet.
+    pub(super) fn empty(Job { test, seed }: Job, mode: Mode) -> Self {
+        Self { test, seed, real: mode == Mode::Real, ..Self::default() }
+    }
+
+    /// The run.
+    pub(super) fn job(&self) -> Job {
+        Job { test: self.test, seed: self.seed }
+    }
+
+    /// The last try of a run whose result is unknown, with a remark on that.
+    pub(super) fn left_out(mut self) -> Self {
+        let why = self.unknown.as_deref().unwrap_or_default();
+        self.warnings.push(format!("unknown after {TRIES_MAX} tries, and left out of the points: {why}"));
+        self
+    }
+}
+
+/// How often a run is tried if the machine does not let it finish.
+pub(super) const TRIES_MAX: u32 = 3;
+
+/// A run that ended with its process, whichever of the two ended first.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Died {
+    /// How many runs the process had made before. Each may have left something behind.
+    pub runs_before: u64,
+}
+
+/// The step that failed a run: its thread, time and place.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CausedBy {
+    /// The node, if the thread belongs to one.
+    pub node: Option<String>,
+    /// The thread.
+    pub thread: String,
+    /// When.
+    pub at: Duration,
+    /// The source line, if one is to blame.
+    pub place: Option<String>,
+    /// The stack of a panic, if it was asked for.
+    pub backtrace: Option<String>,
+}

@@ -1,0 +1,148 @@
+//! A failed run is made smaller: labsim chooses the trials, and a pool of workers makes them.
+//!
+//! Boundary: from a failed run to the file of a smaller one, and its result. Prints nothing.
+
+use std::path::Path;
+use std::time::Duration;
+
+use labsim::decision::Kept;
+use labsim::shrink::{RunFile, Runner, Trial, Tried, Verdict, shrink};
+
+use super::alone::{is_cause, is_of_disks, symptom};
+use super::interrupt::take_signal;
+use super::result::RunResult;
+use super::saved::Saved;
+use super::sources::root;
+use super::supervisor::Pool;
+use super::sweep::Job;
+use super::twice::{are_same, has_ended};
+use super::wire::Task;
+use crate::report::{self, way_to_fail};
+use grading::check::Kind;
+
+/// What the order and the answer of a worker cost, and to set up a cluster, counted as steps.
+const RUN_STEPS: u64 = 1000;
+/// What a call costs besides its own steps; and if a server is started from a disk for each promise.
+const CALL_STEPS: u64 = 5;
+const CHECKED_CALL_STEPS: u64 = 50;
+
+/// How much a search may cost.
+#[derive(Clone, Copy, Debug)]
+pub struct Effort {
+    /// Steps of all trials.
+    pub steps: u64,
+    /// A limit for programs whose steps are very slow. A search that reaches it depends on the machine.
+    pub cpu: Duration,
+}
+
+impl Effort {
+    /// That for a report: about two seconds of CPU time.
+    pub const REPORT: Self = Self { steps: 4_000_000, cpu: Duration::from_secs(20) };
+}
+
+/// The end of a search.
+#[derive(Debug)]
+pub struct Smaller {
+    /// The smallest run that was found, with its file, which is not written yet.
+    pub result: RunResult,
+    /// How many runs were tried.
+    pub trials: u64,
+    /// Their CPU time.
+    pub cpu: Duration,
+    /// Each single decision is needed.
+    pub is_minimal: bool,
+    /// The exit code for the signal that has ended the search.
+    pub signal: Option<u8>,
+}
+
+/// A search for a smaller run of one job.
+pub struct Shrinker<'a, 'b> {
+    pool: &'a mut Pool<'b>,
+    kept: Kept,
+    /// The run to begin with, in which every promise was checked against the disk.
+    pub first: RunResult,
+    effort: Effort,
+    cpu: Duration,
+    watcher: Option<Watcher<'a>>,
+}
+
+/// Gets the steps that are spent, and the best run so far.
+type Watcher<'a> = &'a dyn Fn(u64, &Tried);
+
+impl<'a, 'b> Shrinker<'a, 'b> {
+    /// Makes the first run. None after a signal, or if the machine does not let it finish.
+    pub fn begin(pool: &'a mut Pool<'b>, job: Job, kept: Kept, effort: Effort) -> Option<Self> {
+        let first =
+            pool.make_one(job, Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None })?;
+        Some(Self { pool, kept, first, effort, cpu: Duration::ZERO, watcher: None })
+    }
+
+    /// The same for a user who watches its progress. A signal ends only the search then, which still has a result.
+    #[must_use]
+    pub fn watched(self, watcher: Watcher<'a>) -> Self {
+        Self { watcher: Some(watcher), ..self }
+    }
+
+    /// Searches. None if the smallest run does not fail again, in a process of its own.
+    pub fn finish(mut self, path: &str) -> Option<Smaller> {
+        let job = self.first.job();
+        let shrunk = shrink(self.kept.clone(), self.tried(&self.first), self.effort.steps, &mut self);
+        let signal = self.watcher.and_then(|_| take_signal());
+        let (test, seed) = (job.test.name.to_owned(), job.seed);
+        let file = RunFile { test, seed, kept: shrunk.kept, neighbour: shrunk.neighbour, ..RunFile::default() };
+        let saved = self.pool.make_one(job, Task::Describe(Saved { path: path.to_owned(), file }))?.saved?;
+        let is_same = |run: &RunResult| way_to_fail(run) == way_to_fail(&self.first) || is_of_disks(run);
+        let result = self.pool.run_saved(job, &saved).filter(|run| is_same(run) && run.hash == saved.file.hash)?;
+        let symptom = symptom(&result, &self.first);
+        let result = RunResult { symptom, whole: Some(self.first.elapsed), taken_by_whole: self.first.taken, ..result };
+        Some(Smaller { result, trials: shrunk.trials, cpu: self.cpu, is_minimal: shrunk.is_minimal, signal })
+    }
+
+    fn tried(&self, run: &RunResult) -> Tried {
+        let rule = self.first.broken.as_ref().and_then(|broken| broken.rule);
+        let verdict = match (&run.broken, &run.excused) {
+            _ if !has_ended(run) => Verdict::Lost,
+            (Some(_), _) if way_to_fail(run) == way_to_fail(&self.first) => Verdict::Same,
+            (Some(_), _) => Verdict::Other,
+            // The test has waited in vain, or has seen the same. That proves nothing, but it is no green run.
+            (None, Some(excused)) if excused.kind != Kind::Safety || excused.rule == rule => Verdict::Other,
+            (None, _) => Verdict::Passed,
+        };
+        let overhead = RUN_STEPS + run.rpcs * if is_of_disks(&self.first) { CHECKED_CALL_STEPS } else { CALL_STEPS };
+        Tried { verdict, taken: run.taken.clone(), elapsed: run.elapsed, steps: run.steps, overhead }
+    }
+}
+
+impl Runner for Shrinker<'_, '_> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+        let (checks_disks, wanted) = (is_of_disks(&self.first), way_to_fail(&self.first));
+        let task = |trial: &Trial| Task::Trial { trial: trial.clone(), checks_disks, wanted: wanted.clone() };
+        let runs = self.pool.make(self.first.job(), &Vec::from_iter(trials.iter().map(task)))?;
+        self.cpu += runs.iter().map(|run| run.cpu).sum();
+        (self.cpu <= self.effort.cpu).then(|| runs.iter().map(|run| self.tried(run)).collect())
+    }
+
+    fn width(&self) -> usize {
+        self.pool.width()
+    }
+
+    fn progress(&mut self, spent: u64, best: &Tried) {
+        self.watcher.inspect(|watcher| watcher(spent, best));
+    }
+}
+
+/// A smaller run that fails as this one of a plain seed does, for a report; its file is written.
+///
+/// None if the run has no decision, damaged its process, or does not repeat; or if there is no place for the file.
+pub fn smaller(red: &RunResult, pool: &mut Pool<'_>) -> Option<Smaller> {
+    let root = root().filter(|_| has_ended(red))?;
+    let shrinker = Shrinker::begin(pool, red.job(), Kept::all(), Effort::REPORT)?;
+    if !are_same(red, &shrinker.first) && !is_cause(&shrinker.first, red) || shrinker.first.taken.names.is_empty() {
+        return None;
+    }
+    let path = report::file_of(red.job(), "");
+    let mut smaller = shrinker.finish(&path)?;
+    smaller.result.symptom = symptom(&smaller.result, red);
+    smaller.result.saved.as_ref()?.file.write(&root.join(Path::new(&path))).ok()?;
+    Some(smaller)
+}

@@ -1,0 +1,125 @@
+//! A lab test as a `#[test]`: its saved runs and a few seeds, in this process.
+//!
+//! Boundary: what `cargo test` does with one test. The command is in `cli`.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use super::sources::{self, Difference};
+use super::supervisor::AS_WORKER;
+use super::{Mode, Pool, RunResult, Saved, SeedRange, Setting, alone, once, run_until_known, seeds, serve, smaller};
+use crate::report;
+use grading::suites::{self, LabTest, Registry};
+
+/// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
+pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
+
+/// How long standard output may be locked after a run of `cargo test` that ended well. Other tests
+/// print, and the machine may be busy: after this time it counts as locked for ever.
+const PRINT_PATIENCE: Duration = Duration::from_secs(10);
+
+/// Runs a lab test as a `#[test]`: under a few seeds, in this process.
+///
+/// `LAB_SEED` chooses one seed, `LAB_SEEDS` several (`20`, or `100..200`), and `LAB_ONLY` one
+/// scenario of an adversary. `LAB_RUN` chooses the run of a file instead, and `LAB_SHRINK=0` reports a run as it is.
+///
+/// # Panics
+///
+/// If the test fails under any of them, with the report of the first.
+pub fn cargo_test(name: &str) {
+    cargo_test_of(
+        suites::find(name).unwrap_or_else(|| panic!("{name} is not in the registry of tests/grading/src/suites")),
+    );
+}
+
+/// As [`cargo_test`], for a test of any registry.
+pub fn cargo_test_of(test: &'static LabTest) {
+    let registry = Registry { parts: &[], tests: vec![test] };
+    if std::env::var_os(AS_WORKER).is_some() {
+        serve(&registry);
+        labsim::exit(0);
+    }
+    // Files that were saved after cargo checked them are built next time; files that cargo missed are not.
+    static MISSED: LazyLock<Option<Difference>> =
+        LazyLock::new(|| sources::difference().filter(Difference::is_missed_by_cargo));
+    if let Some(missed) = &*MISSED {
+        panic!("{}", missed.refusal_of_tests());
+    }
+    let is_named = |word: String| test.name.contains(&word) && word.ends_with(test.part.name);
+    if !test.is_expected() && !std::env::args().any(is_named) {
+        let (name, part) = (test.name, test.part.name);
+        return report::to_stderr(&format!(
+            "{name} is not run: it is a bonus that you have not begun (raft/docs/{part}.md)\n"
+        ));
+    }
+    let seeds = seeds::from_environment().unwrap_or_else(|error| panic!("{error}"));
+    let only = seeds::only_from_environment().unwrap_or_else(|error| panic!("{error}"));
+    let test = only.map_or(Ok(test), |number| test.only(number)).unwrap_or_else(|error| panic!("LAB_ONLY: {error}"));
+    if let Some(path) = std::env::var("LAB_RUN").ok().filter(|path| !path.is_empty()) {
+        let saved = Saved::read(&path).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
+        if saved.is_of(test) {
+            return try_saved(&saved, &registry);
+        }
+        return report::to_stderr(&format!("{} is not run: LAB_RUN is a run of {}\n", test.name, saved.file.test));
+    }
+    if seeds.is_none_or(|seeds| seeds.len() > 1) {
+        let all = Saved::all().into_iter().map(|saved| saved.unwrap_or_else(|error| panic!("{error}")));
+        all.filter(|saved| saved.is_of(test)).for_each(|saved| try_saved(&saved, &registry));
+    }
+    for seed in seeds.unwrap_or(CARGO_TEST_SEEDS).iter() {
+        // This bypasses the output capture of the test runner: if the run is killed, its seed is
+        // known.
+        report::announce(test.name, seed);
+        let result = run_until_known(test, seed, Mode::Simulated);
+        if !result.fatal {
+            // The lock that printing waits for may never be free again: then the test runner would wait
+            // as well, and print nothing.
+            if !once::printing_works(PRINT_PATIENCE) {
+                end_process(&format!("test {} seed {seed} keeps the lock on what tests print to\n", test.name));
+            }
+            print!("{}", report::notices(&result));
+        }
+        if result.broken.is_some() {
+            fail(&made_smaller(&result).unwrap_or_else(|| alone::again_here(result)));
+        }
+        if result.abandoned {
+            break; // It may have left an OS thread behind that spins.
+        }
+    }
+}
+
+fn try_saved(saved: &Saved, registry: &Registry) {
+    let job = saved.job(registry).unwrap_or_else(|error| panic!("{error}"));
+    report::to_stderr(&format!("run {}\n", saved.path));
+    let result = Pool::new(&Setting::of(0)).run_saved(job, saved).expect("it is made in this process");
+    if result.broken.is_some() {
+        fail(&result);
+    }
+    report::to_stderr(&report::passed(&result));
+}
+
+/// Trials are made by this very `#[test]` in another process: what they print is not shown, they stop at no
+/// breakpoint, and one that dies harms no other test. The test runner names each thread after its test.
+fn made_smaller(red: &RunResult) -> Option<RunResult> {
+    let (thread, setting) = (std::thread::current(), Setting::of(1));
+    let own = red.test.name.split(' ').next()?;
+    let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
+    let name = thread.name().filter(|name| is_wanted && name.ends_with(own))?;
+    Some(smaller(red, &mut Pool::of_test(&setting, name))?.result)
+}
+
+fn fail(result: &RunResult) -> ! {
+    let report = report::failure(result);
+    if result.fatal {
+        end_process(&report);
+    }
+    print!("{report}");
+    // The report is complete. A panic message would only repeat it.
+    std::panic::resume_unwind(Box::new("see the report above"))
+}
+
+/// Prints the reason past the output capture of the test runner, which will not get to show it.
+fn end_process(why: &str) -> ! {
+    report::to_stderr(&format!("{why}  it has ended the process: the other tests of it are not run\n"));
+    labsim::exit(101)
+}
