@@ -47,6 +47,18 @@ pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
     dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
 }
 
+/// For a decision whose index holds a number that it must have again in a smaller run, such as its time. Returns the name
+/// to pass to [`keeps`]: `now` itself if its whole kind is kept, and otherwise the first kept name of its kind and
+/// owner whose index is at least `least`.
+pub fn recall(now: Name, least: u64) -> Option<Name> {
+    let Name(kind, owner, _) = now;
+    let recalled = dispatch::with_world(|world| {
+        let kept = &world.decisions.get().filter(|decisions| !decisions.kept.kinds.contains(&kind))?.kept;
+        Some(kept.names.range(Name(kind, owner, least)..=Name(kind, owner, u64::MAX)).next().copied())
+    });
+    recalled.flatten().unwrap_or(Some(now))
+}
+
 /// True if this run has a [`Decider`].
 #[inline]
 pub fn may_calm() -> bool {

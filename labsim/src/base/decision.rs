@@ -139,6 +139,8 @@ pub struct Taken {
     pub counts: BTreeMap<Kind, usize>,
     /// Their names, in the order of time; of each kind the first [`LISTED_MAX`](Self::LISTED_MAX).
     pub names: Vec<Name>,
+    /// A node has drawn a random number, so that another [variant](Kept::variant) is another run.
+    pub has_variants: bool,
     /// In a recorded run, those that were kept by their names.
     pub story: Vec<Decision>,
 }

@@ -42,6 +42,18 @@ impl Stream {
         Self { chacha }
     }
 
+    /// How many times 64 bits have been drawn.
+    pub fn position(&self) -> u64 {
+        (self.chacha.get_word_pos() / 2) as u64
+    }
+
+    /// Goes on from that [position](Self::position).
+    pub fn seek(&mut self, position: u64) {
+        if position != self.position() {
+            self.chacha.set_word_pos(2 * u128::from(position));
+        }
+    }
+
     /// The next 64 random bits.
     #[inline]
     pub fn next_u64(&mut self) -> u64 {

@@ -54,6 +54,8 @@ pub struct RunFile {
     pub kept: Kept,
     /// Its decisions in words.
     pub story: Vec<Decision>,
+    /// What came of them, and when. These are written as comments between the decisions, and are not read.
+    pub comments: Vec<(Duration, String)>,
 }
 
 impl RunFile {
@@ -154,15 +156,21 @@ impl fmt::Display for RunFile {
             let words: Vec<_> = self.kept.kinds.iter().map(|kind| kind.word()).collect();
             writeln!(f, "# Of these kinds, all that the seed draws:\nall: {}", words.join(" "))?;
         }
-        if self.story.is_empty() {
-            return writeln!(f, "\n# Nothing else that is unusual happens.");
-        }
-        writeln!(f, "\n# What happens that is unusual (seconds). Remove a line, and it does not happen.")?;
+        writeln!(
+            f,
+            "\n# Seconds, and what happens. A line with a [name] is a decision: remove it, and it does not happen."
+        )?;
         let width =
             self.story.iter().map(|line| line.text.len()).filter(|width| *width <= TEXT_WIDTH_MAX).max().unwrap_or(0);
-        self.story.iter().try_for_each(|Decision { name, at, text }| {
-            writeln!(f, "{:3}.{:06}  {:width$}  [{name}]", at.as_secs(), at.subsec_micros(), line(text))
-        })
+        let decisions =
+            self.story.iter().map(|Decision { name, at, text }| (at, ' ', format!("{:width$}  [{name}]", line(text))));
+        let mut lines = Vec::from_iter(
+            decisions.chain(self.comments.iter().map(|(at, text)| (at, '#', format!("  {}", line(text))))),
+        );
+        lines.sort_by_key(|(at, ..)| *at);
+        lines
+            .iter()
+            .try_for_each(|(at, mark, text)| writeln!(f, "{mark}{:3}.{:06}  {text}", at.as_secs(), at.subsec_micros()))
     }
 }
 

@@ -25,12 +25,12 @@ const NOISE: [Kind; 7] =
 
 /// How much longer than the best run a trial may take: about one election.
 const TIME_SLACK: Duration = Duration::from_millis(500);
-/// A trial may take twice the steps of the best run, and this many more.
+/// A trial may take a quarter more steps than the best run, and this many besides.
 const STEP_SLACK: u64 = 20_000;
 /// What any trial costs, counted as steps.
 const TRIAL_STEPS: u64 = 300;
-/// Up to this number of scenarios, each is tried alone.
-const ALONE_MAX: usize = 16;
+/// The number of parts of which each is tried alone.
+const PARTS: usize = 16;
 /// Noise of one kind stays open if there is more than this in the end: a list of it would be no story.
 const STORY_MAX: usize = 200;
 
@@ -53,7 +53,7 @@ pub fn shrink(kept: Kept, first: Tried, budget: u64, runner: &mut dyn Runner) ->
     };
     search.with_tenths(5, Search::take_large_steps);
     search.with_tenths(9, |search| search.halve(&[&NOISE[..], &OF_THE_TEST].concat(), 1));
-    search.close();
+    Kind::all().for_each(|kind| search.close(kind));
     let is_minimal = search.with_tenths(9, Search::take_single_steps).is_some();
     let neighbour = search.neighbour();
     Shrunk { kept: search.kept, neighbour, trials: search.trials, is_minimal }
@@ -85,9 +85,14 @@ impl Search<'_> {
 
     /// Leaves out whole kinds and parts of the test, while the noise that is needed is still open.
     fn take_large_steps(&mut self) -> Option<()> {
+        // Clients that call as fast as they can would make more calls in a calmer run.
+        if self.names(Kind::Operation).len() > STORY_MAX {
+            self.close(Kind::Operation);
+        }
         self.adopt([Kept::default()], 1)?;
         for variants in [1, 4, 16] {
-            self.play_one_scenario(variants)?;
+            self.keep_one_part(Kind::Scenario, variants)?;
+            self.keep_one_part(Kind::Operation, variants)?;
             self.adopt([self.without(&NOISE)], 4 * variants)?;
             for kind in NOISE {
                 self.adopt([self.without(&[kind])], 2 * variants)?;
@@ -108,11 +113,11 @@ impl Search<'_> {
         }
     }
 
-    /// Most failures need one scenario, and mostly the last one.
-    fn play_one_scenario(&mut self, variants: u64) -> Option<()> {
-        let (names, none) = (self.names(Kind::Scenario), self.without(&[Kind::Scenario]));
-        if (2..=ALONE_MAX).contains(&names.len()) {
-            self.adopt(names.iter().rev().map(|name| with(&none, [name])), variants)?;
+    /// Most failures need one scenario, or the calls of one moment, and mostly the last ones. Such runs are cheap too.
+    fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
+        let (names, none) = (self.names(kind), self.without(&[kind]));
+        if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
+            self.adopt(names.rchunks(names.len().div_ceil(PARTS)).map(|part| with(&none, part)), variants)?;
         }
         Some(())
     }
@@ -160,13 +165,11 @@ impl Search<'_> {
         kept
     }
 
-    /// Keeps the decisions of the open kinds by their names. It is the same run.
-    fn close(&mut self) {
-        for kind in self.kept.kinds.clone() {
-            let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
-            if self.best.taken.count(|other| other == kind) <= most {
-                self.kept = with(&self.without(&[kind]), &self.names(kind));
-            }
+    /// Keeps the decisions of a kind by their names, unless they are too many. It is the same run.
+    fn close(&mut self, kind: Kind) {
+        let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
+        if self.best.taken.count(|other| other == kind) <= most {
+            self.kept = with(&self.without(&[kind]), &self.names(kind));
         }
     }
 
@@ -174,7 +177,8 @@ impl Search<'_> {
     /// now on; returns its place among the candidates.
     fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
         let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
-        let step_limit = 2 * self.best.steps + STEP_SLACK;
+        let step_limit = self.best.steps + self.best.steps / 4 + STEP_SLACK;
+        let variants = if self.best.taken.has_variants { variants } else { 1 };
         let present = self.kept.clone();
         let mut left =
             candidates.into_iter().enumerate().filter(|(_, kept)| *kept != present).flat_map(|(nth, kept)| {

@@ -38,7 +38,7 @@ impl Core {
             self.emit(Class::Milestone, "decision", Causes::Aside, fields);
             Decision { name, at: Duration::from_micros(self.now.get() / 1000), text }
         });
-        let Taken { counts, names, story } = &mut *decisions.taken.lock();
+        let Taken { counts, names, story, .. } = &mut *decisions.taken.lock();
         let count = counts.entry(name.kind()).or_default();
         *count += 1;
         if *count <= Taken::LISTED_MAX {

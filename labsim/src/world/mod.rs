@@ -107,9 +107,11 @@ impl World {
     }
 
     fn seed_of_nodes(&self) -> u64 {
-        match self.decisions.get().map(|decisions| decisions.kept.variant) {
-            None | Some(0) => self.seed,
-            Some(variant) => self.seed ^ scramble(variant),
+        let Some(decisions) = self.decisions.get() else { return self.seed };
+        decisions.taken.lock().has_variants = true;
+        match decisions.kept.variant {
+            0 => self.seed,
+            variant => self.seed ^ scramble(variant),
         }
     }
 

@@ -121,7 +121,8 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     let mut columns = Columns::default();
     let (mut number, mut at) = (0, 0);
     let of_story = ["steps", "facts"].into_iter().filter_map(|name| header["story"][name].as_array()).flatten();
-    let named: Vec<u64> = of_story.filter_map(|step| step["event"].as_u64()).collect();
+    let named: Vec<u64> =
+        of_story.chain([&header["story"]["neighbour"]]).filter_map(|step| step["event"].as_u64()).collect();
     let is_shown = |event: &&Event| SHOWN.contains(&event.kind) || named.contains(&event.number);
     let mut shown: Vec<&Event> = record.events.iter().filter(is_shown).collect();
     if let Some(first) = first_whole(&shown, EVENTS_MAX) {

@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use labrpc::Moment;
 use labsim::channel::{self, Receiver, RecvTimeoutError};
-use labsim::decision::{self, Name};
 use labsim::links::{self, Link};
 use labsim::node::Node;
 use labsim::rand::Stream;
@@ -41,9 +40,6 @@ const THREADS_NAMED: usize = 3;
 
 /// How often a waiting client is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The owner of the decisions of client 0, above those of any round.
-const CLIENT_OWNERS: u64 = 0xc00_0000;
 
 /// The calls of a run, and the clients that made them.
 #[derive(Default)]
@@ -256,17 +252,6 @@ impl Client {
     /// Its lab.
     pub fn lab(&self) -> &Lab {
         &self.lab
-    }
-
-    /// True unless a smaller run leaves all of its calls out.
-    pub fn takes_part(&self) -> bool {
-        decision::keeps(Name(decision::Kind::Size, 1, self.number), || format!("client C{} takes part", self.number))
-    }
-
-    /// True unless a smaller run leaves out its call with this number.
-    pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
-        let name = Name(decision::Kind::Operation, CLIENT_OWNERS + self.number, count);
-        decision::keeps(name, || format!("C{} calls {method} on key {key}", self.number))
     }
 
     /// A key's value.

@@ -12,10 +12,13 @@ use std::collections::BTreeMap;
 use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;
 
-use super::Lab;
+use super::{Client, Lab};
 
 /// The number of lanes in a round. Each counts its decisions by itself, so that threads do not change each other's names.
 const LANES: u64 = 0x100;
+
+/// The owner of the decisions of client 0, above those of any round.
+const CLIENT_OWNERS: u64 = 0xc00_0000;
 
 /// The names that a run has given so far.
 #[derive(Default)]
@@ -33,7 +36,13 @@ impl Lab {
     /// number, by which its faults are named.
     pub fn plays(&self, number: u64, text: impl Fn() -> String) -> bool {
         self.begin_round(number);
-        decision::keeps(Name(Kind::Scenario, 0, number), text)
+        // Its name has the place of its random numbers, so that it draws the same without the rounds before it.
+        let position = self.shared.draws.lock().position();
+        let Some(name @ Name(_, _, position)) = decision::recall(Name(Kind::Scenario, number, position), 0) else {
+            return false;
+        };
+        self.shared.draws.lock().seek(position);
+        decision::keeps(name, text)
     }
 
     pub(crate) fn begin_round(&self, number: u64) {
@@ -79,6 +88,63 @@ impl Lab {
     /// True if the test's own verdicts do not count any more.
     pub(super) fn is_excused(&self) -> bool {
         !self.shared.is_flexible && self.shared.names.lock().lacks_a_fault
+    }
+}
+
+impl Client {
+    /// True unless a smaller run leaves all of its calls out.
+    pub fn takes_part(&self) -> bool {
+        decision::keeps(Name(Kind::Size, 1, self.number()), || format!("client C{} takes part", self.number()))
+    }
+
+    /// True unless a smaller run leaves out its call with this number.
+    pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
+        let name = Name(Kind::Operation, CLIENT_OWNERS + self.number(), count);
+        decision::keeps(name, || self.describe_call(method, key))
+    }
+
+    fn describe_call(&self, method: &str, key: &str) -> String {
+        format!("C{} calls {method} on key {key}", self.number())
+    }
+}
+
+/// The calls of a client that calls as fast as it can. The name of each has its time: so a call that a smaller run keeps
+/// meets the same fault, though the calls before it are gone.
+pub(crate) struct Timetable {
+    owner: u64,
+    begun: Duration,
+    count: u64,
+}
+
+impl Timetable {
+    /// An index is the number of a call times this, plus its time in milliseconds.
+    const CALL: u64 = 1_000_000;
+
+    /// That of the client with this number in this round, from now on.
+    pub(crate) fn new(round: u32, client: u64) -> Self {
+        Self { owner: u64::from(round + 1) * LANES + client, begun: labsim::elapsed(), count: 0 }
+    }
+
+    /// True unless a smaller run leaves the whole client out.
+    pub(crate) fn is_kept(&self, client: &Client) -> bool {
+        decision::keeps(Name(Kind::Size, self.owner, 0), || format!("client C{} takes part", client.number()))
+    }
+
+    /// Whether the next call is made; if so, waits for its time. None if no further one is.
+    pub(crate) fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
+        let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
+        self.count += 1;
+        let name @ Name(_, _, index) =
+            decision::recall(Name(Kind::Operation, self.owner, least + now.as_millis() as u64), least)?;
+        if index - least >= Self::CALL {
+            // No client makes more calls than that; a file may name any.
+            return (self.count < Self::CALL).then_some(false);
+        }
+        let wait = Duration::from_millis(index - least).saturating_sub(now);
+        if !wait.is_zero() {
+            client.lab().run_for(wait);
+        }
+        Some(decision::keeps(name, || client.describe_call(method, key)))
     }
 }
 

@@ -48,7 +48,7 @@ mod ways;
 
 pub use self::agreement::Retry;
 pub use self::clients::{Client, Working};
-pub(crate) use self::decisions::listed;
+pub(crate) use self::decisions::{Timetable, listed};
 pub use self::observer::{Events, Happening, Reports, WeakLab};
 pub use self::setup::{Service, Setup, Watching};
 pub use self::thrift::advice;

@@ -5,13 +5,16 @@
 //!
 //! Boundary: chooses among events, and combines those of one moment.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labsim::record::{Event, Record};
 
+use super::Story;
+use super::sentences::sentence;
 use crate::events::Fold;
 use crate::events::complete::TOGETHER;
-use crate::events::words::{names, seconds, words};
+use crate::events::words::{is, names, seconds, words};
 
 /// How many faults are reported.
 const FAULTS_SHOWN: usize = 4;
@@ -44,6 +47,39 @@ pub(super) fn last_faults(record: &Record, events: &[Event], servers: usize) -> 
     }
     let last = &faults[faults.len().saturating_sub(FAULTS_SHOWN)..];
     last.iter().map(|(at, _, what)| format!("{} {what}", seconds(*at))).collect()
+}
+
+/// What a list of the faults of a run does not say: the repairs, the leaders, and the steps of its story.
+pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
+    let (mut fold, mut held) = (Fold::new(servers), BTreeSet::new());
+    let mut lines: Vec<(Duration, String)> = Vec::new();
+    // Links that change at one moment are one repair, if it leaves some link less cut.
+    for moment in record.events.chunk_by(|one, next| one.at == next.at) {
+        let cut = fold.cut.clone();
+        for event in moment {
+            let link = event.number_of("from").zip(event.number_of("to"));
+            if matches!(event.kind, "cut" | "heal" | "link") {
+                fold.step(event);
+            }
+            let text = match (event.kind, link) {
+                _ if story.steps.iter().any(|step| step.event == event.number) => None,
+                ("link", Some(link)) if is(event, "held") => held.replace(link).and(None),
+                ("link", Some(link)) => {
+                    held.take(&link).map(|(from, _)| format!("what was held back of S{from} is released"))
+                }
+                ("restart", _) => sentence(event),
+                ("role", _) if event.text_of("role") == Some("leader") => sentence(event),
+                _ => None,
+            };
+            lines.extend(text.map(|text| (event.at, text)));
+        }
+        if cut.iter().any(|link| !fold.cut.contains(link)) {
+            lines.push((moment[0].at, format!("links are repaired: {}", groups(&fold))));
+        }
+    }
+    lines.dedup_by(|next, one| one.1 == next.1 && next.0 < one.0 + TOGETHER);
+    lines.extend(story.steps.iter().map(|step| (step.at, step.text.clone())));
+    lines
 }
 
 /// Which servers reach each other: as `S1 S3 S4 | S0 | S2`.

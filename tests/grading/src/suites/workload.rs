@@ -11,15 +11,13 @@ use labsim::thread;
 use labsim::time::Duration;
 
 use crate::check::{Broken, Kind};
-use crate::harness::{Client, ELECTION_TIME, Lab, Service};
+use crate::harness::{Client, ELECTION_TIME, Lab, Service, Timetable};
 
 /// How long the clients work in each round.
 const ROUND: Duration = Duration::from_secs(5);
 const ROUNDS: u32 = 3;
 /// How long they work before the first partition, if there are any.
 const QUIET: Duration = Duration::from_secs(1);
-/// How long a client waits in place of a call that a smaller run leaves out.
-const USUAL_CALL: Duration = Duration::from_millis(15);
 
 /// A complication of a workload.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,14 +33,17 @@ pub(super) enum With {
 /// Lets this number of clients work at a time, and judges all answers.
 pub(super) fn workload(lab: &Lab, clients: u64, with: &[With]) {
     let shared_keys = with.contains(&With::SharedKeys).then_some(clients);
-    for round in lab.rounds(ROUNDS) {
+    for round in 0..ROUNDS {
+        if !lab.plays(round.into(), || format!("the test plays round {round}")) {
+            // The clients of later rounds keep their random numbers.
+            (0..clients + u64::from(shared_keys.is_none())).for_each(|_| _ = lab.stream());
+            continue;
+        }
         let is_over = Arc::new(AtomicBool::new(false));
         let all: Vec<usize> = (0..lab.count()).collect();
         let client = |number| {
             let is_over = Arc::clone(&is_over);
-            lab.client(&all, move |client| {
-                client.takes_part().then(|| work(client, round, number, shared_keys, &is_over))
-            })
+            lab.client(&all, move |client| work(client, round, number, shared_keys, &is_over))
         };
         let clients: Vec<_> = (0..clients).map(client).collect();
         let partitioner = with.contains(&With::Partitions).then(|| {
@@ -89,14 +90,16 @@ pub(super) fn shared_keys(lab: &Lab) {
     workload(lab, 15, &[With::Crashes, With::Partitions, With::SharedKeys]);
 }
 
-/// One client's round. Returns how often it has appended to its own key.
-fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> u64 {
+/// One client's round. Returns how often it has appended to its own key; None if a smaller run leaves it out.
+fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> Option<u64> {
+    let mut timetable = Some(Timetable::new(round, number)).filter(|timetable| timetable.is_kept(client))?;
     let own = number.to_string();
     let (mut appends, mut expected) = (0, String::new());
     if shared_keys.is_none() {
         client.put(&own, &expected);
     }
-    for count in (0..).take_while(|_| !is_over.load(Ordering::Relaxed)) {
+    let mut has_called = true;
+    while !has_called || !is_over.load(Ordering::Relaxed) {
         let key = shared_keys.map_or_else(|| own.clone(), |keys| client.draws.below(keys).to_string());
         let value = text(round, number, appends);
         let is_append = client.draws.chance(0.5);
@@ -108,9 +111,12 @@ fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, 
         } else {
             "Get"
         };
-        if !client.keeps_call(count, method, &key) {
-            client.lab().run_for(USUAL_CALL);
-        } else if is_append {
+        let Some(is_kept) = timetable.keeps_call(client, method, &key) else { break };
+        has_called = is_kept;
+        if !is_kept {
+            continue;
+        }
+        if is_append {
             client.append(&key, &value);
             expected.push_str(&value);
             appends += 1;
@@ -123,7 +129,7 @@ fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, 
             client.get(&key);
         }
     }
-    appends
+    Some(appends)
 }
 
 /// A text that only this client appends, and only in this round.

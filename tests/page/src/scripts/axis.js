@@ -24,6 +24,9 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
     if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: serverOf(event, run.header.servers) });
   }
+  // The line at which a run that passes parts from this one has its words above it.
+  const parting = run.eventOf(run.header.story.neighbour?.event);
+  if (parting) row(parting, { above: 30, below: 10 });
   if (run.events.length > 0) row(run.events.at(-1));
   rows.sort((a, b) => a.event.number - b.event.number);
 
@@ -33,7 +36,8 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   let at = rows[0]?.event.at ?? 0;
   let number = -1;
   const ticks = [];
-  for (const { event, column, after } of rows) {
+  for (const { event, column, after, above = 0, below = 0 } of rows) {
+    y += above;
     const gap = event.at - at;
     if (event.number !== number) y += run.header.servers === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
     if (column !== undefined) {
@@ -43,6 +47,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
     if (after !== undefined) y = Math.max(y, (heights.get(after) ?? 0) + MESSAGE_FALLS);
     if (gap > 12000) ticks.push({ y: y - 17, words: `+${Math.round(gap / 1000)} ms`, isGap: true });
     if (!heights.has(event.number) || heights.get(event.number) < y) heights.set(event.number, y);
+    y += below;
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });
     [at, number] = [event.at, event.number];
   }

@@ -264,6 +264,12 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (cursor) add("path", { class: "cursor", d: `M${GUTTER - 9} ${axis.heightOf(cursor) - 5}l7 5l-7 5Z` });
     if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });
     if (run.header.verdict === "fail" && run.events.length > 0) add("path", { class: "end", d: `M0 ${axis.end}H${width}` });
+    const parting = run.eventOf(run.header.story.neighbour?.event);
+    if (parting) {
+      const y = axis.heightOf(parting);
+      add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
+      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting(`it passes without this: ${parting.text}`, Math.floor((width - GUTTER) / 8)));
+    }
     drawPins(add, columnX, chosen);
   };
   return { draw, trace };

@@ -36,6 +36,12 @@ const storyOf = (run, choose) => {
   });
   if (facts.length === 2) facts.splice(1, 0, html("b", "", story.relation === "same" ? "=" : "\u2260"));
   document.getElementById("facts").replaceChildren(...(story.lock_orders?.length > 1 ? [locksOf(story.lock_orders)] : facts));
+  if (story.neighbour) {
+    const button = document.getElementById("neighbour");
+    button.hidden = false;
+    button.lastChild.textContent = story.neighbour.text;
+    button.addEventListener("click", () => choose.event(story.neighbour.event));
+  }
   const buttons = story.steps.map((step, at) => {
     const button = html("button");
     const words = html("span", "", step.text);

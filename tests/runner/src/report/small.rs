@@ -48,7 +48,7 @@ pub(super) fn story(result: &RunResult, room: usize) -> Vec<String> {
 /// The command that plays what it has played, under many seeds.
 pub(super) fn sweep_like(result: &RunResult) -> String {
     let played: Vec<_> = result.taken.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
-    let alone = played.first().filter(|_| played.len() == 1).and_then(|name| result.test.only(name.2).ok());
+    let alone = played.first().filter(|_| played.len() == 1).and_then(|name| result.test.only(name.1).ok());
     format!("cargo lab run {} --seeds 200", alone.unwrap_or(result.test).name)
 }
 

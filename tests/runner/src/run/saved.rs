@@ -12,7 +12,7 @@ use super::once::record_trial;
 use super::result::RunResult;
 use super::sources::root;
 use super::sweep::Job;
-use grading::story::{first_effect, stepped};
+use grading::story::{between_faults, first_effect, stepped};
 use grading::suites::{LabTest, Registry};
 
 /// The folders of a student's runs, from the root of a workspace.
@@ -115,6 +115,7 @@ impl Saved {
             hash: result.hash,
             neighbour: self.file.neighbour.filter(|_| green.is_some()),
             difference: green.and_then(|(_, passed)| first_effect(&record, &passed)).unwrap_or_default(),
+            comments: result.story.as_ref().map_or(Vec::new(), |story| between_faults(&record, result.servers, story)),
             story: result.taken.story.clone(),
             ..self.file.clone()
         };

@@ -24,7 +24,9 @@ use grading::check::Kind;
 const RUN_STEPS: u64 = 1000;
 /// What a call costs besides its own steps; and if a server is started from a disk for each promise.
 const CALL_STEPS: u64 = 5;
-const CHECKED_CALL_STEPS: u64 = 50;
+const CHECKED_CALL_STEPS: u64 = 70;
+/// How many bytes of messages cost as much as a step.
+const BYTES_PER_STEP: u64 = 50;
 
 /// How much a search may cost.
 #[derive(Clone, Copy, Debug)]
@@ -108,7 +110,9 @@ impl<'a, 'b> Shrinker<'a, 'b> {
             (None, Some(excused)) if excused.kind != Kind::Safety || excused.rule == rule => Verdict::Other,
             (None, _) => Verdict::Passed,
         };
-        let overhead = RUN_STEPS + run.rpcs * if is_of_disks(&self.first) { CHECKED_CALL_STEPS } else { CALL_STEPS };
+        let overhead = RUN_STEPS
+            + run.bytes / BYTES_PER_STEP
+            + run.rpcs * if is_of_disks(&self.first) { CHECKED_CALL_STEPS } else { CALL_STEPS };
         Tried { verdict, taken: run.taken.clone(), elapsed: run.elapsed, steps: run.steps, overhead }
     }
 }

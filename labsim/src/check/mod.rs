@@ -1,27 +1,23 @@
-//! A sweep of seeds as a test, and its report.
+//! A sweep of seeds as a test.
 //!
-//! Boundary: chooses seeds, and prints. One run is the engine's.
+//! Boundary: chooses runs. One run is the engine's.
 
-use std::fmt::Write;
-use std::io;
+mod report;
+mod smaller;
+
 use std::ops::{Range, RangeInclusive};
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::base::clock::{Seconds, nanos};
+use self::report::warn_if_unseen;
+use self::smaller::Program;
 use crate::base::config::Config;
-use crate::base::failure::{Failure, ThreadStack};
-use crate::base::hints::hints_near;
-use crate::base::outcome::{Outcome, TraceStep};
+use crate::base::ids::CallSite;
+use crate::base::outcome::Outcome;
 use crate::dispatch;
+use crate::shrink::RunFile;
 use crate::sim::{self, Core};
-use crate::sync::CANNOT_RESET;
-
-/// How many of the last turns of threads a report shows.
-const TURNS_SHOWN: usize = 12;
-/// A run with more steps is not traced: that takes 32 bytes a switch.
-const TRACED_STEPS_MAX: u64 = 1_000_000;
 
 /// Runs `body` under 1000 seeds, with [`Config::lenient`]. For the body of a `#[test]`.
 ///
@@ -93,11 +89,26 @@ impl Check {
     /// The outcome of the first seed that fails, if one does. Prints nothing.
     #[track_caller]
     pub fn find(&self, body: impl Fn() + Send + Sync + 'static) -> Option<Outcome<()>> {
-        Some(self.clone().sweep(&(Arc::new(body) as Body))).filter(|outcome| outcome.result.is_err())
+        Some(self.clone().sweep(&(Arc::new(body) as Body), Location::caller()))
+            .filter(|outcome| outcome.result.is_err())
+    }
+
+    /// The smallest run that fails as the first failing seed does. None if all pass, or if that run cannot be repeated.
+    /// Prints nothing.
+    #[track_caller]
+    pub fn smallest(&self, body: impl Fn() + Send + Sync + 'static) -> Option<RunFile> {
+        let (body, place) = (Arc::new(body) as Body, Location::caller());
+        let outcome = self.clone().sweep(&body, place);
+        Some(self.program(outcome.seed, &body, place).smallest(&outcome)?.0)
+    }
+
+    fn program(&self, seed: u64, body: &Body, place: CallSite) -> Program {
+        Program { config: Config { seed, ..self.config.clone() }, body: Arc::clone(body), place }
     }
 
     /// Runs `body` under each seed. In the environment, `LAB_SEED=S` chooses one seed instead, and `LAB_SEEDS=N` or
-    /// `LAB_SEEDS=A..B` several.
+    /// `LAB_SEEDS=A..B` several. A run that fails is [made smaller](crate::shrink), unless `LAB_SHRINK=0` is set, and is
+    /// written to a file in cargo's target folder. `LAB_RUN=FILE` makes that run alone.
     ///
     /// # Panics
     ///
@@ -124,17 +135,25 @@ impl Check {
             body();
             seen.fetch_or(sim::with(Core::has_used_objects), Ordering::Relaxed);
         }) as Body);
-        let outcome = self.clone().sweep(body);
+        let place = Location::caller();
+        if let Some(path) = std::env::var_os("LAB_RUN").filter(|path| !path.is_empty()) {
+            let file = RunFile::read(path.as_ref()).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
+            let Some(report) = report::of_file(&self.program(file.seed, body, place), &file, path.as_ref()) else {
+                return;
+            };
+            panic!("{report}");
+        }
+        let outcome = self.clone().sweep(body, place);
         if let Err(failure) = &outcome.result {
-            panic!("{}", self.report(&outcome, failure, body));
+            let (seed, passed) = (outcome.seed, outcome.seed - self.seeds.start());
+            let report = report::of_seed(&self.program(seed, body, place), &outcome, failure);
+            panic!("seed {seed} fails, after {passed} that passed: {report}");
         }
         warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));
     }
 
     /// The outcome of the first seed that fails, or else of the last one.
-    #[track_caller]
-    fn sweep(mut self, body: &Body) -> Outcome<()> {
-        let place = Location::caller();
+    fn sweep(mut self, body: &Body, place: CallSite) -> Outcome<()> {
         dispatch::hook::install();
         loop {
             let (config, body) = (self.config.clone(), Arc::clone(body));
@@ -156,86 +175,6 @@ impl Check {
             self.seeds = outcome.seed + 1..=*self.seeds.end();
         }
     }
-
-    #[track_caller]
-    fn report(&self, outcome: &Outcome<()>, failure: &Failure, body: &Body) -> String {
-        let seed = outcome.seed;
-        let config = Config { seed, trace: true, record: true, ..self.config.clone() };
-        let mut text = format!("seed {seed} fails, after {} that passed: {failure}\n", seed - self.seeds.start());
-        text += failure.backtrace.as_deref().unwrap_or_default();
-        for ThreadStack { thread, stack } in &failure.stacks {
-            let _ = write!(text, "the stack of {thread}:\n{stack}");
-        }
-        outcome.notes.iter().for_each(|note| _ = writeln!(text, "{note}"));
-        if !outcome.abandoned && !failure.kind.depends_on_machine() && outcome.steps <= TRACED_STEPS_MAX {
-            let scheduler = config.chosen_scheduler();
-            println!("-- seed {seed} fails; what it prints follows --"); // Tells its prints from those of all runs before.
-            let again = Self { seeds: seed..=seed, config }.sweep(body);
-            if again.hash == outcome.hash && again.result.is_err() {
-                let _ = write!(text, "the last turns, under the scheduler {scheduler:?}:\n{}", turns(&again));
-            } else {
-                text += "a second run of this seed went another way: something bypasses labsim, such as a static of \
-                         std's types, or the order of a HashMap without `labsim::interpose!();`\n";
-            }
-        }
-        if failure.message == CANNOT_RESET {
-            return text; // No seed shows that alone.
-        }
-        // The test runner names each thread after its test.
-        let thread = std::thread::current();
-        match thread.name().filter(|name| *name != "main") {
-            Some(test) => {
-                let package = std::env::var("CARGO_PKG_NAME").map_or(String::new(), |name| format!(" -p {name}"));
-                text + &format!("run it again: LAB_SEED={seed} cargo test{package} -- --exact {test}")
-            }
-            None => text + &format!("run it again: the same command, with LAB_SEED={seed} before it"),
-        }
-    }
-}
-
-/// Code that still uses std's threads or locks passes every seed. This says so, by the `last` run of a check.
-#[track_caller]
-fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
-    let place = Location::caller();
-    let hints = hints_near(&place.to_string());
-    let missing = match last.threads {
-        1 if !hints.is_empty() || last.steps <= 2 => "thread",
-        2.. if !has_used_objects => "lock, channel or atomic",
-        _ => return,
-    };
-    let notes: String = hints.iter().flat_map(|hint| ["  note: ", hint, "\n"]).collect();
-    let warning =
-        format!("warning: the check at {place} has used no {missing} of labsim, and sees no race of std's\n{notes}");
-    // Past the capture of the test runner, which hides what a passing test prints.
-    let _ = io::Write::write_all(&mut io::stderr(), warning.as_bytes());
-}
-
-/// A line for each of the last times that a thread got the processor.
-fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
-    let mut text = String::new();
-    for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
-        let is_own = |other: &&TraceStep| other.thread == turn.thread;
-        let from = if trace.steps[..at].iter().any(|other| is_own(&other)) {
-            format!("goes on at {}", turn.place)
-        } else {
-            "begins".to_owned()
-        };
-        let during = turn.nanos..trace.steps.get(at + 1).map_or(u64::MAX, |next| next.nanos);
-        let event = |kind| {
-            record.events.iter().rfind(|event| event.kind == kind && during.contains(&nanos(event.at.as_nanos())))
-        };
-        let to = match (
-            event("preempt").and_then(|event| event.text_of("place")),
-            trace.steps[at + 1..].iter().find(is_own),
-        ) {
-            (Some(place), _) => format!(", and is preempted at {place}"),
-            (None, Some(next)) => format!(", and waits at {}", next.place),
-            (None, None) if event("thread_end").is_some() => ", and ends".to_owned(),
-            (None, None) => ", for its last turn".to_owned(),
-        };
-        let _ = writeln!(text, "  {} `{}` {from}{to}", Seconds(turn.nanos), trace.name(turn.thread));
-    }
-    text
 }
 
 /// `N` or `A..B`, if that is one seed at least.

@@ -1,0 +1,112 @@
+//! The trials by which a check makes its failed run smaller.
+//!
+//! Boundary: makes runs of one seed in this process. `shrink` chooses them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Body, Check};
+use crate::base::config::Config;
+use crate::base::failure::Failure;
+use crate::base::ids::CallSite;
+use crate::base::outcome::Outcome;
+use crate::decision::{Decider, Kept, Taken};
+use crate::shrink::{RunFile, Runner, Trial, Tried, Verdict, shrink};
+
+/// The budget of a search.
+const STEPS: u64 = 4_000_000;
+/// A limit for programs whose steps are very slow.
+const CPU_MAX: Duration = Duration::from_secs(20);
+
+/// The body of a check under one seed.
+pub(super) struct Program {
+    pub(super) config: Config,
+    pub(super) body: Body,
+    pub(super) place: CallSite,
+}
+
+impl Program {
+    /// Makes a run with these decisions.
+    pub(super) fn run(&self, kept: &Kept, change: impl FnOnce(&mut Config)) -> (Outcome<()>, Taken) {
+        let decider = Decider::new(kept.clone());
+        let (theirs, body) = (decider.clone(), Arc::clone(&self.body));
+        let body: Body = Arc::new(move || {
+            theirs.install();
+            body();
+        });
+        let check = Check { seeds: self.config.seed..=self.config.seed, config: self.config.clone() };
+        (check.config(change).sweep(&body, self.place), decider.take())
+    }
+
+    /// The smallest run that fails as `whole` has, and the decisions of `whole`.
+    pub(super) fn smallest(&self, whole: &Outcome<()>) -> Option<(RunFile, Taken)> {
+        let failure = whole.result.as_ref().err().filter(|_| has_ended(whole) && whole.steps < STEPS)?;
+        let mut trials = Trials { program: self, wanted: way_to_fail(failure), cpu_left: Some(CPU_MAX) };
+        let (first, all) = Some(self.run(&Kept::all(), |_| {})).filter(|(first, _)| first.hash == whole.hash)?;
+        let shrunk = shrink(Kept::all(), trials.judge(&first, all.clone()), STEPS, &mut trials);
+        let (small, taken) = self.run(&shrunk.kept, |config| config.record = true);
+        let failure = small.result.err().filter(|failure| way_to_fail(failure) == trials.wanted)?;
+        let file = RunFile {
+            test: std::thread::current().name().unwrap_or("main").to_owned(),
+            seed: whole.seed,
+            breaks: failure.message.lines().next().unwrap_or_default().to_owned(),
+            hash: small.hash,
+            neighbour: shrunk.neighbour,
+            kept: shrunk.kept,
+            story: taken.story,
+            ..RunFile::default()
+        };
+        Some((file, all))
+    }
+}
+
+/// True if a run has done its process no harm, and its end does not depend on the machine.
+pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
+    !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
+}
+
+/// What two runs have in common that fail in the same way: the kind, the place, how the message begins, and the places
+/// that it names, as those of a deadlock.
+fn way_to_fail(failure: &Failure) -> String {
+    let words = || failure.message.split_whitespace();
+    let first = Vec::from_iter(words().filter(|word| word.chars().all(char::is_alphabetic)).take(3));
+    let places =
+        BTreeSet::from_iter(words().filter(|word| word.contains(".rs:")).map(|word| word.trim_end_matches([',', ';'])));
+    format!("{:?}", (failure.kind, &failure.place, first, places))
+}
+
+struct Trials<'a> {
+    program: &'a Program,
+    wanted: String,
+    /// None if no further trial is to be made.
+    cpu_left: Option<Duration>,
+}
+
+impl Trials<'_> {
+    fn judge(&self, outcome: &Outcome<()>, taken: Taken) -> Tried {
+        let verdict = match &outcome.result {
+            Ok(()) => Verdict::Passed,
+            Err(_) if !has_ended(outcome) => Verdict::Lost,
+            Err(failure) if way_to_fail(failure) == self.wanted => Verdict::Same,
+            Err(_) => Verdict::Other,
+        };
+        Tried { verdict, taken, elapsed: outcome.elapsed, steps: outcome.steps, overhead: 0 }
+    }
+}
+
+impl Runner for Trials<'_> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+        let make = |trial: &Trial| {
+            let cpu_left = self.cpu_left?;
+            let (outcome, taken) = self.program.run(&trial.kept, |config| {
+                config.time_limit = config.time_limit.min(trial.time_limit);
+                config.step_limit = config.step_limit.min(trial.step_limit);
+            });
+            // Each run that is abandoned costs an OS thread.
+            self.cpu_left = cpu_left.checked_sub(outcome.cpu).filter(|_| !outcome.abandoned);
+            Some(self.judge(&outcome, taken))
+        };
+        trials.iter().map(make).collect()
+    }
+}
