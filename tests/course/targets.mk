@@ -1,10 +1,11 @@
-.PHONY: thorough cluster bugs hashes pictures bench package
+.PHONY: thorough cluster smaller bugs hashes pictures bench package
 
 help: help-course
 .PHONY: help-course
 help-course:
 	@echo "make thorough what takes longer: unit tests of the framework, hostile programs, the project itself"
 	@echo "make cluster  real processes, which are killed, stopped and cut off; CLUSTER_ROUNDS=100 for more"
+	@echo "make smaller  the commands that shrink, save and compare runs, on a copy with a known bug"
 	@echo "make bugs     known bugs in a copy of the solution, and what finds them"
 	@echo "make hashes   whether a release build makes the same runs as a debug build"
 	@echo "make pictures the pictures of runs in the handouts, drawn anew"
@@ -25,6 +26,9 @@ $(UNITS:%=unit-%):
 
 cluster:
 	cargo test --package cluster --test real
+
+smaller:
+	cargo test --workspace --test smaller
 
 bugs:
 	cargo lab bugs

@@ -22,6 +22,7 @@
 mod classic;
 mod counts;
 mod crashes;
+mod decisions;
 mod errors;
 mod faults;
 mod handlers;

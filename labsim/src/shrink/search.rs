@@ -93,13 +93,20 @@ impl Search<'_> {
         for variants in [1, 4, 16] {
             self.keep_one_part(Kind::Scenario, variants)?;
             self.keep_one_part(Kind::Operation, variants)?;
-            self.adopt([self.without(&NOISE)], 4 * variants)?;
+            self.calm_whole(&NOISE, 4 * variants)?;
             for kind in NOISE {
-                self.adopt([self.without(&[kind])], 2 * variants)?;
+                self.calm_whole(&[kind], 2 * variants)?;
             }
             self.halve(&OF_THE_TEST, variants)?;
         }
         Some(())
+    }
+
+    fn calm_whole(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
+        if self.best.taken.count(|kind| kinds.contains(&kind)) == 0 {
+            self.kept = self.without(kinds); // It is the same run.
+        }
+        self.adopt([self.without(kinds)], variants).map(drop)
     }
 
     /// Calms single decisions until each is needed.

@@ -4,7 +4,9 @@
 
 mod report;
 mod rules;
+mod run_file;
 mod search;
+mod smaller;
 #[cfg(target_os = "linux")]
 mod statics;
 

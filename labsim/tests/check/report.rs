@@ -60,3 +60,20 @@ fn a_failure_beside_a_use_of_std_says_what_to_write() {
     };
     assert_says(red(usual, ids), "write labsim::thread::current");
 }
+
+#[test]
+fn a_report_has_the_smallest_run_and_its_file_repeats_that() {
+    if std::env::var_os("INNER").is_some() {
+        return labsim::check(|| assert!(super::smaller::sum() == 30));
+    }
+    let test = "report::a_report_has_the_smallest_run_and_its_file_repeats_that";
+    let text = printed(test, "LAB_SEED", "");
+    assert_says(&text, "to no fault and 1 preemption:");
+    assert_says(&text, "it passes without this: 0.000s `adder` is preempted at ");
+    let path = text.split_once("LAB_RUN=").unwrap().1.split_once(" cargo test").unwrap().0.trim_matches('\'');
+    assert_says(printed(test, "LAB_RUN", path), "it has no fault and 1 preemption:");
+    assert!(!printed(test, "LAB_SHRINK", "0").contains("made smaller"));
+    std::fs::write(path, std::fs::read_to_string(path).unwrap().replace("]\n", "000]\n")).unwrap();
+    assert_says(printed(test, "LAB_RUN", path), "no longer fits the program");
+    assert_says(printed(test, "LAB_RUN", "nowhere.run"), "LAB_RUN: nowhere.run cannot be read");
+}

@@ -27,6 +27,14 @@ const twoOrdersOfLocksAreDrawn = async (page) => {
   assert.deepEqual([await count(page, "#locks path"), await count(page, "#picture .pin"), await count(page, "#markup")], [2, 2, 0]);
 };
 
+const theNeighbourIsMarked = async (page) => {
+  assert.match(await text(page, "#neighbour"), /^It passes without this: S1 crashes; the runs part at/);
+  await page.locator("#neighbour").click();
+  assert.equal(await count(page, "#picture path.parting"), 1);
+  assert.equal(await text(page, "#picture text.parting"), "it passes without this: S1 crashes");
+  assert.match(await text(page, "#again"), /^cargo lab replay planted.run/);
+};
+
 const theBannerSays = (cause) => async (page) => {
   assert.match(await text(page, "#banner"), cause);
   for (const key of ["n", "+", "ArrowRight", "End", "/"]) await press(page, key);
@@ -115,6 +123,7 @@ const uses = [
   ["red/version-1.html", theBrokenRuleIsSelected],
   ["red/version-2.html", theBrokenRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],
+  ["red/smaller.html", theNeighbourIsMarked],
   ["red/newer.html", theBannerSays(/version 9/)],
   ["red/damaged.html", theBannerSays(/line 31/)],
   ["initial_election_2a.html", theAddressKeepsTheView],

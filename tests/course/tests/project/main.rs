@@ -9,6 +9,7 @@ mod bank;
 mod builds;
 mod citations;
 mod command;
+mod decisions;
 mod history;
 mod muted_leader;
 mod own;

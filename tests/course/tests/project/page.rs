@@ -74,7 +74,7 @@ fn generated_runs_are_written_for_the_browser() {
 }
 
 /// A new file among the pages of failures.
-fn red(name: &str) -> PathBuf {
+pub(crate) fn red(name: &str) -> PathBuf {
     let folder = root().join("target/pages/red");
     fs::create_dir_all(&folder).expect("the folder can be made");
     let _ = fs::remove_file(folder.join(name));

@@ -8,6 +8,7 @@
 //! Boundary: names decisions. Which of them are kept is the choice of the run's caller.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 
 use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;
@@ -68,7 +69,10 @@ impl Lab {
             Name(kind, owner, *count)
         };
         let is_kept = decision::keeps(name, text);
-        self.shared.names.lock().lacks_a_fault |= kind == Kind::Fault && !is_kept;
+        if kind == Kind::Fault && !is_kept {
+            self.shared.names.lock().lacks_a_fault = true;
+            self.shared.trail.is_off_script.store(!self.shared.is_flexible, Ordering::Relaxed);
+        }
         is_kept
     }
 
@@ -83,11 +87,6 @@ impl Lab {
         let is_kept =
             !pause.is_zero() && self.keeps(Kind::Pause, 0, || format!("the test waits {} ms", pause.as_millis()));
         if is_kept { pause } else { Duration::ZERO }
-    }
-
-    /// True if the test's own verdicts do not count any more.
-    pub(super) fn is_excused(&self) -> bool {
-        !self.shared.is_flexible && self.shared.names.lock().lacks_a_fault
     }
 }
 

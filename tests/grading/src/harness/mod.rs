@@ -90,6 +90,8 @@ pub struct Trail {
     pub killed: Arc<Mutex<Option<Duration>>>,
     /// The number of its servers.
     pub servers: Arc<OnceLock<usize>>,
+    /// The run has left out a fault that the test may rely on.
+    pub is_off_script: Arc<AtomicBool>,
     /// Its failure does not count: the test's expectation needs a fault that the run has left out.
     pub is_excused: Arc<AtomicBool>,
     /// The watchers of its servers.

@@ -14,7 +14,7 @@ use crate::{events, watch};
 impl Lab {
     /// Ends the run.
     pub fn fail(&self, broken: Broken) -> ! {
-        if self.is_excused() {
+        if self.shared.trail.is_off_script.load(Ordering::Relaxed) {
             self.shared.trail.is_excused.store(true, Ordering::Relaxed);
             labsim::fail("the test ends here: what it expects needs a fault that this run leaves out", broken);
             unreachable!("the run is over")

@@ -108,7 +108,7 @@ pub(super) fn in_short(result: &RunResult, earlier: &str) -> String {
     let mut lines = head(result, broken);
     lines.extend(culprit(result, broken).into_iter().take(1));
     lines.push(format!("  the same mistake as in {earlier}, above"));
-    lines.extend(again(result, broken));
+    lines.extend(again(result, broken).into_iter().take(if result.saved.is_some() { 1 } else { usize::MAX }));
     lines.extend(see(result));
     lines.join("\n") + "\n"
 }

@@ -199,7 +199,7 @@ fn fill_in(result: &mut RunResult, outcome: Outcome<()>, trail: &Trail) -> (Trac
         && !is_after_kill(&failure)
     {
         let mut broken = why_panicked(&failure, trail).unwrap_or_else(|| Broken::from_failure(&failure));
-        if trail.is_excused.load(Ordering::Relaxed) {
+        if is_excused(&failure, trail) {
             result.excused = Some(broken);
             return (outcome.trace, outcome.record);
         }
@@ -222,6 +222,14 @@ fn fill_in(result: &mut RunResult, outcome: Outcome<()>, trail: &Trail) -> (Trac
         });
     }
     (outcome.trace, outcome.record)
+}
+
+/// True for a verdict of the test that may need a fault which the run has left out. Its `assert!` is one too, and so is
+/// a wait without end.
+fn is_excused(failure: &Failure, trail: &Trail) -> bool {
+    let is_in_test = failure.place.as_ref().is_some_and(|place| place.split('/').any(|folder| folder == "tests"));
+    let is_own = failure.kind == FailureKind::TimeLimit || failure.kind == FailureKind::Panic && is_in_test;
+    trail.is_excused.load(Ordering::Relaxed) || is_own && trail.is_off_script.load(Ordering::Relaxed)
 }
 
 /// The rule that a server broke before it panicked, if that caused the panic.

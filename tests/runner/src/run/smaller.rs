@@ -107,7 +107,9 @@ impl<'a, 'b> Shrinker<'a, 'b> {
             (Some(_), _) if way_to_fail(run) == way_to_fail(&self.first) => Verdict::Same,
             (Some(_), _) => Verdict::Other,
             // The test has waited in vain, or has seen the same. That proves nothing, but it is no green run.
-            (None, Some(excused)) if excused.kind != Kind::Safety || excused.rule == rule => Verdict::Other,
+            (None, Some(excused)) if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule == rule => {
+                Verdict::Other
+            }
             (None, _) => Verdict::Passed,
         };
         let overhead = RUN_STEPS

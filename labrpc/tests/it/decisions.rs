@@ -1,0 +1,57 @@
+//! Each fault of a message is a decision that a run may calm.
+//!
+//! Boundary: single runs. The search is labsim's.
+
+use labsim::decision::{Decider, Kept, Kind, Taken};
+use labsim::links::Link;
+use labsim::{Config, simulate, thread};
+
+use super::{Pair, ms};
+
+/// The milliseconds of 100 calls in a row, None for a lost one, and how often the handler ran.
+fn calls(kept: Kept, is_back_rough: bool) -> ((Vec<Option<u128>>, u64), Taken) {
+    let decider = Decider::new(kept);
+    let theirs = decider.clone();
+    let outcome = simulate(Config::seed(1).record(true), move || {
+        theirs.install();
+        let pair = Pair::new();
+        let handled = pair.serve_echo();
+        let rough = |link: &mut Link| (link.loss, link.duplicate, link.delay) = (0.1, 0.2, ms(0)..ms(9));
+        pair.change_there(rough);
+        if is_back_rough {
+            pair.change_back(rough);
+        }
+        pair.network.set_reliable(false);
+        pair.network.set_long_reordering(true);
+        pair.network.add_fault(|arrival| _ = arrival.draws("drop").chance(0.1).then(|| arrival.lose()));
+        let took =
+            (0..100).map(|_| pair.timed_echo()).map(|(result, took)| result.ok().map(|_| took.as_millis())).collect();
+        thread::sleep(ms(100));
+        (took, handled.get())
+    });
+    (outcome.result.unwrap(), decider.take())
+}
+
+#[test]
+fn a_calm_message_arrives_at_once_and_once() {
+    assert_eq!(calls(Kept::default(), true).0, (vec![Some(0); 100], 100));
+    let all = calls(Kept::all(), true).1;
+    assert!(
+        [Kind::Fault, Kind::Loss, Kind::Duplicate, Kind::Delay].iter().all(|kind| all.counts[kind] > 5),
+        "{:?}",
+        all.counts
+    );
+}
+
+#[test]
+fn a_loss_that_is_kept_alone_hits_the_same_call() {
+    let ((whole, _), all) = calls(Kept::all(), false);
+    let mut texts = String::new();
+    for name in all.names.into_iter().filter(|name| name.kind() == Kind::Loss) {
+        let ((took, _), taken) = calls(Kept { names: [name].into(), ..Kept::default() }, false);
+        let lost = Vec::from_iter((0..100).filter(|call| took[*call].is_none()));
+        assert!(lost.len() == 1 && whole[lost[0]].is_none(), "{name}: {lost:?}");
+        texts += &taken.story[0].text;
+    }
+    assert!(texts.contains("the answer of ") && texts.ends_with(" is lost"), "{texts}");
+}

@@ -1,0 +1,107 @@
+//! Runs of the solution that leave decisions out.
+//!
+//! Boundary: the harness and the search, in this process. The commands are tried in `../smaller.rs`.
+
+use labsim::decision::{Kept, Kind, Name};
+use labsim::rand::Stream;
+use labsim::shrink::RunFile;
+use tests::harness::{ELECTION_TIME, Lab, Setup};
+use tests::run::{Effort, Job, Mode, Pool, RunResult, Saved, Setting, Shrinker, run_once};
+use tests::suites::{self, LabTest};
+
+fn run(test: &'static LabTest, seed: u64, kept: Kept) -> RunResult {
+    Shrinker::begin(&mut Pool::new(&Setting::of(0)), Job { test, seed }, kept, Effort::REPORT).unwrap().first
+}
+
+fn only(names: impl IntoIterator<Item = Name>) -> Kept {
+    Kept { names: names.into_iter().collect(), ..Kept::default() }
+}
+
+fn test(setup: Setup, body: fn(&Lab)) -> &'static LabTest {
+    Box::leak(Box::new(LabTest { name: "planted_2a", setup, body, ..*suites::find("reelection_2a").unwrap() }))
+}
+
+fn smallest(test: &'static LabTest) -> Saved {
+    let setting = Setting::of(0);
+    let pool = &mut Pool::new(&setting);
+    let shrinker = Shrinker::begin(pool, Job { test, seed: 1 }, Kept::all(), Effort::REPORT).unwrap();
+    shrinker.finish("planted.run").unwrap().result.saved.unwrap()
+}
+
+fn texts(saved: &Saved) -> Vec<&str> {
+    saved.file.story.iter().map(|decision| &*decision.text).collect()
+}
+
+/// Otherwise a smaller run could fail for no mistake, and stay red after the fix.
+#[test]
+fn the_solution_passes_whichever_decisions_are_left_out() {
+    let of_service =
+        ["adversary_3a", "one_partition_3a", "snapshot_rpc_3b", "snapshot_unreliable_recover_concurrent_partition_3b"];
+    let is_short = |test: &&LabTest| {
+        test.part.name < "3" && !test.name.starts_with("reliable_churn") || of_service.contains(&test.name)
+    };
+    for (seed, test) in (0..).zip(suites::all().filter(is_short)) {
+        let all = run(test, seed, Kept::all());
+        let listed = run(test, seed, only(all.taken.names.clone()));
+        assert_eq!([all.hash, listed.hash], [run_once(test, seed, Mode::Simulated).hash; 2], "{}", test.name);
+        let mut dice = Stream::new(seed, "kept", 0, 0);
+        for share in [0.0, 0.4, 0.8] {
+            let kept = only(all.taken.names.iter().copied().filter(|_| dice.chance(share)));
+            assert_eq!(run(test, seed, kept).broken, None, "{} with {share}", test.name);
+        }
+    }
+}
+
+#[test]
+fn a_script_keeps_the_fault_that_its_expectation_needs() {
+    // Both are wrong: the leader does not know that it is cut off. Without the cut they would fail too.
+    fn has_stepped_down(lab: &Lab) -> bool {
+        let leader = lab.check_one_leader();
+        lab.disconnect(leader);
+        !lab.status(leader).unwrap().1
+    }
+    for body in [
+        |lab: &Lab| lab.expect(has_stepped_down(lab), "Leaders.1", String::new),
+        |lab: &Lab| assert!(has_stepped_down(lab)),
+    ] {
+        let saved = smallest(test(Setup::reliable(3), body));
+        assert!(matches!(texts(&saved)[..], [cut] if cut.ends_with(" is cut off")), "{}", saved.file);
+        assert_eq!(saved.file.neighbour, None);
+    }
+}
+
+/// Writes the page that the tests in the browser open.
+#[test]
+fn a_flexible_test_loses_its_rounds_and_servers() {
+    let planted = test(Setup::reliable(7).flexible(3), |lab| {
+        lab.run_for(ELECTION_TIME);
+        for round in lab.rounds(40) {
+            let mut alone = Stream::new(1, "harness", 0, 0);
+            alone.seek(round.into());
+            assert_eq!(lab.below(1000), alone.below(1000), "a round keeps its draws");
+            lab.crash(0);
+            lab.crash(1);
+            lab.expect(round != 30 || lab.is_up(1), "Persistent", String::new);
+            (0..2).for_each(|server| lab.restart(server));
+        }
+    });
+    let saved = smallest(planted);
+    assert_eq!(texts(&saved), ["the test plays round 30", "S1 crashes"]);
+    let (result, record) = saved.run(planted);
+    assert_eq!(result.servers, 3);
+    let mut page = std::fs::File::create(super::page::red("smaller.html")).unwrap();
+    tests::report::write_page(&result, &record, &mut page).unwrap();
+}
+
+#[test]
+fn a_call_that_is_kept_alone_comes_at_its_time() {
+    let test = suites::find("snapshot_unreliable_3b").unwrap();
+    let names = run(test, 1, Kept::all()).taken.names;
+    let call = *names.iter().filter(|name| name.kind() == Kind::Operation).nth(100).unwrap();
+    let [among_all, alone] = [Kind::all().collect(), [Kind::Scenario, Kind::Size, Kind::Pause].into()].map(|kinds| {
+        let file = RunFile { seed: 1, kept: Kept { kinds, ..only([call]) }, ..RunFile::default() };
+        Saved { path: String::new(), file }.run(test).0.taken.story.remove(0)
+    });
+    assert_eq!(among_all.text, alone.text);
+    assert!(alone.at.as_secs() > 0 && among_all.at.abs_diff(alone.at).as_millis() < 60, "{among_all:?} {alone:?}");
+}
