@@ -129,7 +129,7 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     student.lab(
         &format!("shrink {RED} -o 1.run --jobs 1"),
         10,
-        &["each line is needed", "is released", "links are repaired"],
+        &["each line is needed", "is released", "links are repaired", "counts it in term"],
     );
     student.lab(&format!("shrink {RED} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
     assert_eq!(student.read("1.run"), student.read("3.run"));

@@ -2,13 +2,18 @@
 //!
 //! Boundary: as `mod.rs`.
 
+use labsim::record::Event;
+
 use super::{Fact, Failed, Field, Story, step};
 use crate::events::node_of;
 
 /// An answer from an earlier term is counted in a later one.
 pub(super) fn stale(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let answer = failed.last(server, |event| event.kind == "deliver" && event.text_of("leg") == Some("reply"))?;
+    let is_answer = |event: &Event| event.kind == "deliver" && event.text_of("leg") == Some("reply");
+    // Several may arrive at once: it is that of the thread which broke the rule, if that has made a call.
+    let own = failed.last(server, |event| is_answer(event) && event.thread == failed.end.thread);
+    let answer = own.or_else(|| failed.last(server, is_answer))?;
     let (call, peer) = (answer.number_of("call")?, answer.number_of("from")?);
     let asked = failed.before.iter().find(|event| {
         event.kind == "send"

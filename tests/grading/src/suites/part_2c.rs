@@ -20,7 +20,7 @@ const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).fl
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2C, "persist1_2c", 2, Setup::reliable(3).flexible(3), persist1)
+    test(PART_2C, "persist1_2c", 2, Setup::reliable(3), persist1)
         .shows("committed commands survive crashes of one server and of all"),
     test(PART_2C, "persist2_2c", 2, Setup::reliable(5).flexible(5), persist2)
         .shows("the log survives while the majority that is up changes")
