@@ -107,6 +107,7 @@
 //! | [`channel`], [`select!`] | crossbeam-channel | the seed picks one of the ready operations |
 //! | [`time`] | std | virtual: it moves by steps, and jumps when no thread can run |
 //! | [`rand`](mod@rand) | | streams by name, all from the seed |
+//! | [`decision`], [`shrink`] | proptest | the fewest preemptions and faults that a failure needs |
 //! | [`node`] | | machines that crash, restart and pause, and clocks that go wrong |
 //! | [`disk`] | | files that survive a crash, if synced |
 //! | [`links`] | | cuts, loss and delay between two nodes, as data |

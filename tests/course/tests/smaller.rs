@@ -8,7 +8,6 @@ use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
 use course::bank::{self, Assertions, Workshop};
-use course::starter::{collect, write_over};
 use tests::harness::{Lab, Setup};
 use tests::suites::{LabTest, PART_2A};
 
@@ -28,6 +27,7 @@ impl Student {
     fn new() -> Self {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(std::thread::current().name().unwrap());
         let _ = fs::remove_dir_all(&folder);
+        fs::create_dir_all(folder.join("raft/runs")).unwrap();
         Self { folder, program: PathBuf::new() }.fixed()
     }
 
@@ -44,8 +44,9 @@ impl Student {
     }
 
     fn with(self, program: &Path, tree: &Path) -> Self {
-        let sources = collect(tree, ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"]);
-        write_over(&sources.unwrap(), &self.folder).unwrap();
+        for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"] {
+            copy(&tree.join(name), &self.folder.join(name));
+        }
         Self { program: program.to_owned(), ..self }
     }
 
@@ -65,8 +66,17 @@ impl Student {
     }
 
     fn write(&self, path: &str, text: &str) {
-        write_over(&[(path.into(), text.into())].into(), &self.folder).unwrap();
+        fs::write(self.folder.join(path), text).unwrap();
     }
+}
+
+fn copy(from: &Path, to: &Path) {
+    let Ok(entries) = fs::read_dir(from) else { return fs::copy(from, to).map(drop).unwrap() };
+    fs::create_dir_all(to).unwrap();
+    entries
+        .flatten()
+        .filter(|entry| entry.file_name() != "target")
+        .for_each(|entry| copy(&entry.path(), &to.join(entry.file_name())));
 }
 
 /// What a command prints, which must exit with this code and print these parts.
@@ -129,7 +139,7 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     student.lab(
         &format!("shrink {RED} -o 1.run --jobs 1"),
         10,
-        &["each line is needed", "is released", "links are repaired", "counts it in term"],
+        &["each line is needed", "is released", "links are repaired", "has counted it in term"],
     );
     student.lab(&format!("shrink {RED} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
     assert_eq!(student.read("1.run"), student.read("3.run"));

@@ -4,16 +4,18 @@
 
 use labsim::record::Event;
 
-use super::{Fact, Failed, Field, Story, step};
+use super::{Fact, Failed, Field, Story, named, step};
 use crate::events::node_of;
 
 /// An answer from an earlier term is counted in a later one.
 pub(super) fn stale(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
     let is_answer = |event: &Event| event.kind == "deliver" && event.text_of("leg") == Some("reply");
-    // Several may arrive at once: it is that of the thread which broke the rule, if that has made a call.
-    let own = failed.last(server, |event| is_answer(event) && event.thread == failed.end.thread);
-    let answer = own.or_else(|| failed.last(server, is_answer))?;
+    // A wrong match index may be noticed only after further answers.
+    let (named, now) = (named(&failed.broken.message, "match index for "), failed.life(server, failed.end)?.term);
+    let is_old = |event: &Event| event.number_of("from") == named && event.number_of("term") < Some(now);
+    let answer =
+        failed.last(server, |event| is_answer(event) && is_old(event)).or_else(|| failed.last(server, is_answer))?;
     let (call, peer) = (answer.number_of("call")?, answer.number_of("from")?);
     let asked = failed.before.iter().find(|event| {
         event.kind == "send"
@@ -21,7 +23,7 @@ pub(super) fn stale(failed: &Failed<'_>) -> Option<Story> {
             && event.number_of("call") == Some(call)
             && node_of(event) == Some(server)
     })?;
-    let (then, now) = (asked.number_of("term")?, failed.life(server, failed.end)?.term);
+    let then = asked.number_of("term")?;
     if then >= now {
         return None;
     }
@@ -41,7 +43,8 @@ pub(super) fn stale(failed: &Failed<'_>) -> Option<Story> {
         Some(step(role, format!("S{server} {what} term {now}")))
     }));
     steps.push(step(answer, format!("S{peer}'s answer arrives")));
-    steps.push(failed.last_step(format!("S{server} counts it in term {now}")));
+    let counts = if failed.end.at.saturating_sub(answer.at).as_millis() > 50 { "has counted" } else { "counts" };
+    steps.push(failed.last_step(format!("S{server} {counts} it in term {now}")));
     let fact = |event: u64, text| Fact { event, server, field: Field::Role, index: None, text };
     Some(Story {
         headline: format!("S{server} counts an answer of term {then} in term {now}"),

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::chosen::{Chosen, Named};
 use super::{exit_code, print, processors, progress_bar};
-use crate::report;
+use crate::report::{self, seconds};
 use crate::run::{Effort, Pool, Setting, Shrinker, Smaller, has_ended, interrupted, note_signals, sources};
 use grading::suites::Registry;
 
@@ -76,7 +76,7 @@ impl Shrink {
         let bar = progress_bar(self.steps);
         let watcher = |spent: u64, best: &Tried| {
             bar.set_position(spent.min(self.steps));
-            bar.set_message(format!("{}, {:.3}s", best.taken, best.elapsed.as_secs_f64()));
+            bar.set_message(format!("{}, {}", best.taken, seconds(best.elapsed)));
         };
         let smaller = shrinker.watched(&watcher).finish(&name);
         bar.finish_and_clear();
@@ -107,12 +107,12 @@ impl Shrink {
             ),
         };
         format!(
-            "{}before: {}, in {:.3}s\nafter:  {}, in {:.3}s\n{trials} runs were tried; {end}\nits report: cargo lab run {name}\n",
+            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {name}\n",
             if file.story.len() <= LINES_PRINTED { format!("{file}\n") } else { String::new() },
             result.taken_by_whole,
-            result.whole.unwrap_or_default().as_secs_f64(),
+            seconds(result.whole.unwrap_or_default()),
             result.taken,
-            result.elapsed.as_secs_f64(),
+            seconds(result.elapsed),
         )
     }
 }

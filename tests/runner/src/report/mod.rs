@@ -18,5 +18,6 @@ pub use self::line::{RunLine, Verdict, micros};
 pub(crate) use self::recorded::write_page_of_error;
 pub use self::recorded::{file_of, keep_page, page_of, write_page, write_page_of, write_record};
 pub use self::small::passed;
+pub(crate) use self::text::seconds;
 pub use self::text::{announce, failure, to_stderr};
 pub use self::told::{Told, are_alike, notices, way_to_fail};

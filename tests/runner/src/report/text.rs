@@ -312,7 +312,7 @@ fn printed(output: &Output) -> Vec<String> {
 }
 
 /// Seconds with three decimals.
-pub(super) fn seconds(duration: Duration) -> String {
+pub(crate) fn seconds(duration: Duration) -> String {
     let millis = duration.as_millis();
     format!("{}.{:03}s", millis / 1000, millis % 1000)
 }

@@ -12,6 +12,7 @@ use super::once::record_trial;
 use super::result::RunResult;
 use super::sources::root;
 use super::sweep::Job;
+use crate::report::seconds;
 use grading::story::{between_faults, first_effect, stepped};
 use grading::suites::{LabTest, Registry};
 
@@ -108,7 +109,7 @@ impl Saved {
         let green = self.neighbour().map(|neighbour| neighbour.run(test)).filter(|(run, _)| run.broken.is_none());
         let breaks = result.broken.as_ref().map(|broken| {
             let headline = result.story.as_ref().map_or("", |story| &story.headline);
-            format!("{} at {:.3}s: {headline}", broken.rule.unwrap_or(broken.kind.name()), result.elapsed.as_secs_f64())
+            format!("{} at {}: {headline}", broken.rule.unwrap_or(broken.kind.name()), seconds(result.elapsed))
         });
         let file = RunFile {
             breaks: breaks.unwrap_or_default(),
