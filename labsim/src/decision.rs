@@ -59,6 +59,12 @@ pub fn recall(now: Name, least: u64) -> Option<Name> {
     recalled.flatten().unwrap_or(Some(now))
 }
 
+/// True if this run keeps all decisions of a kind, as that of a plain seed does.
+pub fn keeps_all(kind: Kind) -> bool {
+    dispatch::with_world(|world| world.decisions.get().is_some_and(|decisions| !decisions.kept.kinds.contains(&kind)))
+        != Some(true)
+}
+
 /// True if this run has a [`Decider`].
 #[inline]
 pub fn may_calm() -> bool {

@@ -87,7 +87,7 @@ pub fn send(from: Node, to: Node) -> Fate {
     send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
 }
 
-/// As [`send`], for a message that a [decision](crate::decision) calls `what`. Without `may_double`, it has no copy.
+/// As [`send`], for a message that a [decision] calls `what`. Without `may_double`, it has no copy.
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();

@@ -17,7 +17,7 @@
 //! | `thread`, `thread_end` | `name` | a thread takes its first step; it has returned |
 //! | `timer` | `waited_us`, `place` | a thread of a node goes on because its time was up |
 //! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us`, if it was woken | a thread begins to wait for a lock |
-//! | `preempt` | `place` | a thread lost the processor where it could have gone on |
+//! | `preempt` | `place`; `time_slice`, if that was over | a thread lost the processor where it could have gone on |
 //! | `decision` | `name`, `text` | a run takes a [decision](crate::decision) that it keeps by name |
 //! | `write` | `file`, `before`, `after` | a file was written, lengths in bytes |
 //! | `sync` | `version`, `files` | the written files are durable; see [`disk::version_of`](crate::disk::version_of) |

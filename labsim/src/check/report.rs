@@ -33,11 +33,16 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
     if let Some((path, file, all)) = small.and_then(|(file, all)| Some((write(&file)?, file, all))) {
         println!("-- seed {seed} fails; what its smallest run prints follows --");
         let (small, taken) = traced(program, &file.kept);
-        let _ = write!(text, "made smaller, from {all} to {}", story(&file, &small, &taken));
+        text += &if all.counts == taken.counts {
+            "no smaller run was found; it has ".to_owned()
+        } else {
+            format!("made smaller, from {all} to ")
+        };
+        text += &story(&file, &small, &taken);
         if let Some(own) =
             small.result.as_ref().err().filter(|own| (&own.message, &own.thread) != (&failure.message, &failure.thread))
         {
-            let _ = writeln!(text, "there it is `{}` that fails: {}", own.thread, own.message);
+            let _ = writeln!(text, "the small run fails in `{}`: {}", own.thread, own.message);
         }
         let whole = command(&format!("LAB_SHRINK=0 LAB_SEED={seed}"));
         return text + &format!("the last turns:\n{}the whole run: {whole}\n{}", turns(&small), again(&path));
@@ -106,7 +111,7 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
         let _ = writeln!(text, "  .. its file has {hidden} earlier ones");
     }
     taken.story[hidden..].iter().for_each(|decision| _ = writeln!(text, "  {}", line(decision)));
-    if let Some(decision) = file.neighbour_of(outcome.hash) {
+    if let Some(decision) = file.neighbour_of(outcome.hash, &taken.story) {
         let _ = writeln!(text, "it passes without this: {}", line(decision));
     }
     text
@@ -186,6 +191,9 @@ fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
             event("preempt").and_then(|event| event.text_of("place")),
             trace.steps[at + 1..].iter().find(is_own),
         ) {
+            (Some(place), _) if event("preempt").is_some_and(|event| event.field("time_slice").is_some()) => {
+                format!(", until its time slice ends at {place}")
+            }
             (Some(place), _) => format!(", and is preempted at {place}"),
             (None, Some(next)) => format!(", and waits at {}", next.place),
             (None, None) if event("thread_end").is_some() => ", and ends".to_owned(),

@@ -5,6 +5,7 @@
 //! test: persist1_2c
 //! seed: 17
 //! breaks: Persistent
+//! decisions: 1
 //! passes without: fault 0 1
 //!
 //!   0.310254  S1 crashes  [fault 0 1]
@@ -54,6 +55,8 @@ pub struct RunFile {
     pub kept: Kept,
     /// Its decisions in words.
     pub story: Vec<Decision>,
+    /// How many decisions were removed from the file since it was written.
+    pub removed: usize,
     /// What came of them, and when. These are written as comments between the decisions, and are not read.
     pub comments: Vec<(Duration, String)>,
 }
@@ -101,20 +104,23 @@ impl RunFile {
             .inspect_err(|_| _ = fs::remove_file(&new))
     }
 
-    /// The decision without which a run with this hash passes, if that is known.
-    pub fn neighbour_of(&self, hash: u64) -> Option<&Decision> {
-        self.story.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
+    /// The decision without which a run with this hash and the story `now` passes, if that is known.
+    pub fn neighbour_of<'a>(&self, hash: u64, now: &'a [Decision]) -> Option<&'a Decision> {
+        now.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
     }
 
-    /// The first line of its story that is not true of a run with the story `now`, in words.
+    /// The first line of its story that is not true of a run with the story `now`, in words. None if the user has
+    /// removed a decision, which changes what follows on purpose.
     pub fn misfit(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
-        self.story.iter().find_map(|then| match by_name.get_mut(&then.name).and_then(Vec::pop) {
-            None => Some(format!("\"{}\" does not happen any more", then.text)),
-            // At the very same moment it is the same step, though its source line may have moved.
-            Some(now) if now.text == then.text || now.at == then.at => None,
-            Some(now) => Some(format!("\"{}\" has become \"{}\"", then.text, now.text)),
+        self.story.iter().filter(|_| self.removed == 0).find_map(|then| {
+            match by_name.get_mut(&then.name).and_then(Vec::pop) {
+                None => Some(format!("\"{}\" does not happen any more", then.text)),
+                // At the very same moment it is the same step, though its source line may have moved.
+                Some(now) if now.text == then.text || now.at == then.at => None,
+                Some(now) => Some(format!("\"{}\" has become \"{}\"", then.text, now.text)),
+            }
         })
     }
 
@@ -123,6 +129,7 @@ impl RunFile {
         match key {
             "test" => value.clone_into(&mut self.test),
             "seed" => self.seed = number()?,
+            "decisions" => self.removed = usize::try_from(number()?).unwrap_or(usize::MAX),
             "variant" => self.kept.variant = number()?,
             "breaks" => value.clone_into(&mut self.breaks),
             "hash" => self.hash = u64::from_str_radix(value, 16).map_err(|_| "`hash:` needs a hexadecimal number")?,
@@ -146,6 +153,7 @@ impl fmt::Display for RunFile {
             writeln!(f, "variant: {}", self.kept.variant)?;
         }
         writeln!(f, "hash: {:016x}\nbreaks: {}", self.hash, line(&self.breaks))?;
+        writeln!(f, "decisions: {}", self.story.len() + self.removed)?;
         if let Some(name) = self.neighbour {
             writeln!(f, "passes without: {name}")?;
         }
@@ -201,6 +209,7 @@ impl FromStr for RunFile {
         if let Some(key) = ["test", "seed"].iter().find(|key| !keys.contains(key)) {
             return Err(format!("at its end: a line `{key}: ..` is missing"));
         }
+        file.removed = file.removed.saturating_sub(file.story.len());
         file.kept.names = file.story.iter().map(|decision| decision.name).collect();
         Ok(file)
     }

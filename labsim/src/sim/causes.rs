@@ -120,8 +120,10 @@ impl Core {
     }
 
     #[cold]
-    pub(super) fn record_preemption(&self, place: CallSite) {
-        self.emit(Class::Detail, "preempt", Causes::Aside, vec![("place", self.recorded_place(place))]);
+    pub(super) fn record_preemption(&self, by_time_slice: bool, place: CallSite) {
+        let mut fields = vec![("place", self.recorded_place(place))];
+        fields.extend(by_time_slice.then_some(("time_slice", true.into())));
+        self.emit(Class::Detail, "preempt", Causes::Aside, fields);
     }
 
     fn is_quiet(&self) -> bool {

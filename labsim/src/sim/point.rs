@@ -106,7 +106,7 @@ impl Core {
         }
         let behind = self.schedule.borrow().ready.after_time_slice(self.now.get() - self.turn_began.get());
         if let Some(rank) = behind {
-            self.preempt(rank, place);
+            self.preempt(rank, true, place);
         }
     }
 
@@ -131,15 +131,15 @@ impl Core {
         drop(schedule);
         let text = || format!("is preempted at {place}{}", if with_lock { ", with the lock held" } else { "" });
         if self.decide_for_thread(Kind::Preemption, with_lock, text) {
-            self.preempt(rank, place);
+            self.preempt(rank, false, place);
         }
     }
 
     #[inline]
-    fn preempt(&self, rank: u64, place: CallSite) {
+    fn preempt(&self, rank: u64, by_time_slice: bool, place: CallSite) {
         self.queue_up_with(&mut self.schedule.borrow_mut(), rank, place);
         if self.config.record {
-            self.record_preemption(place);
+            self.record_preemption(by_time_slice, place);
         }
         self.suspend();
     }
@@ -167,7 +167,7 @@ impl Core {
             self.world.remark(format!("`{name}` was delayed by {millis} ms at {place}, {OF_A_DELAY}"));
         }
         if self.config.record {
-            self.record_preemption(place);
+            self.record_preemption(false, place);
         }
         self.sleep_in_world(delay, place);
     }

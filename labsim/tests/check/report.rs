@@ -77,3 +77,16 @@ fn a_report_has_the_smallest_run_and_its_file_repeats_that() {
     assert_says(printed(test, "LAB_RUN", path), "no longer fits the program");
     assert_says(printed(test, "LAB_RUN", "nowhere.run"), "LAB_RUN: nowhere.run cannot be read");
 }
+
+#[test]
+fn the_end_of_a_time_slice_is_not_called_a_preemption() {
+    if std::env::var_os("INNER").is_some() {
+        return labsim::check(|| {
+            let lock = Mutex::new(());
+            thread::scope(|scope| (0..2).for_each(|_| drop(scope.spawn(|| (0..3000).for_each(|_| drop(lock.lock()))))));
+            panic!("always");
+        });
+    }
+    let text = printed("report::the_end_of_a_time_slice_is_not_called_a_preemption", "LAB_SEED", "");
+    assert!(text.contains("until its time slice ends at ") && !text.contains("is preempted"), "{text}");
+}

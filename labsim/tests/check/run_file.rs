@@ -21,7 +21,7 @@ breaks: StaleReply at 1.088s: it is wrong
 passes without: fault 4a0 1
 difference: the runs part
 all: delay late-start
-
+decisions: 1
    0.284575  S1 crashes [é]: now  [fault 4a0 1]
 #  0.300000    S1 starts again
 ";
@@ -31,7 +31,14 @@ fn version_1_is_read_as_any_editor_saves_it() {
     let expected: RunFile = VERSION_1.parse().unwrap();
     let name = Name(Kind::Fault, 0x4a0, 1);
     assert_eq!(expected.kept, Kept { kinds: [Kind::Delay, Kind::LateStart].into(), names: [name].into(), variant: 4 });
-    assert_eq!((expected.seed, expected.neighbour_of(255).unwrap().name, expected.neighbour_of(0)), (17, name, None));
+    assert_eq!(
+        (
+            expected.seed,
+            expected.neighbour_of(255, &expected.story).unwrap().name,
+            expected.neighbour_of(0, &expected.story)
+        ),
+        (17, name, None)
+    );
     let file = tempfile::NamedTempFile::new().unwrap();
     for (mark, end) in [("", "\n"), ("\u{feff}", " \r\n"), ("# mine\r", "\r")] {
         let text = mark.to_owned() + &VERSION_1.replace('\n', end);

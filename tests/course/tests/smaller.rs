@@ -98,6 +98,7 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
         "faults and no preemption; the whole run has ",
         "it passes without this, at ",
         " are held back\n",
+        "links are repaired",
         "--only 3 --seeds 200",
     ];
     let report = student.lab(&format!("run {RED}"), 10, &parts);
@@ -116,13 +117,13 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
         student.lab(&words, 10, &[broken, "it passes without this"]);
     }
     assert!(student.read("a.html").contains(&format!("cargo lab replay {file}")));
-    student.lab(&format!("why {file} --server 0 --field role"), 10, &["follower -> candidate"]);
+    student.lab(&format!("why {file} --server S0 --field role"), 10, &["follower -> candidate"]);
     let whole = student.lab(&format!("run {RED} --no-shrink"), 10, &[&format!("again: cargo lab run {RED}\n")]);
     assert!(!whole.contains(broken) && !whole.contains("smaller"), "{whole}");
 
     student.lab(&format!("diff {file} a.ndjson"), 0, &["they have the same events"]);
     student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {RED} fails with StaleReply")]);
-    student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "does differently:\n  A: "]);
+    student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "does next:\n  A: "]);
 }
 
 #[test]
@@ -144,10 +145,16 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     student.lab(&format!("shrink {RED} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
     assert_eq!(student.read("1.run"), student.read("3.run"));
     student.lab(&format!("shrink {RED} -o 0.run --steps 0"), 10, &["the budget is spent"]);
-    student.lab("shrink 0.run -o 0.run", 10, &["each line is needed"]);
+    student.lab("shrink 0.run -o 0.run", 10, &["each line is needed", "is now in 0.old1"]);
+    student.lab("run 0.old1", 10, &["243 faults"]);
+    student.lab(&format!("shrink {RED} -o raft/runs/mine"), 2, &["ends in .run"]);
+    let story = student.read("1.run");
+    let needed = format!("[{}]", story.lines().find_map(|line| line.strip_prefix("passes without: ")).unwrap());
+    student.write("less.run", &Vec::from_iter(story.lines().filter(|line| !line.ends_with(&needed))).join("\n"));
+    student.lab("run less.run", 0, &["passed less.run, without 1 of the decisions"]);
     student.lab(&format!("shrink {RED} -o raft/src/lib.rs"), 2, &["is no run"]);
     student.lab("replay 1.run --ndjson 1.run", 2, &["would replace"]);
-    student.lab("shrink reelection --seed 1", 2, &["this run passes"]);
+    student.lab("shrink reelection --seed 1", 2, &["this run does not fail"]);
     student.lab("run 1.run --seed 1", 2, &["name files alone"]);
 }
 
@@ -178,6 +185,7 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     assert!(student.lab(sweep, 10, &["a saved run fails: cargo lab run raft/runs/stale.run"]).starts_with("FAILED"));
     let json = student.lab(&format!("{sweep} --json"), 10, &["\"failed\":0"]);
     assert_eq!(json.lines().filter(|line| line.starts_with('{')).count() + 1, points, "it is in no grade");
+    student.lab("run --failed", 10, &["a saved run fails"]);
     student.lab("run reelection --seeds 2", 0, &[]);
 
     let student = student.fixed();

@@ -105,3 +105,11 @@ fn a_call_that_is_kept_alone_comes_at_its_time() {
     assert_eq!(among_all.text, alone.text);
     assert!(alone.at.as_secs() > 0 && among_all.at.abs_diff(alone.at).as_millis() < 60, "{among_all:?} {alone:?}");
 }
+
+#[test]
+fn a_client_of_a_calm_cluster_keeps_a_usual_pace() {
+    let kinds = [Kind::Size, Kind::Operation].into();
+    let round = Kept { kinds, ..only([Name(Kind::Scenario, 0, 0), Name(Kind::Pause, 0x100, 3)]) };
+    let calls = run(suites::find("basic_3a").unwrap(), 1, round).taken.counts[&Kind::Operation];
+    assert!((100..130).contains(&calls), "{calls} calls in 625 ms");
+}

@@ -1,6 +1,6 @@
 //! What a smaller run may leave out of a test: faults, rounds, commands and pauses.
 //!
-//! Every crash and every cut is a [decision](labsim::decision). But most tests are scripts whose expectations need their
+//! Every crash and every cut is a [decision]. But most tests are scripts whose expectations need their
 //! faults: "there is no leader now" is wrong if the cut before it is left out. So once a fault is calmed, the test's
 //! own verdicts are *excused*: they end the run, and do not fail it. The watchers' verdicts always count, and so do all of
 //! a test whose setup is [flexible](super::Setup::flexible).
@@ -118,6 +118,8 @@ pub(crate) struct Timetable {
 impl Timetable {
     /// An index is the number of a call times this, plus its time in milliseconds.
     const CALL: u64 = 1_000_000;
+    /// About the time of a quick call.
+    const PACE_MS: u64 = 5;
 
     /// That of the client with this number in this round, from now on.
     pub(crate) fn new(round: u32, client: u64) -> Self {
@@ -133,8 +135,10 @@ impl Timetable {
     pub(crate) fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
         let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
         self.count += 1;
-        let name @ Name(_, _, index) =
-            decision::recall(Name(Kind::Operation, self.owner, least + now.as_millis() as u64), least)?;
+        // Only the late starts of threads slow a client down. Without them it would fill the memory with its log.
+        let pace_ms = if decision::keeps_all(Kind::LateStart) { 0 } else { Self::PACE_MS };
+        let due_ms = (now.as_millis() as u64).max(self.count * pace_ms);
+        let name @ Name(_, _, index) = decision::recall(Name(Kind::Operation, self.owner, least + due_ms), least)?;
         if index - least >= Self::CALL {
             // No client makes more calls than that; a file may name any.
             return (self.count < Self::CALL).then_some(false);

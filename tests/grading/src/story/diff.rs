@@ -48,7 +48,7 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     Some(match first_change(runs) {
         Some(change) if change == first => text,
         Some(change) => {
-            text + "the first thing that a server or a client does differently:\n" + &lines(change, "nothing more")
+            text + "what the first server or client that goes another way does next:\n" + &lines(change, "nothing more")
         }
         None => text + "each server does the same things in both, as long as both last\n",
     })
@@ -60,7 +60,11 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
         [Some(own), other] if other.is_none_or(|other| own.at <= other.at) => ("with", failed, own),
         [_, other] => ("without", passed, other?),
     };
-    let what = if is_end(event) { "the rule is broken".to_owned() } else { sentence(record, event) };
+    let what = if is_end(event) {
+        "the rule is broken".to_owned()
+    } else {
+        sentence(record, event).replacen("The ", "the ", 1)
+    };
     Some(format!("the runs part at {}s: only {run} it, {what}", seconds(event.at)))
 }
 

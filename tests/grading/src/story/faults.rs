@@ -51,6 +51,16 @@ pub(super) fn last_faults(record: &Record, events: &[Event], servers: usize) -> 
 
 /// What a list of the faults of a run does not say: the repairs, the leaders, and the steps of its story.
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
+    let is_step = |event: &Event| story.steps.iter().any(|step| step.event == event.number);
+    let is_leader = |event: &&Event| event.kind == "role" && event.text_of("role") == Some("leader") && !is_step(event);
+    let leaders = record.events.iter().filter(is_leader).filter_map(|event| Some((event.at, sentence(event)?)));
+    let is_said = |event: &Event| matches!(event.kind, "crash" | "restart" | "cut" | "heal" | "link");
+    let steps = story.steps.iter().filter(|step| !record.event(step.event).is_some_and(is_said));
+    repairs(record, servers).into_iter().chain(leaders).chain(steps.map(|step| (step.at, step.text.clone()))).collect()
+}
+
+/// The ends of faults: restarts, and links that carry messages again.
+pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
     let (mut fold, mut held) = (Fold::new(servers), BTreeSet::new());
     let mut lines: Vec<(Duration, String)> = Vec::new();
     // Links that change at one moment are one repair, if it leaves some link less cut.
@@ -62,13 +72,11 @@ pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Du
                 fold.step(event);
             }
             let text = match (event.kind, link) {
-                _ if story.steps.iter().any(|step| step.event == event.number) => None,
                 ("link", Some(link)) if is(event, "held") => held.replace(link).and(None),
                 ("link", Some(link)) => {
                     held.take(&link).map(|(from, _)| format!("what was held back of S{from} is released"))
                 }
                 ("restart", _) => sentence(event),
-                ("role", _) if event.text_of("role") == Some("leader") => sentence(event),
                 _ => None,
             };
             lines.extend(text.map(|text| (event.at, text)));
@@ -78,7 +86,6 @@ pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Du
         }
     }
     lines.dedup_by(|next, one| one.1 == next.1 && next.0 < one.0 + TOGETHER);
-    lines.extend(story.steps.iter().map(|step| (step.at, step.text.clone())));
     lines
 }
 

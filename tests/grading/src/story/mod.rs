@@ -68,7 +68,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::diff::{diff, first_effect};
 use self::failed::Failed;
-pub use self::faults::between_faults;
+pub use self::faults::{between_faults, repairs};
 use self::stepped as step;
 use crate::check::{Broken, Kind, often, says};
 use crate::events::words::{seconds, source_line};

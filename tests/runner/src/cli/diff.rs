@@ -37,12 +37,14 @@ struct Side {
     /// Its name, and how it ends.
     title: String,
     record: Record,
+    /// Its file ends before its run did.
+    is_cut: bool,
 }
 
 impl Diff {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let side = |word, test| Side::named(word, test, registry);
-        let [a, b] = match &self.words[..] {
+        let [mut a, mut b] = match &self.words[..] {
             [file] => with_neighbour(file, registry)?,
             [a, b] if parse_seed(a).is_ok() => {
                 let b = side(b, None)?;
@@ -53,9 +55,16 @@ impl Diff {
                 let b = side(b, Some(a.test.clone()))?;
                 [a, b]
             }
-            [test, a, b] if !Path::new(test).is_file() => [side(a, Some(test.clone()))?, side(b, Some(test.clone()))?],
+            [test, a, b] if parse_seed(a).is_ok() || parse_seed(b).is_ok() => {
+                [side(a, Some(test.clone()))?, side(b, Some(test.clone()))?]
+            }
             _ => return Err(USAGE.to_owned()),
         };
+        if let Some(known) = [&a, &b].into_iter().filter(|side| side.is_cut).map(|side| side.record.events.len()).min()
+        {
+            a.record.events.truncate(known);
+            b.record.events.truncate(known);
+        }
         if a.record.dropped + b.record.dropped > 0 {
             eprintln!(
                 "note: a record has no room for all of so long a run; early on, only elections and answers are compared"
@@ -77,8 +86,10 @@ fn with_neighbour(file: &str, registry: &Registry) -> Result<[Side; 2], String> 
         return Err(USAGE.to_owned());
     }
     let own = Named { what: file.to_owned(), seed: None, only: None }.choose(registry)?;
-    let found =
-        own.saved.as_ref().and_then(|saved| Some((saved.neighbour()?, saved.file.neighbour_of(saved.file.hash)?)));
+    let found = own
+        .saved
+        .as_ref()
+        .and_then(|saved| Some((saved.neighbour()?, saved.file.neighbour_of(saved.file.hash, &saved.file.story)?)));
     let (neighbour, decision) =
         found.ok_or_else(|| format!("{file} has no decision without which it passes; {USAGE}"))?;
     let without = format!(" without \"{}\"", decision.text);
@@ -105,7 +116,12 @@ impl Side {
             eprintln!("note: {word} is compared up to {why}");
         }
         let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
-        Ok(Self { test, title: title(word, recorded.broken().as_ref()), record: recorded.record })
+        Ok(Self {
+            test,
+            title: title(word, recorded.broken().as_ref()),
+            is_cut: recorded.ends_at.is_some(),
+            record: recorded.record,
+        })
     }
 
     fn made(run: &Chosen, remark: &str) -> Result<Self, String> {
@@ -113,7 +129,12 @@ impl Side {
         let name = result.arguments();
         let record = record
             .ok_or_else(|| format!("{name} does not end by itself, so it has no record; see `cargo lab run {name}`"))?;
-        Ok(Self { test: result.test.name.to_owned(), title: title(&(name + remark), result.broken.as_ref()), record })
+        let title = if result.has_no_verdict() {
+            format!("{name}{remark} has no verdict")
+        } else {
+            title(&(name + remark), result.broken.as_ref())
+        };
+        Ok(Self { test: result.test.name.to_owned(), title, record, is_cut: false })
     }
 }
 

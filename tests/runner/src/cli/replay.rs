@@ -100,8 +100,8 @@ pub(super) fn show(page: &Path) {
 pub(super) struct Why {
     #[command(flatten)]
     run: Named,
-    /// The server, from 0 on
-    #[arg(long)]
+    /// The server, as 0 or S0
+    #[arg(long, value_parser = |word: &str| word.trim_start_matches(['S', 's']).parse::<usize>())]
     server: usize,
     /// term, role, vote, log, snapshot, commit, applied, saved, match or timer
     #[arg(long)]

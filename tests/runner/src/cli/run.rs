@@ -92,7 +92,12 @@ impl Run {
             self.rest(word, registry)?
         } else if let Some(word) = &self.failed {
             let asked = failed(word, registry)?;
+            saved = run_saved(&registry.tests, registry, &of_files, self.json); // No record says which of them failed.
             if asked.runs.jobs(registry).is_empty() {
+                if let Some(code) = saved.code() {
+                    eprint!("{}", saved.reminder());
+                    return Ok(ExitCode::from(code));
+                }
                 record::print("nothing failed in the last run\n");
                 return Ok(ExitCode::SUCCESS);
             }

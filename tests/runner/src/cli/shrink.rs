@@ -64,7 +64,7 @@ impl Shrink {
         };
         if shrinker.first.broken.is_none() {
             return Err(format!(
-                "this run passes, so there is nothing to shrink; `cargo lab run {}` looks for one that fails",
+                "this run does not fail, so there is nothing to shrink; `cargo lab run {}` looks for one that fails",
                 job.test.name
             ));
         }
@@ -73,10 +73,10 @@ impl Shrink {
             return Err("a run that has to be ended by force cannot be made smaller; begin with what its report says"
                 .to_owned());
         }
-        let bar = progress_bar(self.steps);
+        let bar = progress_bar(100);
         let watcher = |spent: u64, best: &Tried| {
-            bar.set_position(spent.min(self.steps));
-            bar.set_message(format!("{}, {}", best.taken, seconds(best.elapsed)));
+            bar.set_position((spent / (self.steps / 100).max(1)).min(100));
+            bar.set_message(format!("of the budget; so far {}, in {}", best.taken, seconds(best.elapsed)));
         };
         let smaller = shrinker.watched(&watcher).finish(&name);
         bar.finish_and_clear();
@@ -88,7 +88,7 @@ impl Shrink {
                 job.test.name
             ));
         };
-        if let Err(error) = saved.file.write(&path) {
+        if let Err(error) = keep_former(&path, &saved.file).and_then(|()| saved.file.write(&path)) {
             print(&saved.file.to_string());
             return Err(format!("{name} cannot be written: {error}; its text is above"));
         }
@@ -99,10 +99,12 @@ impl Shrink {
     fn text(&self, Smaller { result, trials, is_minimal, signal, .. }: &Smaller, file: &RunFile) -> String {
         let name = result.arguments();
         let end = match (signal, is_minimal) {
-            (Some(_), _) => format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {name}"),
+            (Some(_), _) => {
+                format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {name} -o {name}")
+            }
             (None, true) => "each line is needed".to_owned(),
             (None, false) => format!(
-                "the budget is spent; to go on: cargo lab shrink {name} --steps {}",
+                "the budget is spent; to go on: cargo lab shrink {name} -o {name} --steps {}",
                 self.steps.max(Effort::REPORT.steps).saturating_mul(10)
             ),
         };
@@ -128,12 +130,28 @@ fn may_write(path: &Path) -> Result<(), String> {
     if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
         return Err(format!("-o needs the name of a file, as {}", path.join("mine.run").display()));
     }
+    if path.parent().is_some_and(|folder| folder.ends_with("runs"))
+        && path.extension().is_none_or(|extension| extension != "run")
+    {
+        return Err(format!("a saved run is tried only if its name ends in .run: say -o {}.run", path.display()));
+    }
     if path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) && RunFile::read(path).is_err() {
         return Err(format!("{} is there already, and is no run; give -o another name", path.display()));
     }
     path.parent()
         .map_or(Ok(()), std::fs::create_dir_all)
         .map_err(|error| format!("{} cannot be written: {error}", path.display()))
+}
+
+/// Another run in that place may have taken a long search.
+fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
+    if path.is_file() && RunFile::read(path).is_ok_and(|former| former.hash != new.hash) {
+        let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));
+        let kept = names.find(|name| !name.exists()).expect("there is no last number");
+        std::fs::copy(path, &kept)?;
+        eprintln!("note: the run that was in that file is now in {}", kept.display());
+    }
+    Ok(())
 }
 
 fn line(Smaller { result, trials, cpu, is_minimal, .. }: &Smaller, name: &str) -> String {

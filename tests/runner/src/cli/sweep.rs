@@ -3,6 +3,7 @@
 //! Boundary: from the plan of a sweep to its exit code. The plan is made in `run.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::IsTerminal;
 use std::ops::ControlFlow;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -47,7 +48,10 @@ pub(super) struct Way {
 impl Way {
     /// The run that is reported for a failed one, with its story. It is made anew, which also checks that the command in
     /// the report repeats it.
-    fn reported(self, red: RunResult) -> RunResult {
+    fn reported(self, red: RunResult, bar: &ProgressBar) -> RunResult {
+        if self.shrinks && std::io::stderr().is_terminal() {
+            bar.suspend(|| eprintln!("{} fails; looking for a smaller run", red.arguments()));
+        }
         // The other workers go on with the sweep.
         let setting = Setting { limits: self.limits, ..Setting::of(1) };
         let small = self.shrinks.then(|| smaller(&red, &mut Pool::new(&setting))).flatten();
@@ -96,7 +100,7 @@ impl Sweep {
                 let mut text = told.notices(&result);
                 if result.broken.is_some() && reported.insert(result.test.name) {
                     let is_again = asked.mode == Mode::Simulated && !debug;
-                    let result = if is_again { way.reported(result) } else { result };
+                    let result = if is_again { way.reported(result, &bar) } else { result };
                     text = told.report(&result) + "\n" + &text;
                 }
                 if !text.is_empty() {

@@ -2,13 +2,15 @@
 //!
 //! Boundary: lines. `text.rs` gives them their place in a report.
 
+use std::time::Duration;
+
 use labsim::decision::{Decision, Kind};
 
 use super::text::seconds;
 use crate::run::RunResult;
 
 /// How many lines of its story a report has.
-const STORY_LINES_MAX: usize = 8;
+const STORY_LINES_MAX: usize = 10;
 
 /// How small it is, and the decision without which it passes.
 pub(super) fn summary(result: &RunResult) -> Vec<String> {
@@ -29,15 +31,17 @@ pub(super) fn summary(result: &RunResult) -> Vec<String> {
     lines
 }
 
-/// The last of its faults, preemptions and operations that there is room for.
+/// The last of its faults, repairs, preemptions and operations that there is room for.
 pub(super) fn story(result: &RunResult, room: usize) -> Vec<String> {
     let is_shown = |decision: &&Decision| !matches!(decision.name.kind(), Kind::Scenario | Kind::Size | Kind::Pause);
-    let shown: Vec<&Decision> = result.taken.story.iter().filter(is_shown).collect();
-    let line = |same: &[&Decision]| {
+    let decisions = result.taken.story.iter().filter(is_shown).map(|decision| (decision.at, &decision.text));
+    let mut shown = Vec::from_iter(decisions.chain(result.repairs.iter().map(|(at, text)| (*at, text))));
+    shown.sort_by_key(|(at, _)| *at);
+    let line = |same: &[(Duration, &String)]| {
         let times = if same.len() > 1 { format!(", {} times", same.len()) } else { String::new() };
-        format!("{} {}{times}", seconds(same[0].at).trim_end_matches('s'), same[0].text)
+        format!("{} {}{times}", seconds(same[0].0).trim_end_matches('s'), same[0].1)
     };
-    let mut lines: Vec<String> = shown.chunk_by(|one, next| one.text == next.text).map(line).collect();
+    let mut lines: Vec<String> = shown.chunk_by(|one, next| one.1 == next.1).map(line).collect();
     let room = room.clamp(2, STORY_LINES_MAX);
     if lines.len() > room {
         lines.splice(..=lines.len() - room, [".. its file has the earlier ones".to_owned()]);
@@ -56,11 +60,16 @@ pub(super) fn sweep_like(result: &RunResult) -> String {
 pub fn passed(result: &RunResult) -> String {
     let Some(saved) = &result.saved else { return String::new() };
     let is_own = |rule: &&str| saved.file.breaks.split(' ').next() == Some(rule);
-    let excused =
-        result.excused.as_ref().filter(|broken| broken.waited_since.is_some() && broken.rule.filter(is_own).is_some());
-    let excused =
-        excused.map(|_| "the test waits in vain, perhaps for lack of a fault that the file leaves out".to_owned());
-    match saved.file.misfit(&result.taken.story).or(excused) {
+    if result.has_no_verdict() && result.excused.as_ref().and_then(|broken| broken.rule).filter(is_own).is_some() {
+        return format!(
+            "note: {} has no verdict: the test waits in vain, perhaps for a fault that the file leaves out\n",
+            saved.path
+        );
+    }
+    match saved.file.misfit(&result.taken.story) {
+        None if saved.file.removed > 0 => {
+            format!("passed {}, without {} of the decisions that it was written with\n", saved.path, saved.file.removed)
+        }
         None => format!("passed {}\n", saved.path),
         Some(why) => format!(
             "note: {} does not fail, but it no longer fits the program: {why}\n  so it proves nothing, and you may remove it; look for its mistake with: {}\n",

@@ -250,6 +250,9 @@ fn again(result: &RunResult, broken: &Broken) -> Vec<String> {
     // A single run would pass: only two runs can differ.
     let twice = if broken.kind == Kind::NotDeterministic { " --check-determinism" } else { "" };
     end.push(format!("  again: cargo lab run {}{twice}", result.arguments()));
+    if result.may_shrink {
+        end.push(format!("  a longer search may make it smaller: cargo lab shrink {}", result.arguments()));
+    }
     if result.whole.is_some() {
         end.push(format!("  the whole run: cargo lab run {} --seed {} --no-shrink", result.test.name, result.seed));
     }

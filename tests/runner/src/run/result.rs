@@ -74,6 +74,11 @@ pub struct RunResult {
     /// The decisions of that whole run.
     #[serde(skip)]
     pub taken_by_whole: Taken,
+    /// The search for it ended before each decision was known to be needed.
+    #[serde(skip)]
+    pub may_shrink: bool,
+    /// When its faults ended, if it is the run of a file.
+    pub repairs: Vec<(Duration, String)>,
     /// Its file, if it is not the run of the plain seed.
     pub saved: Option<Saved>,
     /// Its decisions. The run of a plain seed does not list them.
@@ -125,6 +130,11 @@ impl RunResult {
     /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
     pub(crate) fn has_record(&self) -> bool {
         self.died.is_none() && !self.fatal && !self.by_machine
+    }
+
+    /// True if it has ended as the test waited in vain, after a fault was left out. That proves nothing.
+    pub(crate) fn has_no_verdict(&self) -> bool {
+        self.excused.as_ref().is_some_and(|broken| broken.waited_since.is_some())
     }
 
     /// The words by which a command names it.

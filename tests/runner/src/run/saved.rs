@@ -13,7 +13,7 @@ use super::result::RunResult;
 use super::sources::root;
 use super::sweep::Job;
 use crate::report::seconds;
-use grading::story::{between_faults, first_effect, stepped};
+use grading::story::{between_faults, first_effect, repairs, stepped};
 use grading::suites::{LabTest, Registry};
 
 /// The folders of a student's runs, from the root of a workspace.
@@ -82,7 +82,9 @@ impl Saved {
     /// Makes the run, with the record on.
     pub fn run(&self, test: &'static LabTest) -> (RunResult, Record) {
         let (mut result, record) = record_trial(test, self.file.seed, Some(&Trial::whole(self.file.kept.clone())));
-        if let (Some(story), Some(decision)) = (&mut result.story, self.file.neighbour_of(result.hash)) {
+        if let (Some(story), Some(decision)) =
+            (&mut result.story, self.file.neighbour_of(result.hash, &result.taken.story))
+        {
             let name = decision.name.to_string();
             let event =
                 record.events.iter().find(|event| event.kind == "decision" && event.text_of("name") == Some(&name));
@@ -92,7 +94,7 @@ impl Saved {
             };
             story.neighbour = event.map(|event| stepped(event, text));
         }
-        (RunResult { saved: Some(self.clone()), ..result }, record)
+        (RunResult { saved: Some(self.clone()), repairs: repairs(&record, result.servers), ..result }, record)
     }
 
     /// The same run without the decision that it needs to fail, if one is known.

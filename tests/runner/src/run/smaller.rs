@@ -96,7 +96,13 @@ impl<'a, 'b> Shrinker<'a, 'b> {
         let is_same = |run: &RunResult| way_to_fail(run) == way_to_fail(&self.first) || is_of_disks(run);
         let result = self.pool.run_saved(job, &saved).filter(|run| is_same(run) && run.hash == saved.file.hash)?;
         let symptom = symptom(&result, &self.first);
-        let result = RunResult { symptom, whole: Some(self.first.elapsed), taken_by_whole: self.first.taken, ..result };
+        let result = RunResult {
+            symptom,
+            may_shrink: !shrunk.is_minimal,
+            whole: Some(self.first.elapsed),
+            taken_by_whole: self.first.taken,
+            ..result
+        };
         Some(Smaller { result, trials: shrunk.trials, cpu: self.cpu, is_minimal: shrunk.is_minimal, signal })
     }
 
