@@ -20,4 +20,6 @@ pub use self::recorded::{file_of, keep_page, page_of, write_page, write_page_of,
 pub use self::small::passed;
 pub(crate) use self::text::seconds;
 pub use self::text::{announce, failure, to_stderr};
-pub use self::told::{Told, are_alike, notices, way_to_fail};
+#[expect(deprecated, reason = "programs may use it")]
+pub use self::told::are_alike;
+pub use self::told::{Told, notices, way_to_fail};

@@ -62,6 +62,7 @@ fn without_numbers(text: &str) -> String {
 
 /// True if two runs break the same rule. For a limit, the exceeded amount must also be of the same thing; for a panic
 /// or a blocked thread, the place must be the same.
+#[deprecated(note = "compare `way_to_fail` of both, which is stricter")]
 pub fn are_alike(one: &RunResult, other: &RunResult) -> bool {
     let how = |run: &RunResult| {
         let broken = run.broken.as_ref()?;
