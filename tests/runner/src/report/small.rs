@@ -18,6 +18,9 @@ pub(super) fn summary(result: &RunResult) -> Vec<String> {
         return Vec::new();
     }
     let mut lines = vec![match result.whole {
+        Some(_) if result.taken.counts == result.taken_by_whole.counts => {
+            format!("  no smaller run was found; this one has {}", result.taken)
+        }
         Some(at) => format!(
             "  made smaller, to {}; the whole run has {}, and fails in the same way at {}",
             result.taken,
