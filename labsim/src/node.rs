@@ -72,7 +72,29 @@ impl Node {
 
     /// The machine that the calling thread belongs to, if any.
     pub fn current() -> Option<Self> {
-        dispatch::life().map(|life| Self { id: life.node })
+        dispatch::visit::acting_life().ok().flatten().map(|life| Self { id: life.node })
+    }
+
+    /// As [`visit`], and `call` acts for this node: a thread that it spawns belongs to the node and dies with it, and
+    /// [`current`](Self::current) is the node. The calling thread itself survives a crash; after one, the threads that
+    /// it spawns never run. Costs no step.
+    ///
+    /// ```
+    /// use labsim::{Config, node::Node, simulate, thread};
+    /// simulate(Config::seed(1), || {
+    ///     let server = Node::new("server");
+    ///     let worker = server.visit(|| thread::spawn("worker", Node::current)).unwrap();
+    ///     assert_eq!(worker.join().unwrap(), Some(server));
+    ///     assert_eq!(Node::current(), None);
+    /// }).result.unwrap();
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// If the node is down, and in the cases of [`visit`].
+    #[track_caller]
+    pub fn visit<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
+        dispatch::visit::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, call)
     }
 
     /// The node's number.

@@ -18,6 +18,7 @@ use crate::sim::{self, Core};
 use crate::world::watchers::Listener;
 use crate::{dispatch, real};
 
+pub use crate::base::hazard::{Hazard, HazardKind, WaitReason, WaitingThread};
 pub use crate::world::watchers::Seen;
 
 /// Calls `listener` with every `V` that is published in this world from now on.
@@ -122,7 +123,37 @@ fn show_to_listeners(wanted: TypeId, with_value: WithValue<'_>) {
 /// What the threads of `node` wait for, a line each, except those whose wait has a time-out. Costs
 /// no step; empty outside of simulations.
 pub fn waiting_threads(node: NodeId) -> Vec<String> {
+    waiting_thread_infos(node).iter().map(ToString::to_string).collect()
+}
+
+/// The threads of `node` whose wait has no time-out. Costs no step; empty outside of simulations.
+pub fn waiting_thread_infos(node: NodeId) -> Vec<WaitingThread> {
     dispatch::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
+}
+
+/// True if a thread of `node` is in a critical section. Costs no step; None outside of simulations.
+pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
+    dispatch::in_simulation(|core| core.is_lock_held_on(node))
+}
+
+/// Asks `listener` about each [`Hazard`] of this simulation from now on. If it returns true, the run goes on; if it
+/// returns false, the run fails as it does without a listener. Does nothing on OS threads, where no hazard is noticed.
+///
+/// The listener runs on the thread at fault, and must not wait, lock, or fail. Once a wait under a lock is tolerated, a
+/// thread that waits long for a lock is stuck only if the holder's own wait has no end in sight.
+///
+/// ```
+/// use labsim::{Config, simulate, sync::Mutex, thread, time::Duration, watch::{self, HazardKind}};
+/// simulate(Config::seed(1), || {
+///     watch::tolerate(|hazard| hazard.kind == HazardKind::WaitUnderLock);
+///     let lock = Mutex::new(());
+///     let _held = lock.lock();
+///     thread::sleep(Duration::from_millis(1));
+/// }).result.unwrap();
+/// ```
+pub fn tolerate(listener: impl FnMut(&Hazard) -> bool + 'static) {
+    // The former listener is dropped with the cell free.
+    let _former = dispatch::in_simulation(|core| core.hazard_listener.replace(Some(Box::new(listener))));
 }
 
 /// Fails the run: for code that watches it and has found an error.

@@ -58,7 +58,8 @@ impl Raft {
     pub(crate) fn promise<T: Send + 'static>(&self, body: impl FnOnce(&mut State) -> T) -> T {
         let (saved_tx, saved_rx) = channel::bounded(1);
         self.promise_then(body, move |result| _ = saved_tx.send(result));
-        saved_rx.recv().expect("the saver ends only when no promise waits")
+        // The caller may hold a lock of its own: the saver needs none but the state's, and waits only for the disk.
+        labsim::sync::brief_wait(|| saved_rx.recv()).expect("the saver ends only when no promise waits")
     }
 
     /// Saves whenever something waits for that. Ends when this server is killed.

@@ -3,6 +3,7 @@
 //! Boundary: plain data and its printing. The engines find failures.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::clock::{Seconds, nanos};
+use super::ids::CallSite;
 use super::load::REFUSED;
 use super::stack::Stack;
 use crate::base::stack;
@@ -58,6 +60,10 @@ pub struct Failure {
     pub(crate) addresses: Vec<usize>,
     /// The same for `stacks`.
     pub(crate) raw_stacks: Vec<RawStack>,
+    /// The line that has found it. Failures of one kind differ by it: too many steps, or too many threads.
+    pub(crate) check: CallSite,
+    /// The places where the threads of a deadlock wait, or take their locks.
+    pub(crate) waits: BTreeSet<CallSite>,
 }
 
 /// A thread's name and node, and the return addresses on its stack.
@@ -137,6 +143,7 @@ impl fmt::Display for FailureKind {
 
 impl Failure {
     /// A failure of the thread `thread`, with nothing more known of it.
+    #[track_caller]
     pub(crate) fn new(kind: FailureKind, message: impl Into<String>, at: Duration, thread: impl Into<String>) -> Self {
         Self {
             kind,
@@ -151,6 +158,8 @@ impl Failure {
             remarks: Vec::new(),
             addresses: Vec::new(),
             raw_stacks: Vec::new(),
+            check: std::panic::Location::caller(),
+            waits: BTreeSet::new(),
         }
     }
 

@@ -12,30 +12,58 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
+/// What a use of std does to a simulation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Effect {
+    /// The program gets a wrong value.
+    WrongValue,
+    /// The same, unless the program calls `interpose!`.
+    Escapes,
+    /// A bug is missed. That explains no failure.
+    HidesBugs,
+}
+
+/// The effect of a line, and what to write instead.
+type Advice = (Effect, &'static str);
+
 /// A part of a line, the words of which one must follow it, and the advice. The first row that fits counts.
-const ADVICE: [(&str, &[&str], &str); 9] = [
-    ("std::thread", &["sleep"], "std's sleep does not move the virtual clock; write labsim::thread::sleep"),
-    ("std::thread", &["current"], "all simulated threads are one thread to std; write labsim::thread::current"),
+const ADVICE: [(&str, &[&str], Advice); 9] = [
+    ("std::thread", &["sleep"], SLEEP),
+    ("std::thread", &["current"], CURRENT),
     ("std::thread", &["spawn", "scope", "Builder", "park"], THREADS),
     ("use std::", &["thread"], THREADS),
     ("std::sync", &["Mutex", "RwLock", "Condvar", "Barrier", "mpsc", "atomic"], SYNC),
     ("use std::{", &["Mutex", "RwLock", "Condvar", "Barrier", "mpsc", "atomic"], SYNC),
-    ("std::time", &["Instant"], "std's Instant is the machine's time; write labsim::time::Instant"),
-    ("parking_lot", &[""], "no thread is preempted at parking_lot's locks; write labsim::sync"),
-    ("crossbeam_channel", &[""], "no thread is preempted at crossbeam's channels; write labsim::channel"),
+    ("std::time", &["Instant"], INSTANT),
+    ("parking_lot", &[""], PARKING_LOT),
+    ("crossbeam_channel", &[""], CROSSBEAM),
 ];
-const THREADS: &str = "std's threads run outside of the simulation; write labsim::std_like::thread";
-/// Advice that begins so is about a bug that is missed, and explains no failure.
-pub(crate) const HIDES_BUGS: &str = "no thread is preempted";
-const SYNC: &str = "no thread is preempted at std's locks, atomics and channels; write labsim::std_like::sync";
-const LOCALS: &str = "all simulated threads share std's thread-locals; write labsim::thread_local!";
+const SLEEP: Advice = (Effect::Escapes, "std's sleep does not move the virtual clock; write labsim::thread::sleep");
+const THREADS: Advice =
+    (Effect::Escapes, "std's threads run outside of the simulation; write labsim::std_like::thread");
+const INSTANT: Advice = (Effect::Escapes, "std's Instant is the machine's time; write labsim::time::Instant");
+const CURRENT: Advice =
+    (Effect::WrongValue, "all simulated threads are one thread to std; write labsim::thread::current");
+const LOCALS: Advice =
+    (Effect::WrongValue, "all simulated threads share std's thread-locals; write labsim::thread_local!");
+const SYNC: Advice =
+    (Effect::HidesBugs, "no thread is preempted at std's locks, atomics and channels; write labsim::std_like::sync");
+const PARKING_LOT: Advice = (Effect::HidesBugs, "no thread is preempted at parking_lot's locks; write labsim::sync");
+const CROSSBEAM: Advice = (Effect::HidesBugs, "no thread is preempted at crossbeam's channels; write labsim::channel");
+
+/// Advice for a line of a file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Hint {
+    pub(crate) effect: Effect,
+    pub(crate) text: String,
+}
 
 /// The program calls `interpose!`, which deals with std's threads, sleeps and clocks.
 pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 
 /// The hints for the file of a place, `file:line:column`. None if it cannot be read.
-pub(crate) fn hints_near(place: &str) -> Vec<String> {
-    static KNOWN: Mutex<BTreeMap<String, Vec<String>>> = Mutex::new(BTreeMap::new());
+pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
+    static KNOWN: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
     let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };
     if Path::new(file).is_absolute() || file.starts_with("labsim/src") {
         return Vec::new(); // It belongs to a library.
@@ -46,11 +74,11 @@ pub(crate) fn hints_near(place: &str) -> Vec<String> {
     KNOWN.lock().entry(file.to_owned()).or_insert_with(|| hints_in(file, &read().unwrap_or_default())).clone()
 }
 
-fn hints_in(file: &str, source: &str) -> Vec<String> {
+fn hints_in(file: &str, source: &str) -> Vec<Hint> {
     let has_word =
         |text: &str, word: &str| text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|own| own == word);
     let imports_locals = source.lines().any(|line| line.contains("use labsim") && has_word(line, "thread_local"));
-    let (mut hints, mut is_other_build) = (Vec::<String>::new(), false);
+    let (mut hints, mut given, mut is_other_build) = (Vec::new(), Vec::new(), false);
     for (number, line) in (1..).zip(source.lines()) {
         let code = line.split("//").next().unwrap_or_default().split('"').step_by(2).collect::<String>();
         if std::mem::replace(&mut is_other_build, code.contains("cfg(not(")) {
@@ -60,11 +88,12 @@ fn hints_in(file: &str, source: &str) -> Vec<String> {
             code.split_once(part).is_some_and(|(_, rest)| words.iter().any(|word| has_word(rest, word)))
         });
         let is_local = code.contains("thread_local!") && !code.contains("labsim") && !imports_locals;
-        if let Some(advice) = row.map(|row| row.2).or(is_local.then_some(LOCALS))
-            && !(IS_INTERPOSED.load(Ordering::Relaxed) && advice.starts_with("std's"))
-            && !hints.iter().any(|hint| hint.ends_with(advice))
+        if let Some((effect, advice)) = row.map(|row| row.2).or(is_local.then_some(LOCALS))
+            && !(IS_INTERPOSED.load(Ordering::Relaxed) && effect == Effect::Escapes)
+            && !given.contains(&advice)
         {
-            hints.push(format!("if {file}:{number} runs in the simulation: {advice}"));
+            given.push(advice);
+            hints.push(Hint { effect, text: format!("if {file}:{number} runs in the simulation: {advice}") });
         }
     }
     hints
@@ -86,7 +115,8 @@ mod tests {
             ("panic!(\"std::thread::spawn\")", None),
             ("#[cfg(not(test))]\r\nuse std::sync::Mutex;", None),
         ] {
-            let expected = advice.map(|advice| format!("if a.rs:1 runs in the simulation: {advice}"));
+            let expected = advice
+                .map(|(effect, advice)| Hint { effect, text: format!("if a.rs:1 runs in the simulation: {advice}") });
             assert_eq!(hints_in("a.rs", source), Vec::from_iter(expected), "{source}");
         }
     }

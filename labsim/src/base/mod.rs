@@ -7,6 +7,7 @@ pub(crate) mod config;
 pub(crate) mod decision;
 pub(crate) mod event;
 pub(crate) mod failure;
+pub(crate) mod hazard;
 pub(crate) mod hints;
 pub(crate) mod ids;
 pub(crate) mod leftovers;

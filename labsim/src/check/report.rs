@@ -169,7 +169,7 @@ pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
         2.. if !has_used_objects => "lock, channel or atomic",
         _ => return,
     };
-    let notes: String = hints.iter().flat_map(|hint| ["  note: ", hint, "\n"]).collect();
+    let notes: String = hints.iter().flat_map(|hint| ["  note: ", &hint.text, "\n"]).collect();
     warn(&format!("the check at {place} has used no {missing} of labsim, and sees no race of std's\n{notes}"));
 }
 

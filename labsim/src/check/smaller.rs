@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::{Body, Check};
 use crate::base::config::Config;
-use crate::base::failure::Failure;
+use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
@@ -42,11 +42,11 @@ impl Program {
     /// The smallest run that fails as `whole` has, and the decisions of `whole`.
     pub(super) fn smallest(&self, whole: &Outcome<()>) -> Option<(RunFile, Taken)> {
         let failure = whole.result.as_ref().err().filter(|_| has_ended(whole) && whole.steps < STEPS)?;
-        let mut trials = Trials { program: self, wanted: way_to_fail(failure), cpu_left: Some(CPU_MAX) };
+        let mut trials = Trials { program: self, wanted: signature(failure), cpu_left: Some(CPU_MAX) };
         let (first, all) = Some(self.run(&Kept::all(), |_| {})).filter(|(first, _)| first.hash == whole.hash)?;
         let shrunk = shrink(Kept::all(), trials.judge(&first, all.clone()), STEPS, &mut trials);
         let (small, taken) = self.run(&shrunk.kept, |config| config.record = true);
-        let failure = small.result.err().filter(|failure| way_to_fail(failure) == trials.wanted)?;
+        let failure = small.result.err().filter(|failure| signature(failure) == trials.wanted)?;
         let file = RunFile {
             test: std::thread::current().name().unwrap_or("main").to_owned(),
             seed: whole.seed,
@@ -66,19 +66,17 @@ pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
     !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
 }
 
-/// What two runs have in common that fail in the same way: the kind, the place, how the message begins, and the places
-/// that it names, as those of a deadlock.
-fn way_to_fail(failure: &Failure) -> String {
-    let words = || failure.message.split_whitespace();
-    let first = Vec::from_iter(words().filter(|word| word.chars().all(char::is_alphabetic)).take(3));
-    let places =
-        BTreeSet::from_iter(words().filter(|word| word.contains(".rs:")).map(|word| word.trim_end_matches([',', ';'])));
-    format!("{:?}", (failure.kind, &failure.place, first, places))
+/// What two runs have in common that fail in the same way: the kind, the place, the check that has found the failure,
+/// and the places where the threads of a deadlock wait.
+type Signature = (FailureKind, Option<String>, CallSite, BTreeSet<CallSite>);
+
+fn signature(failure: &Failure) -> Signature {
+    (failure.kind, failure.place.clone(), failure.check, failure.waits.clone())
 }
 
 struct Trials<'a> {
     program: &'a Program,
-    wanted: String,
+    wanted: Signature,
     /// None if no further trial is to be made.
     cpu_left: Option<Duration>,
 }
@@ -88,7 +86,7 @@ impl Trials<'_> {
         let verdict = match &outcome.result {
             Ok(()) => Verdict::Passed,
             Err(_) if !has_ended(outcome) => Verdict::Lost,
-            Err(failure) if way_to_fail(failure) == self.wanted => Verdict::Same,
+            Err(failure) if signature(failure) == self.wanted => Verdict::Same,
             Err(_) => Verdict::Other,
         };
         Tried { verdict, taken, elapsed: outcome.elapsed, steps: outcome.steps, overhead: 0 }

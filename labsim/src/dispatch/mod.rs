@@ -115,6 +115,7 @@ pub(crate) fn node_name() -> Option<String> {
 }
 
 /// A failure of the calling thread, now.
+#[track_caller]
 pub(crate) fn failure(kind: FailureKind, message: impl Into<String>) -> Failure {
     Failure { node: node_name(), ..Failure::new(kind, message, elapsed(), thread_name()) }
 }

@@ -6,6 +6,7 @@ use std::cell::Cell;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
+use crate::base::ids::{Down, Life};
 use crate::base::unwinding::OnDrop;
 use crate::sim::Core;
 
@@ -47,6 +48,28 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     })
 }
 
+/// As [`visit`], and threads that `call` spawns belong to `host`.
+pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, Crashed> {
+    let outer = set_host(Some(host));
+    let _restore = OnDrop(|| {
+        set_host(outer);
+    });
+    visit(call)
+}
+
+/// The life that the calling thread acts for: that of the node which it visits, or else its own.
+pub(crate) fn acting_life() -> Result<Option<Life>, Down> {
+    match super::in_simulation(Core::host).unwrap_or_else(|| HOST.get()) {
+        Some(host) if super::on_world(|world| world.is_current(host)) => Ok(Some(host)),
+        Some(_) => Err(Down),
+        None => Ok(super::life()),
+    }
+}
+
+fn set_host(host: Option<Life>) -> Option<Life> {
+    super::in_simulation(|core| core.set_host(host)).unwrap_or_else(|| HOST.replace(host))
+}
+
 /// The node that was [visited](visit) has crashed in the middle of a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Crashed;
@@ -62,6 +85,8 @@ impl std::error::Error for Crashed {}
 thread_local! {
     /// Whether this OS thread visits a node. Simulated threads have this flag in their slots.
     static VISITS: Cell<bool> = const { Cell::new(false) };
+    /// The life of the node that it visits, if the visit names one.
+    static HOST: Cell<Option<Life>> = const { Cell::new(None) };
 }
 
 fn set_visiting(visits: bool) -> bool {

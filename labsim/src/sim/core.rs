@@ -24,6 +24,7 @@ use crate::base::clock::nanos;
 use crate::base::config::Config;
 use crate::base::event::Field;
 use crate::base::failure::{Failure, FailureKind, RawStack};
+use crate::base::hazard::HazardListener;
 use crate::base::ids::{CallSite, Life};
 use crate::base::outcome::Trace;
 use crate::base::scheduler::Scheduler;
@@ -84,6 +85,10 @@ pub(crate) struct Core {
     pub(super) dying: Cell<bool>,
     /// An observer of a lock is running: no other thread may run.
     pub(super) observing: Cell<bool>,
+    /// Set by `watch::tolerate`.
+    pub(crate) hazard_listener: RefCell<Option<HazardListener>>,
+    /// A thread has waited with a lock, and the run has gone on.
+    pub(super) has_waited_under_lock: Cell<bool>,
     /// Calls made by destructors in the present unwinding.
     pub(super) unwinding_steps: Cell<u32>,
     /// How often `catch_unwind` has kept dying threads alive.
@@ -155,6 +160,8 @@ impl Core {
             current: Cell::default(),
             dying: Cell::default(),
             observing: Cell::default(),
+            hazard_listener: RefCell::default(),
+            has_waited_under_lock: Cell::default(),
             unwinding_steps: Cell::default(),
             revivals: Cell::default(),
             stopping: Cell::default(),
@@ -274,12 +281,14 @@ impl Core {
     }
 
     /// A failure of the running thread, now.
+    #[track_caller]
     pub(super) fn failure(&self, kind: FailureKind, message: String) -> Failure {
         let node = self.life().map(|life| self.world.name_if_free(life.node));
         Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now.get()), self.current_name()) }
     }
 
     /// Records a failure of the running thread, and that the run is over.
+    #[track_caller]
     pub(crate) fn fail(&self, kind: FailureKind, message: String, place: Option<CallSite>) {
         let place = place.map(ToString::to_string);
         self.fail_with(Failure { place, ..self.failure(kind, message) });

@@ -155,6 +155,16 @@ impl Core {
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].visits, visits)
     }
 
+    /// The life of the node that the running thread visits, if the visit names one.
+    pub(crate) fn host(&self) -> Option<Life> {
+        self.schedule.try_borrow().ok()?.slots.get(self.current.get() as usize)?.host
+    }
+
+    /// Sets that life, and returns the former one.
+    pub(crate) fn set_host(&self, host: Option<Life>) -> Option<Life> {
+        std::mem::replace(&mut self.schedule.borrow_mut().slots[self.current.get() as usize].host, host)
+    }
+
     /// True if the running thread visits a node, and may be unwound for that.
     pub(crate) fn may_end_visit(&self) -> bool {
         !self.must_not_switch() && self.schedule.borrow().slots[self.current.get() as usize].visits

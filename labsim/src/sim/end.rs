@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use super::core::Core;
 use super::exit::{self, park_for_ever};
-use super::point::OF_A_DELAY;
 use super::slot::Status;
 use super::spawn::NewThread;
 use super::watchdog::Fate;
@@ -156,14 +155,16 @@ impl Core {
     /// `None` if the watchdog has taken it.
     pub(super) fn take_outcome(&self, fate: Fate) -> Option<Outcome<()>> {
         self.publish_position();
+        // To a program without a clock, a delay is a preemption like any other.
+        if let Some(mut remarks) = self.world.remarks.try_lock().filter(|_| !self.has_used_time.get()) {
+            remarks.retain(|remark| !remark.is_about_a_delay);
+        }
         let mut outcome = self.pulse.take_outcome(fate, None)?;
         outcome.timer_events = self.timer_events.get();
         outcome.threads = self.schedule.try_borrow().map_or(0, |schedule| schedule.threads_made.into());
         outcome.trace = self.trace.take();
         outcome.cpu = self.begun.elapsed() + self.pulse.others_cpu();
         if let Err(failure) = &mut outcome.result {
-            // To a program without a clock, a delay is a preemption like any other.
-            failure.remarks.retain(|remark| self.has_used_time.get() || !remark.ends_with(OF_A_DELAY));
             failure.raw_stacks = self.stacks.take();
         }
         Some(outcome)

@@ -3,9 +3,10 @@
 //! Boundary: remembers, for reports and rules. The locks themselves are in `sync`.
 
 use super::core::Core;
-use super::slot::Held;
+use super::slot::{Held, Slot};
 use crate::base::failure::FailureKind;
-use crate::base::ids::CallSite;
+use crate::base::hazard::{Hazard, HazardKind};
+use crate::base::ids::{CallSite, NodeId};
 
 impl Core {
     #[inline]
@@ -22,6 +23,9 @@ impl Core {
             let at = held.iter().rposition(|held| held.serial == serial);
             at.map(|at| held.remove(at))
         });
+        if let Some((held, thread)) = found.zip(schedule.slots.get_mut(self.current.get() as usize)) {
+            thread.last_section = held.place;
+        }
         if self.config.record {
             schedule.settle_notified(self.current.get());
         }
@@ -44,6 +48,25 @@ impl Core {
         self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place)
     }
 
+    /// Where the running thread's present critical section began, or else its last one.
+    pub(crate) fn last_section(&self) -> Option<CallSite> {
+        let schedule = self.schedule.borrow();
+        let thread = schedule.slots.get(self.current.get() as usize)?;
+        Some(thread.held.last().map_or(thread.last_section, |held| held.place))
+    }
+
+    /// True if a thread of `node` holds a lock.
+    pub(crate) fn is_lock_held_on(&self, node: NodeId) -> bool {
+        let holds = |thread: &Slot| thread.life.is_some_and(|life| life.node == node) && !thread.held.is_empty();
+        self.schedule.borrow().slots.iter().any(holds)
+    }
+
+    /// Sets whether the running thread may wait with a lock, and returns whether it could.
+    pub(crate) fn set_waits_briefly(&self, waits_briefly: bool) -> bool {
+        let mut schedule = self.schedule.borrow_mut();
+        std::mem::replace(&mut schedule.slots[self.current.get() as usize].waits_briefly, waits_briefly)
+    }
+
     /// Where the locks that the running thread holds were taken.
     pub(crate) fn locks_held(&self) -> Vec<CallSite> {
         self.schedule.borrow_mut().held(self.current.get()).iter().map(|held| held.place).collect()
@@ -55,11 +78,25 @@ impl Core {
         let taken = self.last_taken();
         // A thread that unwinds drops its guards soon, and will not wait.
         if let Some(taken) = taken.filter(|_| !self.config.rules.waits_with_lock && !self.must_not_switch()) {
+            if self.schedule.borrow().slots[self.current.get() as usize].waits_briefly {
+                return;
+            }
             let name = self.current_name();
             let message = format!("thread `{name}` {doing} while it holds a lock, taken at {taken}; release it first");
+            let Some(message) = self.unless_tolerated(HazardKind::WaitUnderLock, message, place) else {
+                return self.has_waited_under_lock.set(true);
+            };
             self.world.remark("Rules::waits_with_lock allows this".to_owned());
             self.fail(FailureKind::LockHeld, message, Some(place));
             self.stop_here(place);
         }
+    }
+
+    /// Tells the listener of a hazard of the running thread. Returns the message if the run has to fail.
+    pub(super) fn unless_tolerated(&self, kind: HazardKind, message: String, place: CallSite) -> Option<String> {
+        let node = self.host().or_else(|| self.life()).map(|life| life.node);
+        let hazard = Hazard { kind, thread: self.current_name().into_owned(), node, place, message };
+        let is_tolerated = self.hazard_listener.borrow_mut().as_mut().is_some_and(|listener| listener(&hazard));
+        (!is_tolerated).then_some(hazard.message)
     }
 }

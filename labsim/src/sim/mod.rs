@@ -15,7 +15,7 @@ use std::time::Duration;
 use self::worker::{Runs, run_on_worker};
 use crate::base::config::Config;
 use crate::base::failure::FailureKind;
-use crate::base::hints::{HIDES_BUGS, hints_near};
+use crate::base::hints::{Effect, hints_near};
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
 
@@ -91,7 +91,12 @@ pub(crate) fn sweep(runs: Runs, patience: Duration, place: CallSite) -> Outcome<
             }
             if failure.kind == FailureKind::Panic && !is_nested && !outcome.fatal {
                 failure.remarks.extend(
-                    failure.place.iter().flat_map(|place| hints_near(place)).filter(|hint| !hint.contains(HIDES_BUGS)),
+                    failure
+                        .place
+                        .iter()
+                        .flat_map(|place| hints_near(place))
+                        .filter(|hint| hint.effect != Effect::HidesBugs)
+                        .map(|hint| hint.text),
                 );
             }
         }

@@ -87,7 +87,8 @@ impl Core {
             let (first, second) = (acquisition.held.place, acquisition.taken.place);
             let _ = write!(text, "\n  {name} took {held} at {first} and then {taken} at {second}, at {at}");
         }
-        let failure = Failure { place: Some(place.to_string()), ..self.failure(FailureKind::Deadlock, text) };
+        let waits = cycle.iter().flat_map(|one| [one.held.place, one.taken.place]).collect();
+        let failure = Failure { place: Some(place.to_string()), waits, ..self.failure(FailureKind::Deadlock, text) };
         let thread =
             |one: &Acquisition| self.recorded_thread(&one.name, one.life, one.nanos, &[one.held, one.taken]).into();
         self.fail_with_fields(failure, || vec![("cycle", Value::List(cycle.iter().map(thread).collect()))]);

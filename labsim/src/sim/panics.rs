@@ -98,7 +98,7 @@ impl Core {
         let failure = self.take_unjoined_panic().unwrap_or(failure);
         if self.config.rules.caught_panics && !self.world.has_failed() {
             let own = remark_on(&failure);
-            self.world.remarks.lock().retain(|remark| *remark != own);
+            self.world.remarks.lock().retain(|remark| remark.text != own);
         }
         failure
     }

@@ -16,6 +16,7 @@ use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 use crate::base::scheduler::Scheduler;
 use crate::base::stack;
+use crate::world::Remark;
 
 /// Virtual nanoseconds that a step costs: `512..1536`, about a microsecond.
 const STEP_NANOS_MIN: u64 = 512;
@@ -23,9 +24,6 @@ const STEP_NANOS_BITS: u32 = 10;
 
 /// Limits are checked at one point in this many. It is prime, so that the samples of a loop fall on all of its lines.
 const CHECK_EVERY: u32 = 31;
-
-/// How a remark on a delay ends.
-pub(super) const OF_A_DELAY: &str = "as Config::delay_limit allows";
 
 impl Core {
     /// A visible operation: takes a step of virtual time, lets timers fire that
@@ -164,7 +162,8 @@ impl Core {
         }
         if delay.as_millis() > 0 {
             let (name, millis) = (self.current_name(), delay.as_millis());
-            self.world.remark(format!("`{name}` was delayed by {millis} ms at {place}, {OF_A_DELAY}"));
+            let text = format!("`{name}` was delayed by {millis} ms at {place}, as Config::delay_limit allows");
+            self.world.add_remark(Remark { text, is_about_a_delay: true });
         }
         if self.config.record {
             self.record_preemption(false, place);

@@ -115,7 +115,13 @@ pub(super) struct Slot {
     pub(super) parking_token: bool,
     /// It uses the memory of a node that it does not belong to; see `node::visit`.
     pub(super) visits: bool,
+    /// The life of the node that it visits; see `Node::visit`.
+    pub(super) host: Option<Life>,
+    /// It is inside `sync::brief_wait`.
+    pub(super) waits_briefly: bool,
     pub(super) held: Vec<Held>,
+    /// Where it took the lock that it released last; at first, where it was spawned.
+    pub(super) last_section: CallSite,
     pub(super) joiners: Vec<Waiter>,
     /// While it runs, these are in the core.
     pub(super) draws: Draws,
@@ -145,7 +151,7 @@ impl Slot {
         (self.status, self.why, self.standing) = (Status::Free, Why::Ready, Standing::default());
         self.epoch = self.epoch.wrapping_add(1);
         [self.waits_for_ever, self.parking_token, self.visits, self.unwinds, self.quiet] = [false; 5];
-        (self.panic, self.recorded_as) = (None, None);
+        (self.panic, self.recorded_as, self.host, self.waits_briefly) = (None, None, None, false);
         self.held.clear();
         self.children.clear();
         self.locals.clear();
@@ -168,7 +174,10 @@ impl Slot {
             timed_out: false,
             parking_token: false,
             visits: false,
+            host: None,
+            waits_briefly: false,
             held: Vec::new(),
+            last_section: place,
             joiners: Vec::new(),
             draws: Draws::default(),
             standing: Standing::default(),

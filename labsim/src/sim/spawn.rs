@@ -126,7 +126,7 @@ impl Core {
         thread.name = if new.name.is_empty() { name_by_number(serial).into() } else { new.name };
         (thread.fiber, thread.has_own_stack) = (Some(fiber), new.stack_bytes > self.config.stack_bytes);
         (thread.serial, thread.life, thread.place, thread.since) = (serial, new.life, new.place, now);
-        (thread.cause, thread.draws) = (cause, draws);
+        (thread.cause, thread.draws, thread.last_section) = (cause, draws, new.place);
         if new.delay_nanos == 0 {
             schedule.make_ready(slot);
         } else {

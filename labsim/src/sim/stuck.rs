@@ -9,14 +9,20 @@
 //!
 //! Boundary: finds such waits. `threads.rs` describes them.
 
+use std::collections::BTreeSet;
+
 use super::core::Core;
 use super::slot::{Status, Waiter, Why};
 use crate::base::clock::nanos;
 use crate::base::failure::FailureKind;
+use crate::base::hazard::HazardKind;
 use crate::base::ids::CallSite;
 
 /// How often all waits are checked, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
+
+/// A holder of a lock whose wait was tolerated is stuck after this many times `Config::stuck_after`.
+const SLOW_HOLDER: u64 = 2;
 
 impl Core {
     /// Checks all waits, if it is time. Returns whether the run has failed.
@@ -30,6 +36,7 @@ impl Core {
         let wait_limit = self.config.wait_limit.map_or(u64::MAX, |limit| nanos(limit.as_nanos()));
         let mut to_wake = Vec::new();
         let mut stuck = None;
+        let mut slow_locks = BTreeSet::new();
         {
             let schedule = self.schedule.borrow();
             for slot in schedule.alive() {
@@ -39,8 +46,13 @@ impl Core {
                 }
                 let waited = now - thread.since;
                 let too_long = match thread.why {
-                    Why::Lock(_) | Why::BehindWriter(_) if !self.config.rules.waits_with_lock => {
-                        waited >= stuck_after.min(wait_limit)
+                    Why::Lock(lock) | Why::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
+                        let mut is_slow = || {
+                            slow_locks.contains(&lock)
+                                || self.has_slow_holder(slot, stuck_after) && slow_locks.insert(lock)
+                        };
+                        waited >= wait_limit
+                            || waited >= stuck_after && !(self.has_waited_under_lock.get() && is_slow())
                     }
                     Why::Failed => false,
                     _ => waited >= wait_limit,
@@ -82,7 +94,7 @@ impl Core {
         let place = self.schedule.borrow().slots[slot as usize].place;
         let headline = format!("stuck: {} has waited for {}", self.full_name(slot), seconds(waited));
         let message = self.describe(&headline, &self.involved(slot));
-        self.fail(FailureKind::Stuck, message, Some(place));
+        self.fail_among(FailureKind::Stuck, message, Some(place), &self.involved(slot));
     }
 
     /// The running thread's condition came true a second ago at least, and no notification has
@@ -96,7 +108,18 @@ impl Core {
              the Condvar was not notified since; is that the condition to wait for? If so, notify after each change \
              that it depends on, and all waiters if they wait for different conditions"
         );
-        self.fail(FailureKind::Stuck, message, Some(place));
+        if let Some(message) = self.unless_tolerated(HazardKind::MissedNotification, message, place) {
+            self.fail(FailureKind::Stuck, message, Some(place));
+        }
+    }
+
+    /// True if the chain of waits that begins at `slot` ends in a thread whose wait will end, or is young. After a
+    /// tolerated wait under a lock, that is a slow holder of the lock, and no stuck one.
+    fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
+        let last = *self.involved(slot).last().expect("the chain begins with `slot`");
+        let holder = &self.schedule.borrow().slots[last as usize];
+        let is_blocked = holder.status == Status::Waiting && holder.waits_for_ever && holder.why != Why::World;
+        !is_blocked || !matches!(holder.why, Why::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
     }
 
     /// The run is over, and the caller should stop.

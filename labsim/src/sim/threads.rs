@@ -4,12 +4,14 @@
 //! to report, except for a deadlock, which reports all.
 
 use std::fmt::Write;
+use std::time::Duration;
 
 use super::core::Core;
 use super::fiber::Fiber;
 use super::slot::{Slot, Status, Why};
 use crate::base::clock::Seconds;
 use crate::base::failure::{Failure, FailureKind, RawStack};
+use crate::base::hazard::{WaitReason, WaitingThread};
 use crate::base::ids::{CallSite, Life, NodeId};
 use crate::base::stack;
 
@@ -33,7 +35,7 @@ impl Core {
         let message = self.describe(headline, &alive);
         // No thread is at fault alone: the report names the first one.
         self.current.set(alive.first().copied().unwrap_or_default());
-        self.fail(FailureKind::Deadlock, message, None);
+        self.fail_among(FailureKind::Deadlock, message, None, &alive);
     }
 
     /// Fails the run if some threads wait for each other in a circle, each in a way that `counts`.
@@ -54,8 +56,15 @@ impl Core {
         if let Some(cycle) = alive.into_iter().filter(may_begin).map(|slot| self.involved(slot)).find(is_closed) {
             self.current.set(cycle[0]);
             let place = self.schedule.borrow().slots[cycle[0] as usize].place;
-            self.fail(FailureKind::Deadlock, self.describe(headline, &cycle), Some(place));
+            self.fail_among(FailureKind::Deadlock, self.describe(headline, &cycle), Some(place), &cycle);
         }
+    }
+
+    /// Fails the run because of the waits of `threads`.
+    #[track_caller]
+    pub(super) fn fail_among(&self, kind: FailureKind, message: String, place: Option<CallSite>, threads: &[u32]) {
+        let waits = threads.iter().map(|slot| self.schedule.borrow().slots[*slot as usize].place).collect();
+        self.fail_with(Failure { place: place.map(ToString::to_string), waits, ..self.failure(kind, message) });
     }
 
     /// A thread takes a lock that it holds already: it would wait for ever.
@@ -137,8 +146,8 @@ impl Core {
         text
     }
 
-    /// A line for each thread of `node` whose wait has no time-out.
-    pub(crate) fn waiting_threads(&self, node: NodeId) -> Vec<String> {
+    /// The threads of `node` whose wait has no time-out.
+    pub(crate) fn waiting_threads(&self, node: NodeId) -> Vec<WaitingThread> {
         let waits: Vec<u32> = {
             let schedule = self.schedule.borrow();
             let is_meant = |(_, slot): &(u32, &Slot)| {
@@ -146,7 +155,20 @@ impl Core {
             };
             (0..).zip(&schedule.slots).filter(is_meant).map(|(slot, _)| slot).collect()
         };
-        waits.into_iter().map(|slot| self.describe_thread(slot)).collect()
+        let info = |slot: u32| {
+            let line = self.describe_thread(slot);
+            let thread = &self.schedule.borrow().slots[slot as usize];
+            let reason = match thread.why {
+                Why::Lock(_) | Why::BehindWriter(_) => WaitReason::Lock,
+                Why::Condvar | Why::Condition => WaitReason::Notification,
+                Why::Receive | Why::Select => WaitReason::Receive,
+                Why::Send | Why::HandOver => WaitReason::Send,
+                _ => WaitReason::Other,
+            };
+            let (name, since) = (thread.name.to_string(), Duration::from_nanos(thread.since));
+            WaitingThread { name, reason, place: thread.place, since, line }
+        };
+        waits.into_iter().map(info).collect()
     }
 
     fn describe_thread(&self, slot: u32) -> String {

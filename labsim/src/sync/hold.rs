@@ -206,6 +206,34 @@ pub fn locks_held() -> Vec<&'static Location<'static>> {
     }
 }
 
+/// Where the calling thread's present critical section began; if it holds no lock, where its last one began; if it has
+/// had none, where the thread was spawned. None on OS threads. Costs no step.
+pub fn last_section() -> Option<&'static Location<'static>> {
+    dispatch::in_simulation(Core::last_section).flatten()
+}
+
+/// Runs `wait`, which may wait while the calling thread holds locks, as the sync of a disk may.
+///
+/// This is for a library function that waits for a thread of its own, which takes none of its caller's locks and
+/// answers soon.
+///
+/// ```
+/// use labsim::{Config, channel, simulate, sync::{self, Mutex}, thread};
+/// simulate(Config::seed(1), || {
+///     let (saved_tx, saved_rx) = channel::bounded(1);
+///     thread::spawn("saver", move || saved_tx.send(()));
+///     let store = Mutex::new(0);
+///     let _held = store.lock();
+///     sync::brief_wait(|| saved_rx.recv()).unwrap();
+/// }).result.unwrap();
+/// ```
+pub fn brief_wait<T>(wait: impl FnOnce() -> T) -> T {
+    let set = |waits_briefly| dispatch::in_simulation(|core| core.set_waits_briefly(waits_briefly));
+    let outer = set(true).unwrap_or_default();
+    let _restore = OnDrop(|| _ = set(outer));
+    wait()
+}
+
 /// Fails the run if the calling thread holds a lock where it is about to wait
 /// for another thread. `doing` completes the sentence "thread `x` .. while it holds
 /// a lock". Notices nothing on OS threads, or if the [`Rules`](crate::Rules) allow it.

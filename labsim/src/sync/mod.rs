@@ -62,7 +62,7 @@ pub(crate) use self::anew::CANNOT_RESET;
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub(crate) use self::guard::made_by_new;
-pub use self::hold::{MappedGuard, assert_no_lock_held, locks_held};
+pub use self::hold::{MappedGuard, assert_no_lock_held, brief_wait, last_section, locks_held};
 pub use self::lazy::{LazyLock, OnceLock};
 pub(crate) use self::mutex::{Locked, Unobserved};
 pub use self::mutex::{MappedMutexGuard, Mutex, MutexGuard};

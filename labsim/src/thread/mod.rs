@@ -52,7 +52,7 @@ pub fn spawn<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
     Builder::named(name)
-        .start(Ok(dispatch::life()), Duration::ZERO, Location::caller(), boxed(body))
+        .start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
         .expect(load::REFUSED)
 }
 

@@ -74,7 +74,7 @@ impl<N> Builder<N> {
         T: Send + 'static,
     {
         assert!(!self.name.contains('\0'), "thread name may not contain interior null bytes");
-        self.start(Ok(dispatch::life()), Duration::ZERO, Location::caller(), boxed(body))
+        self.start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
     /// Starts it in `life`, its first step `delay` from now at the earliest.

@@ -72,9 +72,15 @@ pub(crate) struct World {
     pub(crate) own_clocks: AtomicBool,
     failure: Mutex<Option<Failure>>,
     /// The last ones; they go with the failure.
-    pub(crate) remarks: Mutex<VecDeque<String>>,
+    pub(crate) remarks: Mutex<VecDeque<Remark>>,
     /// The run is over and its threads are unwound, which some of them may take for a panic.
     pub(crate) ignores_panics: AtomicBool,
+}
+
+/// Something that may explain a later failure.
+pub(crate) struct Remark {
+    pub(crate) text: String,
+    pub(crate) is_about_a_delay: bool,
 }
 
 impl World {
@@ -133,7 +139,11 @@ impl World {
     }
 
     /// Notes something that may explain a later failure.
-    pub(crate) fn remark(&self, remark: String) {
+    pub(crate) fn remark(&self, text: String) {
+        self.add_remark(Remark { text, is_about_a_delay: false });
+    }
+
+    pub(crate) fn add_remark(&self, remark: Remark) {
         let mut remarks = self.remarks.lock();
         if remarks.len() == REMARKS_KEPT {
             remarks.pop_front();
@@ -156,8 +166,8 @@ impl World {
     /// What these tables know of a run that is over. A thread that was stopped for good may have one
     /// locked, which is then left out.
     pub(crate) fn outcome(&self) -> Outcome<()> {
-        let remarks =
-            self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default().into();
+        let remarks = self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default();
+        let remarks = remarks.into_iter().map(|remark| remark.text).collect();
         let failure = self.failure.lock().take().map(|failure| Failure { remarks, ..failure });
         let notes = self.notes.try_lock_for(FREE_WITHIN).map(|mut notes| std::mem::take(&mut *notes));
         let record = self.record.try_lock_for(FREE_WITHIN).map(|mut record| record.take(failure.as_ref()));
