@@ -38,7 +38,8 @@
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
-//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission` | a promise is broken: the run ends |
+//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class` | a finding ends the run |
+//! | `warning` | the same | a warning is given for the first time |
 //!
 //! [`complete()`] adds these fields:
 //!
@@ -66,11 +67,11 @@ pub use self::fold::{Fold, Life, node_of};
 pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_ndjson};
 pub use self::read::{Recorded, read_ndjson};
-pub(crate) use self::recorder::members;
 pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,
     violation,
 };
+pub(crate) use self::recorder::{finding, members, warning};
 pub use self::why::{chain, why};
 pub use self::words::words;
 

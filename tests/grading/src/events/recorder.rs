@@ -9,7 +9,7 @@ use labsim::record::{self, Class, Field, Value};
 use labsim::time::Instant;
 use raft::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use crate::check::Broken;
+use crate::check::{Broken, Finding, Rule};
 use crate::student::Contents;
 
 /// After this number of events, the whole state of each server is recorded; later if the states are
@@ -335,17 +335,31 @@ pub fn checks(what: impl FnOnce() -> String) {
 
 /// A promise is broken.
 pub fn violation(broken: &Broken) {
-    record::emit_as(Class::Milestone, "violation", || {
-        vec![
-            ("rule", broken.rule.into()),
-            ("kind", broken.kind.name().into()),
-            ("message", broken.message.clone().into()),
-            ("moments_us", broken.moments.iter().copied().map(micros).collect::<Vec<Value>>().into()),
-            ("waited_since_us", broken.waited_since.map(micros).into()),
-            ("sent_since_us", broken.sent_since.map(micros).into()),
-            ("is_omission", broken.is_omission.into()),
-        ]
-    });
+    finding(&broken.into());
+}
+
+/// A finding ends the run.
+pub(crate) fn finding(finding: &Finding) {
+    record::emit_as(Class::Milestone, "violation", || finding_fields(finding));
+}
+
+/// A warning is given for the first time, and the run goes on.
+pub(crate) fn warning(finding: &Finding) {
+    record::emit_as(Class::Milestone, "warning", || finding_fields(finding));
+}
+
+fn finding_fields(finding: &Finding) -> Vec<Field> {
+    vec![
+        ("rule", finding.rule.map(Rule::id).into()),
+        ("kind", finding.kind.name().into()),
+        ("message", finding.message().into()),
+        ("moments_us", finding.moments.iter().copied().map(micros).collect::<Vec<Value>>().into()),
+        ("waited_since_us", finding.waited_since.map(micros).into()),
+        ("sent_since_us", finding.sent_since.map(micros).into()),
+        ("is_omission", finding.is_omission.into()),
+        ("code", finding.code.name().into()),
+        ("class", finding.class().name().into()),
+    ]
 }
 
 /// Microseconds, as in events.

@@ -55,6 +55,7 @@ mod coverage;
 mod electable;
 mod election_safety;
 mod figure4;
+mod finding_log;
 mod heartbeats;
 mod heeded;
 mod held;
@@ -99,6 +100,8 @@ pub use self::campaigns::Campaigns;
 pub use self::committed::Committed;
 pub use self::coverage::{Coverage, Goal};
 pub use self::election_safety::ElectionSafety;
+pub(crate) use self::finding_log::end_run;
+pub use self::finding_log::{FindingLog, Strictness};
 pub use self::heeded::Heeded;
 pub use self::held::{Log, OnDisk};
 pub use self::known::{Commit, Known, LastView, Server, ViewDiff};
@@ -114,6 +117,7 @@ pub use self::stuck::Applying;
 pub use self::terms::Terms;
 pub use self::watcher::Watcher;
 pub use self::wire::{Said, Wire};
+pub(crate) use crate::check::at;
 use crate::check::{Broken, Kind};
 use crate::events::{self, Recorder};
 use crate::student::student;
@@ -410,17 +414,6 @@ fn end_if(judged: Result<(), Broken>) {
         events::violation(&broken);
         labsim::fail(broken.message.clone(), broken);
     }
-}
-
-/// A moment as reports show it. Most are never shown, so no text is made yet.
-pub(crate) fn at(moment: Duration) -> impl std::fmt::Display {
-    struct Millis(u128);
-    impl std::fmt::Display for Millis {
-        fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-            write!(f, "{}.{:03}s", self.0 / 1000, self.0 % 1000)
-        }
-    }
-    Millis(moment.as_millis())
 }
 
 /// An entry by its index and term, as reports show it.

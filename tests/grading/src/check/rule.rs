@@ -1,0 +1,190 @@
+//! The rules that a report can name, with their places in the paper and their texts.
+//!
+//! Boundary: names. `tests/docs/rules.md` says what each rule means.
+
+use serde::{Deserialize, Serialize};
+
+/// The page of rules: for each rule a heading, with its text below.
+pub(super) const PAGE: &str = include_str!("../../../docs/rules.md");
+
+/// Where a rule comes from.
+#[derive(Clone, Copy)]
+pub(super) enum Group {
+    /// Figures 2 and 13, and what they take for granted.
+    Algorithm,
+    /// Figure 3, and what follows from it.
+    Property,
+    /// Section 6.
+    Membership,
+}
+
+macro_rules! rules {
+    ($($name:ident = $id:literal, $group:ident, $place:literal;)*) => {
+        /// A rule of the paper, or of the labs.
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+        #[non_exhaustive]
+        pub enum Rule {
+            $(#[doc = concat!("`", $id, "`.")] #[serde(rename = $id)] $name,)*
+        }
+
+        const TABLE: &[(&str, Group, &str)] = &[$(($id, Group::$group, $place),)*];
+
+        impl Rule {
+            /// All rules, in the order of their page.
+            pub const ALL: &[Self] = &[$(Self::$name,)*];
+        }
+    };
+}
+
+// The sections are those of the extended version of the paper.
+rules! {
+    AppendEntries1 = "AppendEntries.1", Algorithm, "Figure 2, sec. 5.1";
+    AppendEntries2 = "AppendEntries.2", Algorithm, "Figure 2, sec. 5.3";
+    AppendEntries3 = "AppendEntries.3", Algorithm, "Figure 2, sec. 5.3";
+    AppendEntries4 = "AppendEntries.4", Algorithm, "Figure 2, sec. 5.3";
+    AppendEntries5 = "AppendEntries.5", Algorithm, "Figure 2, sec. 5.3";
+    RequestVote1 = "RequestVote.1", Algorithm, "Figure 2, sec. 5.1";
+    RequestVote2 = "RequestVote.2", Algorithm, "Figure 2, sec. 5.2, sec. 5.4.1";
+    InstallSnapshot1 = "InstallSnapshot.1", Algorithm, "Figure 13, sec. 5.1";
+    InstallSnapshot2 = "InstallSnapshot.2", Algorithm, "Figure 13, sec. 7";
+    InstallSnapshot3 = "InstallSnapshot.3", Algorithm, "Figure 13, sec. 7";
+    InstallSnapshot4 = "InstallSnapshot.4", Algorithm, "Figure 13, sec. 7";
+    InstallSnapshot5 = "InstallSnapshot.5", Algorithm, "Figure 13, sec. 7";
+    InstallSnapshot6 = "InstallSnapshot.6", Algorithm, "Figure 13, sec. 7";
+    InstallSnapshot7 = "InstallSnapshot.7", Algorithm, "Figure 13, sec. 7";
+    InstallSnapshot8 = "InstallSnapshot.8", Algorithm, "Figure 13, sec. 7";
+    AllServers1 = "AllServers.1", Algorithm, "Figure 2, sec. 5.3";
+    AllServers2 = "AllServers.2", Algorithm, "Figure 2, sec. 5.1";
+    Followers1 = "Followers.1", Algorithm, "Figure 2, sec. 5.2";
+    Followers2 = "Followers.2", Algorithm, "Figure 2, sec. 5.2";
+    Candidates1 = "Candidates.1", Algorithm, "Figure 2, sec. 5.2";
+    Candidates2 = "Candidates.2", Algorithm, "Figure 2, sec. 5.2";
+    Candidates3 = "Candidates.3", Algorithm, "Figure 2, sec. 5.2";
+    Candidates4 = "Candidates.4", Algorithm, "Figure 2, sec. 5.2";
+    Leaders1 = "Leaders.1", Algorithm, "Figure 2, sec. 5.2";
+    Leaders2 = "Leaders.2", Algorithm, "Figure 2, sec. 5.3";
+    Leaders3 = "Leaders.3", Algorithm, "Figure 2, sec. 5.3";
+    Leaders4 = "Leaders.4", Algorithm, "Figure 2, sec. 5.4.2, Figure 8";
+    Persistent = "Persistent", Algorithm, "Figure 2, persistent state";
+    StaleReply = "StaleReply", Algorithm, "Figure 2 relies on it; sec. 5.1";
+    ElectionSafety = "Figure3.ElectionSafety", Property, "Figure 3, sec. 5.2";
+    LeaderAppendOnly = "Figure3.LeaderAppendOnly", Property, "Figure 3, sec. 5.3";
+    LogMatching = "Figure3.LogMatching", Property, "Figure 3, sec. 5.3";
+    LeaderCompleteness = "Figure3.LeaderCompleteness", Property, "Figure 3, sec. 5.4.3";
+    StateMachineSafety = "Figure3.StateMachineSafety", Property, "Figure 3, sec. 5.4.3";
+    Figure4 = "Figure4", Property, "Figure 4, sec. 5.1";
+    OneVotePerTerm = "OneVotePerTerm", Property, "Figure 2, sec. 5.2";
+    Monotone = "Monotone", Property, "Figure 2, sec. 5.1";
+    PersistedBeforePromised = "PersistedBeforePromised", Property, "Figure 2, persistent state";
+    ApplyOrder = "ApplyOrder", Property, "Figure 2, sec. 5.3";
+    SnapshotMatches = "SnapshotMatches", Property, "sec. 7";
+    LockHeld = "LockHeld", Property, "";
+    Deadlock = "Deadlock", Property, "";
+    Stuck = "Stuck", Property, "";
+    BusyLoop = "BusyLoop", Property, "";
+    OutsideWorld = "OutsideWorld", Property, "";
+    NoLeader = "NoLeader", Property, "";
+    NoProgress = "NoProgress", Property, "";
+    Economy = "Economy", Property, "";
+    Linearizable = "Linearizable", Property, "sec. 8";
+    ExactlyOnce = "ExactlyOnce", Property, "sec. 8";
+    Membership1 = "Membership.1", Membership, "sec. 6";
+    Membership2 = "Membership.2", Membership, "sec. 6";
+    Membership3 = "Membership.3", Membership, "sec. 6";
+    Membership4 = "Membership.4", Membership, "sec. 6";
+    Membership5 = "Membership.5", Membership, "sec. 6";
+    Membership6 = "Membership.6", Membership, "sec. 6";
+    Membership7 = "Membership.7", Membership, "sec. 7";
+}
+
+impl Rule {
+    /// The name by which comments, reports and JSON refer to the rule, such as `Leaders.4`.
+    pub const fn id(self) -> &'static str {
+        TABLE[self as usize].0
+    }
+
+    /// The rule with this [id](Self::id).
+    pub fn from_id(id: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|rule| rule.id() == id)
+    }
+
+    /// The place of the rule in the paper. None if the paper does not cover it.
+    pub fn place(self) -> Option<&'static str> {
+        Some(TABLE[self as usize].2).filter(|place| !place.is_empty())
+    }
+
+    /// The rule in one sentence, which continues a line.
+    pub fn summary(self) -> String {
+        let first = self.paragraphs().next().unwrap_or_default();
+        let mut letters = first.trim_end_matches('.').chars();
+        letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
+    }
+
+    /// The mistakes that usually break the rule, if its page lists some. Nothing is known of whether a given program
+    /// makes one of them.
+    pub fn common_mistakes(self) -> Option<String> {
+        let listed =
+            |paragraph: String| Some(paragraph.strip_prefix("Common mistakes: ")?.trim_end_matches('.').to_owned());
+        self.paragraphs().find_map(listed)
+    }
+
+    fn paragraphs(self) -> impl Iterator<Item = String> {
+        let text = sections().find(|(id, _)| *id == self.id()).map_or("", |(_, text)| text);
+        text.split("\n\n").map(|paragraph| paragraph.replace('\n', " "))
+    }
+}
+
+impl std::fmt::Display for Rule {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.pad(self.id())
+    }
+}
+
+/// The id of each rule on the page, with its text.
+pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let section = |section: &'static str| section.split_once('\n').unwrap_or((section, ""));
+    PAGE.split("\n## ").skip(1).map(section).map(|(rule, text)| (rule, text.trim()))
+}
+
+/// The ids of the rules of one group, or of all rules.
+pub(super) const fn ids<const COUNT: usize>(group: Option<Group>) -> [&'static str; COUNT] {
+    let (mut ids, mut found, mut row) = ([""; COUNT], 0, 0);
+    while row < TABLE.len() {
+        let is_meant = match group {
+            Some(group) => group as u8 == TABLE[row].1 as u8,
+            None => true,
+        };
+        if is_meant {
+            ids[found] = TABLE[row].0;
+            found += 1;
+        }
+        row += 1;
+    }
+    assert!(found == COUNT, "the list has room for exactly the rules of its group");
+    ids
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_list_of_common_mistakes_on_the_page_is_found() {
+        for (id, text) in sections() {
+            let rule = Rule::from_id(id).unwrap();
+            assert_eq!(rule.common_mistakes().is_some(), text.to_lowercase().contains("common mistake"), "{id}");
+        }
+        assert!(Rule::Candidates4.common_mistakes().unwrap().starts_with("each RequestVote that arrives"));
+    }
+
+    #[test]
+    fn a_rule_is_cited_from_the_figure_that_has_it() {
+        for (prefix, figure) in
+            [("Figure3.", "Figure 3,"), ("InstallSnapshot.", "Figure 13,"), ("Leaders.", "Figure 2,")]
+        {
+            for rule in Rule::ALL.iter().filter(|rule| rule.id().starts_with(prefix)) {
+                assert!(rule.place().unwrap().starts_with(figure), "{rule}");
+            }
+        }
+    }
+}

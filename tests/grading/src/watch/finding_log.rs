@@ -1,0 +1,135 @@
+//! The findings of one run: its warnings, after which it goes on, and the finding that ends it.
+//!
+//! Boundary: decides by a finding's class whether the run goes on. Judges nothing.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use labsim::Failure;
+use labsim::watch::Hazard;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use crate::check::{Broken, Class, Code, Finding};
+use crate::events;
+
+/// How many distinct warnings of one run are kept, besides the first of each code.
+const WARNINGS_MAX: usize = 64;
+
+/// Which warnings end a run, as findings of the other classes do.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Strictness {
+    /// No warning ends the run.
+    #[default]
+    Lenient,
+    /// The first warning with this code ends the run.
+    Only(Code),
+    /// The first warning ends the run.
+    Strict,
+}
+
+/// Collects the findings of a run. Clones refer to the same log, so it can be read when the run is over.
+#[derive(Clone, Default, Debug)]
+pub struct FindingLog {
+    strictness: Strictness,
+    entries: Arc<Mutex<Entries>>,
+}
+
+#[derive(Default, Debug)]
+struct Entries {
+    warnings: Vec<Finding>,
+    fatal: Option<Finding>,
+    /// When all servers were killed.
+    killed: Option<Duration>,
+}
+
+impl FindingLog {
+    /// An empty log.
+    pub fn new(strictness: Strictness) -> Self {
+        Self { strictness, entries: Arc::default() }
+    }
+
+    /// Makes this the log of the calling thread's world. Call it before the lab is made.
+    pub fn install(&self) {
+        labsim::environment::set(self.clone());
+        let log = self.clone();
+        labsim::watch::tolerate(move |hazard| log.tolerates_hazard(hazard));
+    }
+
+    /// The log of the calling thread's world.
+    pub(crate) fn installed() -> Option<Self> {
+        labsim::environment::get()
+    }
+
+    /// The first of each distinct warning, in the order in which they came.
+    pub fn warnings(&self) -> Vec<Finding> {
+        // A thread that was abandoned may still hold the lock.
+        self.entries.try_lock().map(|entries| entries.warnings.clone()).unwrap_or_default()
+    }
+
+    /// The finding with which the run has failed.
+    pub fn cause_of(&self, failure: &Failure) -> Finding {
+        let fatal = self.entries.try_lock().and_then(|entries| entries.fatal.clone());
+        // On OS threads a panic may have come first.
+        let is_it = |fatal: &Finding| failure.payload.is_some() || fatal.at == failure.at;
+        let Some(mut fatal) = fatal.filter(is_it) else { return Finding::from_failure(failure) };
+        if !fatal.is_omission && fatal.thread.is_none() && fatal.place.is_some() {
+            fatal.thread = Some(failure.thread.clone());
+        }
+        fatal
+    }
+
+    /// All servers are killed now.
+    pub(crate) fn note_kill(&self) {
+        self.entries.lock().killed = Some(labsim::elapsed());
+    }
+
+    /// Keeps a warning. Returns the finding if it has to end the run.
+    pub(crate) fn admit(&self, finding: Finding) -> Result<(), Finding> {
+        let is_denied = match self.strictness {
+            Strictness::Lenient => false,
+            Strictness::Only(code) => code == finding.code,
+            Strictness::Strict => true,
+        };
+        if is_denied || finding.class() != Class::Warning {
+            return Err(finding);
+        }
+        let (warnings, signature) = (&mut self.entries.lock().warnings, finding.signature());
+        let has_room = warnings.len() < WARNINGS_MAX || warnings.iter().all(|known| known.code != finding.code);
+        if has_room && !labsim::record::is_dying() && warnings.iter().all(|known| known.signature() != signature) {
+            events::warning(&finding);
+            warnings.push(finding);
+        }
+        Ok(())
+    }
+
+    fn tolerates_hazard(&self, hazard: &Hazard) -> bool {
+        let mut finding = Finding::from_hazard(hazard);
+        // After `kill` only one rule counts: the threads of the servers have to end.
+        if let Some(killed) = self.entries.lock().killed {
+            if finding.code == Code::WaitUnderLock {
+                return true;
+            }
+            let Finding { node, thread, .. } = finding;
+            finding = Finding { node, thread, ..Finding::new(Code::ThreadLeftAfterKill) }.since(killed);
+            finding = finding.place(Some(hazard.place)).detail(format!(
+                " at {}: its condition has come true, and `Raft::kill` has not notified the Condvar",
+                hazard.place
+            ));
+        }
+        let Err(fatal) = self.admit(finding) else { return true };
+        self.entries.lock().fatal.get_or_insert(fatal);
+        false
+    }
+}
+
+/// Ends the run with a finding. Does not return, unless the calling thread is unwinding already.
+pub(crate) fn end_run(finding: Finding) {
+    events::finding(&finding);
+    let broken = Broken::from(&finding);
+    if let Some(log) = FindingLog::installed().filter(|_| !labsim::record::is_dying()) {
+        log.entries.lock().fatal.get_or_insert(finding);
+    }
+    labsim::fail(broken.message.clone(), broken);
+}
