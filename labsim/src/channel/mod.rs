@@ -6,6 +6,7 @@
 //!
 //! [`bounded(0)`](bounded) hands each message over from thread to thread.
 //! [`after`], [`at`], [`tick`] and [`never()`] are receivers without a sender.
+//! A [`Timer`] has such a receiver, and can be reset and stopped.
 //! [`select!`](crate::select) and [`Select`] wait for several ends at once.
 //!
 //! A thread that dies drops its ends of its channels like any other value, so
@@ -19,6 +20,7 @@ use std::panic::{Location, RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::alarm::Alarm;
 use self::choose::Side;
 use self::simulated::Channel;
 use crate::base::mode::{Mode, mode};
@@ -30,6 +32,7 @@ use crate::{dispatch, sim};
 pub use crate::{select, select_biased};
 pub use crossbeam_channel::{RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError};
 
+mod alarm;
 mod choose;
 mod iter;
 mod machine;
@@ -43,7 +46,7 @@ pub use self::iter::{IntoIter, Iter, TryIter};
 pub use self::select::{
     ReadyTimeoutError, Select, SelectTimeoutError, SelectedOperation, TryReadyError, TrySelectError,
 };
-pub use self::timers::{after, at, never, tick};
+pub use self::timers::{Timer, after, at, never, tick};
 
 /// A channel that holds any number of messages: `send` never waits.
 ///
@@ -130,6 +133,8 @@ enum ReceiverKind<T> {
     /// Its messages are moments: `T` is `Instant`, but only the code that made it knows that. So it
     /// stores a function that converts them.
     RealTimer(crossbeam_channel::Receiver<std::time::Instant>, fn(Instant) -> T),
+    /// The receiver of a [`Timer`], with the same function.
+    Alarm(Arc<Alarm>, fn(Instant) -> T),
 }
 
 impl<T> Sender<T> {
@@ -258,6 +263,12 @@ impl<T> Receiver<T> {
             ReceiverKind::RealTimer(rx, as_message) => {
                 machine::receive(rx, timeout).map(|moment| as_message(Instant::from_std(moment)))
             }
+            ReceiverKind::Alarm(..) => {
+                mode_outside();
+                let mut select = Select::new();
+                select.recv(self);
+                Ok(select.run(timeout, place).ok_or(RecvTimeoutError::Timeout)?.recv(self)?)
+            }
         }
     }
 
@@ -269,6 +280,7 @@ impl<T> Receiver<T> {
             ReceiverKind::Simulated(channel) => channel.len(Location::caller()),
             ReceiverKind::Real(rx) => rx.len(),
             ReceiverKind::RealTimer(rx, _) => rx.len(),
+            ReceiverKind::Alarm(alarm, _) => alarm.is_due().into(),
         }
     }
 
@@ -290,6 +302,7 @@ impl<T> Receiver<T> {
             ReceiverKind::Simulated(channel) => channel.capacity,
             ReceiverKind::Real(rx) => rx.capacity(),
             ReceiverKind::RealTimer(rx, _) => rx.capacity(),
+            ReceiverKind::Alarm(..) => Some(1),
         }
     }
 
@@ -301,6 +314,7 @@ impl<T> Receiver<T> {
             }
             (ReceiverKind::Real(a), ReceiverKind::Real(b)) => a.same_channel(b),
             (ReceiverKind::RealTimer(a, _), ReceiverKind::RealTimer(b, _)) => a.same_channel(b),
+            (ReceiverKind::Alarm(a, _), ReceiverKind::Alarm(b, _)) => Arc::ptr_eq(a, b),
             _ => false,
         }
     }
@@ -337,6 +351,7 @@ impl<T> Clone for Receiver<T> {
             }
             ReceiverKind::Real(rx) => ReceiverKind::Real(rx.clone()),
             ReceiverKind::RealTimer(rx, as_message) => ReceiverKind::RealTimer(rx.clone(), *as_message),
+            ReceiverKind::Alarm(alarm, as_message) => ReceiverKind::Alarm(Arc::clone(alarm), *as_message),
         })
     }
 }

@@ -11,10 +11,12 @@ use std::time::Duration;
 use crossbeam_channel::{RecvError, SendError};
 use send_wrapper::SendWrapper;
 
+use super::alarm::Alarm;
 use super::choose::{Claim, Operation, Side, await_ready, choose};
 use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
+use crate::base::unwinding::OnDrop;
 use crate::sim::{self, Core, Why};
 use crate::sync::Timeout;
 use crate::time::Instant;
@@ -57,6 +59,8 @@ pub struct Select<'a> {
     /// The operations of simulated channels. All threads of a simulation are on one OS thread, where they may be used.
     simulated: Vec<SendWrapper<Operation<'a>>>,
     machine: crossbeam_channel::Select<'a>,
+    /// The timers among the operations of `machine`, by their indexes.
+    alarms: Vec<(usize, &'a Alarm)>,
     /// The indexes of the operations, with the address of each one's end.
     ends: Vec<(usize, usize)>,
     added: usize,
@@ -94,6 +98,7 @@ impl<'a> Select<'a> {
             }
             ReceiverKind::Real(rx) => _ = self.machine.recv(rx),
             ReceiverKind::RealTimer(rx, _) => _ = self.machine.recv(rx),
+            ReceiverKind::Alarm(alarm, _) => self.alarms.push((self.machine.recv(&alarm.nudges), alarm)),
         }
         self.add(address(rx))
     }
@@ -113,6 +118,7 @@ impl<'a> Select<'a> {
         let at = self.ends.iter().position(|(known_as, _)| *known_as == index);
         let at = at.expect("no operation has this index");
         self.ends.remove(at);
+        self.alarms.retain(|(known_as, _)| *known_as != index);
         if self.simulated.is_empty() { self.machine.remove(index) } else { drop(self.simulated.remove(at)) }
     }
 
@@ -175,7 +181,16 @@ impl<'a> Select<'a> {
     fn find_ready(&mut self, timeout: Timeout) -> Option<usize> {
         let place = Location::caller();
         if mode() != Mode::Simulated {
-            let ready = self.on_machine(timeout, |select, time| select.ready_timeout(time).ok());
+            let ready = self.on_machine(timeout, |select, time| {
+                let Ok(index) = select.machine.ready_timeout(time) else { return Waited::TimedOut };
+                match select.alarm(index) {
+                    Some(alarm) if !alarm.is_due() => {
+                        let _ = alarm.nudges.try_recv();
+                        Waited::Nudged
+                    }
+                    _ => Waited::Ready(index),
+                }
+            });
             return real::stay(ready.map(|(Ok(index) | Err(index))| index));
         }
         sim::with(|core| {
@@ -184,7 +199,7 @@ impl<'a> Select<'a> {
         })
     }
 
-    fn run(&mut self, timeout: Timeout, place: CallSite) -> Option<SelectedOperation<'a>> {
+    pub(super) fn run(&mut self, timeout: Timeout, place: CallSite) -> Option<SelectedOperation<'a>> {
         let (index, state) = if mode() == Mode::Simulated {
             sim::with(|core| {
                 let operations = self.operations(core, timeout, place);
@@ -193,13 +208,7 @@ impl<'a> Select<'a> {
                 Some((index, State::Simulated(end, operations[at], claim)))
             })?
         } else {
-            let select = |select: &mut crossbeam_channel::Select<'a>, time: Duration| {
-                if time.is_zero() { select.try_select().ok() } else { select.select_timeout(time).ok() }
-            };
-            match self.on_machine(timeout, select)? {
-                Ok(ready) => (ready.index(), State::Outside(ready, real::Finishing::begin())),
-                Err(index) => (index, State::Dead),
-            }
+            self.on_machine(timeout, Self::claim_on_machine)?.unwrap_or_else(|index| (index, State::Dead))
         };
         Some(SelectedOperation { index, state: Some(state) })
     }
@@ -215,28 +224,62 @@ impl<'a> Select<'a> {
         self.simulated.iter().map(|operation| **operation).collect()
     }
 
+    fn alarm(&self, index: usize) -> Option<&'a Alarm> {
+        self.alarms.iter().find(|(known_as, _)| *known_as == index).map(|(_, alarm)| *alarm)
+    }
+
+    fn claim_on_machine(&mut self, time: Duration) -> Waited<(usize, State<'a>)> {
+        let ready =
+            if time.is_zero() { self.machine.try_select().ok() } else { self.machine.select_timeout(time).ok() };
+        let Some(ready) = ready else { return Waited::TimedOut };
+        let index = ready.index();
+        let Some(alarm) = self.alarm(index) else {
+            return Waited::Ready((index, State::Outside(ready, real::Finishing::begin())));
+        };
+        let _ = ready.recv(&alarm.nudges);
+        alarm.take().map_or(Waited::Nudged, |moment| Waited::Ready((index, State::Tick(alarm, moment))))
+    }
+
     /// Waits by crossbeam. In a destructor of a dead thread every operation fails: the error is the index of one.
     fn on_machine<R>(
         &mut self,
         timeout: Timeout,
-        wait: impl Fn(&mut crossbeam_channel::Select<'a>, Duration) -> Option<R>,
+        wait: impl Fn(&mut Self, Duration) -> Waited<R>,
     ) -> Option<Result<R, usize>> {
         assert!(self.simulated.is_empty(), "a channel that belongs to a simulation was selected outside of it");
         let (begun, time) = (std::time::Instant::now(), timeout.in_machine_time());
         let at_once = if mode() == Mode::Real { CHECK_EVERY } else { Duration::MAX };
+        let alarms = self.alarms.clone();
+        // This thread may have taken the nudge of a reset. Another thread that waits must learn of that reset too.
+        let _pass_on = OnDrop(|| alarms.iter().for_each(|(_, alarm)| alarm.nudge()));
         loop {
             real::check();
             if dispatch::is_dying() {
                 return Some(Err(self.ends.first()?.0));
             }
             let left = time.saturating_sub(begun.elapsed());
-            match wait(&mut self.machine, left.min(at_once)) {
-                Some(ready) => return Some(Ok(ready)),
-                None if left <= at_once => return real::stay(None),
-                None => {}
+            let mut this_time = left.min(at_once);
+            for (_, alarm) in &alarms {
+                match alarm.time_left() {
+                    Duration::ZERO => alarm.nudge(), // Now crossbeam finds the timer ready.
+                    time_left => this_time = this_time.min(time_left),
+                }
+            }
+            match wait(self, this_time) {
+                Waited::Ready(ready) => return Some(Ok(ready)),
+                Waited::TimedOut if left <= this_time => return real::stay(None),
+                Waited::TimedOut | Waited::Nudged => {}
             }
         }
     }
+}
+
+/// How one wait by crossbeam has ended.
+enum Waited<R> {
+    Ready(R),
+    /// A timer may have been reset, and has no tick now.
+    Nudged,
+    TimedOut,
 }
 
 /// An operation that was selected, and must now be finished, by
@@ -257,6 +300,8 @@ enum State<'a> {
     /// With the address of the end that was added.
     Simulated(usize, Operation<'a>, Claim),
     Outside(crossbeam_channel::SelectedOperation<'a>, real::Finishing),
+    /// The tick of a timer on OS threads, which is taken already.
+    Tick(&'a Alarm, Instant),
     /// The thread is dying, and must not wait.
     Dead,
 }
@@ -305,6 +350,11 @@ impl SelectedOperation<'_> {
             (State::Outside(ready, _finishing), ReceiverKind::RealTimer(rx, as_message)) => {
                 ready.recv(rx).map(|moment| as_message(Instant::from_std(moment)))
             }
+            (State::Tick(selected, moment), ReceiverKind::Alarm(alarm, as_message))
+                if std::ptr::eq(selected, &**alarm) =>
+            {
+                Ok(as_message(moment))
+            }
             (State::Dead, _) => Err(RecvError),
             (state, _) => {
                 self.state = Some(state);
@@ -327,6 +377,7 @@ impl Drop for SelectedOperation<'_> {
             }
             // Crossbeam's own would panic, and a second panic is an abort.
             State::Outside(ready, _finishing) => std::mem::forget(ready),
+            State::Tick(..) => {}
             State::Dead => return,
         }
         if !std::thread::panicking() {

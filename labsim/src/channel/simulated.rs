@@ -120,6 +120,15 @@ impl<T> Channel<T> {
         self.onlookers.wake_all(core);
     }
 
+    /// Sets the moment of a timer's next message. Returns whether a message was pending.
+    pub(super) fn set_due(&self, core: &Core, due: Option<u64>) -> bool {
+        let before = self.queue.lock().clock.as_mut().and_then(|clock| std::mem::replace(&mut clock.due, due));
+        // They wait until the old moment.
+        self.receivers_waiting.wake_all(core);
+        self.onlookers.wake_all(core);
+        before.is_some()
+    }
+
     /// One end is dropped.
     pub(super) fn drop_end(&self, side: Side) {
         let _also_if_killed = OnDrop(|| self.count_out(side));

@@ -1,13 +1,128 @@
-//! Receivers whose messages are moments: `after`, `at` and `tick`; and `never`.
+//! Receivers whose messages are moments: `after`, `at`, `tick` and that of a `Timer`; and `never`.
 //!
-//! Boundary: makes them. When a message is due is decided in `simulated.rs`.
+//! Boundary: makes them. When a message is due is decided in `simulated.rs` and `alarm.rs`.
 
+use std::panic::Location;
+use std::sync::Arc;
 use std::time::Duration;
 
+use super::alarm::Alarm;
 use super::simulated::{Channel, Clock};
-use super::{Receiver, ReceiverKind};
+use super::{Receiver, ReceiverKind, mode_outside};
 use crate::base::mode::{Mode, mode};
 use crate::time::Instant;
+use crate::{dispatch, sim};
+
+/// A timer that can be reset and stopped, like `time.Timer` of Go 1.23.
+///
+/// When the timer expires, its [`receiver`](Self::receiver) brings one *tick*: the moment at which it was due. After
+/// [`reset`](Self::reset) or [`stop`](Self::stop), no tick from before can be received, so there is nothing to drain.
+/// Neither call waits: make them from any thread, with a lock held or not, also while another thread waits for the tick.
+/// Clones are the same timer.
+///
+/// A timer has no thread of its own, so it leaves none behind. It goes by the clock of the node whose threads use it.
+///
+/// A thread that has received a tick may still have to wait for your lock, and another thread may reset the timer
+/// meanwhile. If that matters, keep the deadline under the lock, set the timer with [`reset_at`](Self::reset_at), and
+/// compare the deadline with the clock once you have the lock.
+///
+/// ```
+/// use labsim::channel::{self, Timer};
+/// use labsim::thread;
+/// use labsim::time::Duration;
+/// const TIMEOUT: Duration = Duration::from_millis(300);
+/// let outcome = labsim::simulate(labsim::Config::seed(1), || {
+///     let timer = Timer::new(TIMEOUT);
+///     let (_alive, killed) = channel::bounded::<()>(0);
+///     let theirs = timer.clone();
+///     thread::spawn("heartbeats", move || {
+///         for _ in 0..5 {
+///             thread::sleep(Duration::from_millis(100));
+///             theirs.reset(TIMEOUT);
+///         }
+///     });
+///     labsim::select! {
+///         recv(timer.receiver()) -> tick => format!("no heartbeat until {}", tick.unwrap()),
+///         recv(killed) -> _ => "killed".to_owned(),
+///     }
+/// });
+/// assert_eq!(outcome.result.unwrap(), "no heartbeat until 0.800s");
+/// ```
+#[derive(Clone, Debug)]
+pub struct Timer {
+    ticks: Receiver<Instant>,
+}
+
+impl Timer {
+    /// A timer that expires `duration` from now.
+    #[track_caller]
+    pub fn new(duration: Duration) -> Self {
+        let timer = Self::stopped();
+        timer.reset(duration);
+        timer
+    }
+
+    /// A timer that does not run until it is reset.
+    #[track_caller]
+    pub fn stopped() -> Self {
+        let ticks = match mode() {
+            Mode::Simulated => simulated(None, None),
+            Mode::Real | Mode::Outside => Receiver(ReceiverKind::Alarm(Arc::new(Alarm::stopped()), |moment| moment)),
+        };
+        Self { ticks }
+    }
+
+    /// The receiver of the ticks, for `recv` or [`select!`](crate::select). It is never disconnected. If several threads
+    /// wait for a tick, one of them gets it.
+    pub fn receiver(&self) -> &Receiver<Instant> {
+        &self.ticks
+    }
+
+    /// Lets the timer expire `duration` from now, whether it runs, is stopped, or has expired. Returns true if this
+    /// cancels a tick: the timer was running, or its tick was not received yet.
+    #[track_caller]
+    pub fn reset(&self, duration: Duration) -> bool {
+        self.set(Instant::now().checked_add(duration))
+    }
+
+    /// As [`reset`](Self::reset), but the timer expires at `deadline`. If that has passed, the tick is there at once.
+    ///
+    /// # Panics
+    ///
+    /// If `deadline` is a moment of another clock: see [`Instant`].
+    #[track_caller]
+    pub fn reset_at(&self, deadline: Instant) -> bool {
+        self.set(Some(deadline))
+    }
+
+    /// Stops the timer until it is reset. Returns true if this cancels a tick, as [`reset`](Self::reset) does. A thread
+    /// that waits for the tick goes on waiting.
+    #[track_caller]
+    pub fn stop(&self) -> bool {
+        self.set(None)
+    }
+
+    #[track_caller]
+    fn set(&self, due: Option<Instant>) -> bool {
+        let place = Location::caller();
+        // What a dying thread does has no effect.
+        match &self.ticks.0 {
+            ReceiverKind::Simulated(channel) => sim::inside(place, |core| {
+                core.point(place);
+                channel.home.in_simulation(core, place);
+                !core.is_dying() && channel.set_due(core, due.map(Instant::virtual_nanos))
+            }),
+            ReceiverKind::Alarm(alarm, _) => {
+                mode_outside();
+                dispatch::check();
+                // A moment of another clock panics here, and not in the thread that waits.
+                let due = due.filter(|due| due.to_std().is_some());
+                !dispatch::is_dying() && alarm.set(due)
+            }
+            ReceiverKind::Real(_) | ReceiverKind::RealTimer(..) => unreachable!("`stopped` makes no such receiver"),
+        }
+    }
+}
 
 /// A receiver that brings one message, `duration` from now: the moment that it
 /// is due. It is never disconnected: a second receive waits for ever.
@@ -40,7 +155,7 @@ pub fn after(duration: Duration) -> Receiver<Instant> {
 #[track_caller]
 pub fn at(moment: Instant) -> Receiver<Instant> {
     match mode() {
-        Mode::Simulated => timer(moment, None),
+        Mode::Simulated => simulated(Some(moment.virtual_nanos()), None),
         Mode::Real | Mode::Outside => match moment.to_std() {
             Some(moment) => Receiver(ReceiverKind::RealTimer(crossbeam_channel::at(moment), |moment| moment)),
             None => never(),
@@ -67,7 +182,7 @@ pub fn at(moment: Instant) -> Receiver<Instant> {
 pub fn tick(duration: Duration) -> Receiver<Instant> {
     match mode() {
         Mode::Simulated => match Instant::now().checked_add(duration) {
-            Some(first) => timer(first, Some(duration)),
+            Some(first) => simulated(Some(first.virtual_nanos()), Some(duration)),
             None => never(),
         },
         Mode::Real | Mode::Outside => {
@@ -93,7 +208,7 @@ pub fn never<T>() -> Receiver<T> {
 }
 
 #[track_caller]
-fn timer(first: Instant, period: Option<Duration>) -> Receiver<Instant> {
-    let clock = Clock { due: Some(first.virtual_nanos()), period, as_message: |moment| moment };
+fn simulated(due: Option<u64>, period: Option<Duration>) -> Receiver<Instant> {
+    let clock = Clock { due, period, as_message: |moment| moment };
     Receiver(ReceiverKind::Simulated(Channel::new(Some(1), Some(clock))))
 }

@@ -22,6 +22,7 @@
 //! | `thread.rs` | spawn, join, park, names |
 //! | `scope.rs` | threads that borrow |
 //! | `time.rs` | moments, and virtual time |
+//! | `timer.rs` | the timer that can be reset and stopped |
 //! | `worlds.rs` | one program in two worlds: wrong use, the end, scheduling |
 //!
 //! Boundary: threads, sync, channel and time. Knows no nodes, links or disks.
@@ -40,6 +41,7 @@ mod scope;
 mod select;
 mod thread;
 mod time;
+mod timer;
 mod worlds;
 
 use std::any::Any;

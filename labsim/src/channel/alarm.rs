@@ -1,0 +1,58 @@
+//! A [`Timer`](super::Timer) on OS threads.
+//!
+//! No thread sends its tick. The alarm stores only when the tick is due, and a thread that waits for it wakes by itself
+//! at that moment. A reset wakes a waiting thread with a *nudge*, so that the thread reads the new moment. A nudge is
+//! no tick: only the stored moment says whether there is one, so no tick is left over from before a reset.
+//!
+//! Boundary: the moment and the nudges. The waiting is in `select.rs`.
+
+use std::time::Duration;
+
+use crossbeam_channel::{Receiver, Sender};
+use parking_lot::Mutex;
+
+use crate::real;
+use crate::time::Instant;
+
+pub(super) struct Alarm {
+    /// When the tick is due, on the clock of the node. None if the timer is stopped, or its tick was received.
+    due: Mutex<Option<Instant>>,
+    nudge: Sender<()>,
+    /// A selection waits for this channel in place of the tick.
+    pub(super) nudges: Receiver<()>,
+}
+
+impl Alarm {
+    pub(super) fn stopped() -> Self {
+        let (nudge, nudges) = crossbeam_channel::bounded(1);
+        Self { due: Mutex::new(None), nudge, nudges }
+    }
+
+    /// Returns whether a tick was pending.
+    pub(super) fn set(&self, due: Option<Instant>) -> bool {
+        let before = std::mem::replace(&mut *self.due.lock(), due);
+        self.nudge();
+        before.is_some()
+    }
+
+    /// Wakes one waiting thread. That is enough, since each thread nudges the next one when it stops waiting.
+    pub(super) fn nudge(&self) {
+        let _ = self.nudge.try_send(());
+    }
+
+    /// How long the machine takes until the tick is due.
+    pub(super) fn time_left(&self) -> Duration {
+        let due = *self.due.lock();
+        due.map_or(Duration::MAX, |due| real::machine_time(due - Instant::now()))
+    }
+
+    pub(super) fn is_due(&self) -> bool {
+        self.time_left().is_zero()
+    }
+
+    /// Takes the tick, if it is due.
+    pub(super) fn take(&self) -> Option<Instant> {
+        let now = Instant::now(); // Read before the lock is taken: a paused thread stops there.
+        self.due.lock().take_if(|due| *due <= now)
+    }
+}
