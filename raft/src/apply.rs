@@ -2,9 +2,13 @@
 //!
 //! Boundary: order. Does not know what the service does with it.
 
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
 use labsim::channel::Sender;
 
 use crate::interface::ApplyMsg;
+use crate::message::Index;
 use crate::peer::Raft;
 use crate::state::State;
 
@@ -17,6 +21,7 @@ impl Raft {
     pub(crate) fn run_applier(&self, apply: &Sender<ApplyMsg>) {
         while let Some(messages) = self.next_to_apply() {
             for message in messages {
+                self.delivery.sent.store(message.index(), Ordering::Relaxed);
                 // With the lock open: the service may call `start` meanwhile.
                 if apply.send(message).is_err() {
                     return;
@@ -37,6 +42,27 @@ impl Raft {
         let messages = state.take_unapplied();
         state.check_invariants();
         Some(messages)
+    }
+}
+
+/// How far the service has come. `last_applied` is ahead of it by a whole batch, and by what waits in the channel.
+pub(crate) struct Delivery {
+    /// The index of the last message that the applier has begun to send.
+    #[allow(clippy::disallowed_types, reason = "only an estimate reads it, so it needs no thread switch")]
+    sent: std::sync::atomic::AtomicU64,
+    /// The applier owns the sender, so that the channel is disconnected when the applier ends.
+    channel: Weak<Sender<ApplyMsg>>,
+}
+
+impl Delivery {
+    pub(crate) fn by(channel: &Arc<Sender<ApplyMsg>>) -> Self {
+        Self { sent: 0.into(), channel: Arc::downgrade(channel) }
+    }
+
+    /// About the index of the last message that the service has received.
+    pub(crate) fn received(&self) -> Index {
+        let waiting = self.channel.upgrade().map_or(0, |channel| channel.len());
+        self.sent.load(Ordering::Relaxed).saturating_sub(waiting as Index)
     }
 }
 

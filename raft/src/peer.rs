@@ -14,6 +14,7 @@ use labsim::thread;
 use labsim::time::Duration;
 use raft_config::{Configuration, Ends};
 
+use crate::apply::Delivery;
 use crate::interface::{ApplyMsg, Settings};
 use crate::message::{ServerId, Term};
 use crate::persist::Kept;
@@ -59,6 +60,7 @@ pub struct Raft {
     ends: Ends,
     /// The pieces of a snapshot that have come.
     pub(crate) gathered: Mutex<Gathered>,
+    pub(crate) delivery: Delivery,
 }
 
 impl Raft {
@@ -85,6 +87,7 @@ impl Raft {
     ) -> Arc<Self> {
         assert!(settings.batch_entries >= 1, "a batch has at least one entry");
         let state = State::new(me, Configuration::first(&ends), settings, Kept::load(&disk));
+        let apply = Arc::new(apply);
         let raft = Arc::new(Self {
             state: Mutex::observed(state, Publisher::observer()),
             role_changed: Condvar::new(),
@@ -95,6 +98,7 @@ impl Raft {
             disk,
             ends: Ends::new(ends),
             gathered: Mutex::default(),
+            delivery: Delivery::by(&apply),
         });
         let [elections, replicator, saver, applier] = [(); 4].map(|()| Arc::clone(&raft));
         thread::spawn("elections", move || elections.run_elections());
@@ -291,6 +295,30 @@ mod tests {
             applied.iter().take(3).map(|told| told.index()).collect::<Vec<_>>()
         });
         assert_eq!(outcome.result.unwrap(), [4, 5, 6]);
+    }
+
+    /// A service that makes a snapshot whenever the size has reached its limit makes few, also with a backlog.
+    #[test]
+    fn the_size_of_the_state_leaves_out_a_backlog_2d() {
+        const LIMIT: usize = 1000;
+        let outcome = simulate(Config::seed(1), || {
+            let (network, nodes) = (Network::new(), [Node::new("S0")]);
+            let (raft, applied) = start(&network, &nodes);
+            thread::sleep(ELECTION_TIMEOUT.end * 2);
+            assert_eq!(raft.state_bytes(), 0);
+            (0..100).for_each(|_| assert!(raft.start(vec![0; 100].into()).is_ok()));
+            let mut snapshots = 0;
+            for message in applied.iter().take(100) {
+                if raft.state_bytes() >= LIMIT {
+                    raft.snapshot(message.index(), "all".into());
+                    snapshots += 1;
+                }
+            }
+            assert_eq!(raft.state_bytes(), nodes[0].disk().len("log"), "without a backlog, it is the whole log");
+            (snapshots, raft.state_bytes())
+        });
+        let (snapshots, left) = outcome.result.unwrap();
+        assert!((9..=12).contains(&snapshots) && left < LIMIT, "{snapshots} snapshots, and {left} bytes are left");
     }
 
     #[test]

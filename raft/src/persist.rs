@@ -106,6 +106,12 @@ impl Journal {
         bytes
     }
 
+    /// How long the file is up to the end of the entry at `index`, or of the last entry before it.
+    pub(crate) fn len_up_to(&self, index: Index) -> usize {
+        let count = usize::try_from(index.saturating_sub(self.base)).unwrap_or(usize::MAX).min(self.ends.len());
+        self.ends[..count].last().copied().unwrap_or(0)
+    }
+
     /// How long the file is.
     fn len(&self) -> usize {
         self.ends.last().copied().unwrap_or(0)

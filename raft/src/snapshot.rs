@@ -59,6 +59,16 @@ impl Raft {
         self.promise(|state| state.take_snapshot(index, snapshot));
     }
 
+    /// The bytes that the log takes on disk, from the snapshot up to the entry that the service is at. A service
+    /// compares this size with its limit after each command, and may hold its own lock meanwhile.
+    ///
+    /// Later entries do not count, since no snapshot can drop them yet. Otherwise a service with a backlog would
+    /// stay above its limit, and make a snapshot after every command.
+    pub fn state_bytes(&self) -> usize {
+        let (received, state) = (self.delivery.received(), self.lock());
+        state.journal.len_up_to(received).saturating_sub(state.journal.len_up_to(state.log.base().index))
+    }
+
     fn stage(&self, data: Bytes) -> Snapshot {
         Snapshot { staged: Some(self.disk.stage(&[&data])), data }
     }

@@ -18,6 +18,15 @@ impl Raft {
         panic!("2D: not implemented yet: raft/docs/2d.md")
     }
 
+    /// The size of Raft's state: the bytes of its files without the snapshot. In part 3B your service may compare
+    /// this size with `max_raft_state`. It works as it is, and the tests do not call it.
+    ///
+    /// It also counts entries that the service has not received yet, which no snapshot can drop. If your service
+    /// makes too many snapshots when it has a backlog, leave those entries out.
+    pub fn state_bytes(&self) -> usize {
+        self.disk.files().iter().filter(|(name, _)| name != "snapshot").map(|(_, bytes)| bytes).sum()
+    }
+
     /// Answers a leader.
     pub(crate) fn answer_install_snapshot(&self, args: &InstallSnapshotArgs) -> InstallSnapshotReply {
         let _ = args;

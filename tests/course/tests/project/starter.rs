@@ -100,7 +100,7 @@ const EXCEPTIONS: &[&str] = &[
 ];
 
 /// How many lines the skeletons share with the solution, all of them declarations.
-const DECLARED_MAX: usize = 82;
+const DECLARED_MAX: usize = 83;
 
 /// A line that is long enough to be somebody's.
 fn is_telling(line: &str) -> bool {
