@@ -70,7 +70,7 @@ pub use self::diff::{diff, first_effect};
 use self::failed::Failed;
 pub use self::faults::{between_faults, repairs};
 use self::stepped as step;
-use crate::check::{Broken, Kind, often, says};
+use crate::check::{Broken, Finding, Kind, often, says};
 use crate::events::words::{seconds, source_line};
 
 /// The most steps to a failure.
@@ -213,6 +213,11 @@ impl Story {
             count: record.events.last().map_or(0, |event| event.number),
             ..story
         }
+    }
+
+    /// The story of a recorded run with this number of servers, which has ended with this finding or has passed.
+    pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
+        Self::of(record, servers, finding.map(Broken::from).as_ref())
     }
 
     /// The story of a recorded run with this number of servers.
