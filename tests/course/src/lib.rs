@@ -3,6 +3,7 @@
 //! | module | is |
 //! |---|---|
 //! | [`bank`] | mistakes that are put into a copy of the solution, and the tests that find them |
+//! | [`habits`] | harmless habits that are put into programs like those of students, and what they cost |
 //! | [`starter`] | a student's workspace, made from this one; the installed `lab` has it as well |
 //!
 //! The tests of this package are about the project as a whole: its commands, pages, crates, and programs that are bad on
@@ -11,5 +12,6 @@
 //! Boundary: uses the tests as everybody can; nothing depends on it.
 
 pub mod bank;
+pub mod habits;
 #[path = "../../starter/src/starter/mod.rs"]
 pub mod starter;

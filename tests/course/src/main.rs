@@ -3,6 +3,7 @@
 //! Boundary: arguments in, an exit code out.
 
 mod bugs;
+mod habit_command;
 
 use std::process::ExitCode;
 
@@ -14,6 +15,7 @@ use course::starter::Course;
 use course::starter::command::StarterArguments;
 
 use self::bugs::Bugs;
+use self::habit_command::Habits;
 
 #[derive(Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab")]
@@ -25,16 +27,18 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Verb {
     Bugs(Bugs),
+    Habits(Habits),
     Starter(StarterArguments),
 }
 
 fn main() -> ExitCode {
     let word = std::env::args().nth(1).unwrap_or_default();
-    if !cli::COURSE_VERBS.iter().any(|(verb, _)| *verb == word) {
+    if !Verb::has_subcommand(&word) {
         return cli::main();
     }
     match Arguments::parse().verb {
         Verb::Bugs(bugs) => cli::finish(cli::with_own_code().and_then(|()| bugs.execute(&Registry::labs()))),
+        Verb::Habits(habits) => cli::finish(habits.execute()),
         Verb::Starter(starter) => cli::finish(cli::workspace().and_then(|root| {
             starter.execute(&Course::read(&root)?, Some(&root))?;
             Ok(ExitCode::SUCCESS)

@@ -15,11 +15,11 @@
 //!
 //! Boundary: reads files. `workshop.rs` puts the bugs into the copy.
 
-use std::fs;
 use std::path::Path;
 
 use super::FOLDER;
 use super::edit::Edit;
+use super::header;
 use ::tests::check::IDS;
 
 /// A mistake, and its description.
@@ -47,35 +47,15 @@ const KEYS: [&str; 4] = ["Part:", "Breaks:", "Leads to:", "Named by:"];
 impl Bug {
     /// Reads the bug of that name.
     pub fn parse(name: &str, text: &str) -> Result<Self, String> {
-        let mut said = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim_end);
-        let first = said.next().unwrap_or_default().trim();
         let number = name.split('-').next().unwrap_or_default();
-        let title = first.strip_prefix(number).and_then(|rest| rest.strip_prefix(": "));
-        let title = title.ok_or_else(|| format!("the first line is not `# {number}: what is wrong`"))?;
-
-        let mut values: Vec<String> = Vec::new();
-        for line in said.filter(|line| !line.trim().is_empty()) {
-            let line = line.trim();
-            let due = KEYS.get(values.len());
-            if let Some(value) = due.and_then(|key| line.strip_prefix(key)) {
-                values.push(value.trim().to_owned());
-            } else if let Some(value) = values.last_mut() {
-                *value = format!("{value} {line}");
-            } else {
-                return Err(format!("`{line}` is not `{}`", KEYS[0]));
-            }
-        }
-        let [part, breaks, leads_to, named_by]: [String; 4] = values.try_into().map_err(|found: Vec<_>| {
-            let missing = KEYS.get(found.len()).copied().unwrap_or_default();
-            format!("the header lacks `{missing}`")
-        })?;
+        let (title, [part, breaks, leads_to, named_by]) = header::parse(text, number, KEYS)?;
         let named_by: Vec<String> = named_by.split(',').map(|id| id.trim().to_owned()).collect();
         let is_known = |id: &&String| !IDS.contains(&id.as_str());
         if let Some(id) = named_by.iter().find(is_known) {
             return Err(format!("`{id}` is no id of a rule or a promise"));
         }
         let edits = Edit::parse(text, 1)?;
-        Ok(Self { name: name.to_owned(), title: title.to_owned(), part, breaks, leads_to, named_by, edits })
+        Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
     }
 
     /// True if that word names this bug: its number, its name, or a part of its name.
@@ -88,18 +68,8 @@ impl Bug {
 
 /// Reads the bank of a workspace, in the order of the bugs' numbers.
 pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
-    let folder = workspace.join(FOLDER);
-    let no_bank = |error| format!("this workspace has no bug bank, {FOLDER}: {error}");
-    let entries = fs::read_dir(&folder).map_err(no_bank)?;
-    let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "bug"));
-    paths.sort_unstable();
-    let read = |path: &std::path::PathBuf| {
-        let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let text = fs::read_to_string(path).map_err(|error| format!("{FOLDER}/{name}.bug: {error}"))?;
-        Bug::parse(&name, &text).map_err(|error| format!("{FOLDER}/{name}.bug: {error}"))
-    };
-    paths.iter().map(read).collect()
+    let bugs = header::read_all(workspace, FOLDER, "bug", Bug::parse);
+    bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))
 }
 
 #[cfg(test)]

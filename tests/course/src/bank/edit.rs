@@ -80,7 +80,7 @@ impl Edit {
         match text.matches(&self.replace).count() {
             1 => Ok(text.replacen(&self.replace, &self.with, 1)),
             count => Err(format!(
-                "{} has {count} times what the bug replaces, and must have it once:\n{}",
+                "{} has {count} times what the edit replaces, and must have it once:\n{}",
                 self.file, self.replace
             )),
         }

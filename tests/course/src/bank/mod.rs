@@ -11,6 +11,7 @@
 
 mod bug;
 mod edit;
+pub(crate) mod header;
 mod hunt;
 mod matrix;
 mod shrunk;
@@ -21,6 +22,7 @@ pub use self::edit::Edit;
 pub use self::hunt::{Block, Find, block_seeds, hunt};
 pub use self::matrix::{HEADING, Row, block_line};
 pub use self::shrunk::Shrunk;
+pub(crate) use self::workshop::make_edits;
 pub use self::workshop::{Assertions, Workshop};
 
 /// The folder of the bank, in a workspace.

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::ASSERTIONS;
 use super::bug::Bug;
 use super::edit::Edit;
-use crate::starter::{collect, write_over};
+use crate::starter::{Files, collect, write_over};
 
 /// The parts of the workspace that a copy has: only those that the build needs.
 const COPIED: [&str; 7] = ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"];
@@ -51,9 +51,10 @@ impl Workshop {
         let lock = opened.map_err(|error| format!("{}: {error}", folder.display()))?;
         match lock.try_lock() {
             Ok(()) => Ok(Self { workspace: workspace.to_owned(), _lock: lock }),
-            Err(TryLockError::WouldBlock) => {
-                Err("another `cargo lab bugs` is at work in this workspace; wait until it is done".to_owned())
-            }
+            Err(TryLockError::WouldBlock) => Err(
+                "another `cargo lab bugs` or `cargo lab habits` is at work in this workspace; wait until it is done"
+                    .to_owned(),
+            ),
             Err(TryLockError::Error(error)) => Err(format!("{}: {error}", folder.display())),
         }
     }
@@ -71,16 +72,21 @@ impl Workshop {
         self.compile().map_err(|said| format!("{} does not compile:\n{said}", bug.name))
     }
 
-    /// Makes the copy equal to the workspace, except for the edits. Files that are right already
-    /// are left alone, so that cargo sees the real changes.
+    /// As [`build`](Self::build), with any change of the workspace's files.
+    pub fn build_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<PathBuf, String> {
+        self.copy_changed(change)?;
+        self.compile().map_err(|said| format!("the copy in {} does not compile:\n{said}", self.root().display()))
+    }
+
     fn copy_with(&self, edits: &[Edit]) -> Result<(), String> {
+        self.copy_changed(|files| make_edits(files, edits))
+    }
+
+    /// Makes the copy equal to the workspace, except for the change. Files that are right already
+    /// are left alone, so that cargo sees the real changes.
+    fn copy_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<(), String> {
         let mut wanted = collect(&self.workspace, COPIED)?;
-        for edit in edits {
-            let path = Path::new(&edit.file);
-            let known = wanted.get_mut(path).ok_or_else(|| format!("{} is not there", edit.file))?;
-            let text = std::str::from_utf8(known).map_err(|_| format!("{} is no text", edit.file))?;
-            *known = edit.apply(text)?.into_bytes();
-        }
+        change(&mut wanted)?;
         let root = self.root();
         let there = collect(&root, COPIED.into_iter().filter(|name| root.join(name).exists()))?;
         for path in there.keys().filter(|path| !wanted.contains_key(*path)) {
@@ -109,9 +115,20 @@ impl Workshop {
         program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo has built no program".to_owned())
     }
 
-    fn root(&self) -> PathBuf {
+    /// The folder of the copy.
+    pub fn root(&self) -> PathBuf {
         self.workspace.join("target/bank/tree")
     }
+}
+
+/// Makes the edits, one after the other.
+pub(crate) fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
+    for edit in edits {
+        let known = files.get_mut(Path::new(&edit.file)).ok_or_else(|| format!("{} is not there", edit.file))?;
+        let text = std::str::from_utf8(known).map_err(|_| format!("{} is no text", edit.file))?;
+        *known = edit.apply(text)?.into_bytes();
+    }
+    Ok(())
 }
 
 /// The program, from cargo's messages about everything that it has built.

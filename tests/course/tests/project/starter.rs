@@ -258,7 +258,9 @@ fn a_starter_is_a_repository_of_its_own() {
     for file in ["README.md", "Cargo.lock", "raft/README.md", "kvraft/README.md", ".cargo/config.toml", "LICENSE"] {
         assert!(folder.join(file).is_file(), "{file}");
     }
-    assert!(!folder.join("tests/bugs").exists() && !folder.join("raft/src/log.rs").exists());
+    for solution in ["raft/src/log.rs", "tests/bugs", "tests/habits", "tests/rafts", "tests/services"] {
+        assert!(!folder.join(solution).exists(), "{solution} is handed out");
+    }
     let git = |arguments: &[&str]| {
         let mut git = Command::new("git");
         git.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");

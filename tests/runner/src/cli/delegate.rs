@@ -9,10 +9,17 @@ use std::process::{Command, ExitCode};
 
 use clap::Arg;
 
-/// Their names, and what they do.
+/// The names of two of them, and what they do.
 pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("bugs", "Put known bugs into a copy of the solution, and see what finds them"),
     ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
+];
+
+/// All of them. The length of the public array is a part of its type, so that array cannot grow.
+pub(super) const VERBS: [(&str, &str); 3] = [
+    COURSE_VERBS[0],
+    ("habits", "Put harmless habits into programs like those of students, and see what they cost"),
+    COURSE_VERBS[1],
 ];
 
 /// True if the workspace has that package.
@@ -23,8 +30,7 @@ pub(super) fn has_course(root: &Path) -> bool {
 /// The command line with these commands, which take any arguments.
 pub(super) fn extended(command: clap::Command) -> clap::Command {
     let any = || Arg::new("any").num_args(0..).trailing_var_arg(true).allow_hyphen_values(true).hide(true);
-    let verbs =
-        COURSE_VERBS.map(|(name, about)| clap::Command::new(name).about(about).disable_help_flag(true).arg(any()));
+    let verbs = VERBS.map(|(name, about)| clap::Command::new(name).about(about).disable_help_flag(true).arg(any()));
     command.subcommands(verbs)
 }
 

@@ -71,7 +71,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     let command = if course.is_some() { delegate::extended(command) } else { command };
     let matches = command.try_get_matches();
     if let (Some(root), Some(verb)) = (course, matches.as_ref().ok().and_then(|matches| matches.subcommand_name()))
-        && COURSE_VERBS.iter().any(|(other, _)| *other == verb)
+        && delegate::VERBS.iter().any(|(other, _)| *other == verb)
     {
         return finish(delegate::start(&root));
     }

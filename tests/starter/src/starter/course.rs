@@ -29,7 +29,7 @@ pub(crate) const COPIED: [&str; 12] = [
     "tests",
 ];
 /// Those among them that have parts of the solution, or that test the repository itself.
-const LEFT_OUT: [&str; 11] = [
+const LEFT_OUT: [&str; 13] = [
     "kvraft/cluster/tests",
     "kvraft/tests/reads.rs",
     "labrpc/tests",
@@ -39,8 +39,10 @@ const LEFT_OUT: [&str; 11] = [
     "tests/docs/changing.md",
     "tests/docs/instructors.md",
     "tests/docs/mistakes.md",
+    "tests/habits",
     "tests/page/browser",
     "tests/rafts",
+    "tests/services",
 ];
 /// The package with this file. Only its templates are handed out.
 const OWN: &str = "tests/starter";

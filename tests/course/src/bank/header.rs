@@ -1,0 +1,54 @@
+//! The files of the bank and of the habits, and the comment with which each of them begins.
+//!
+//! ```text
+//! # LABEL: a title in one line
+//! #
+//! # First key:  A value, which may
+//! #             take several lines.
+//! # Second key: Another value.
+//! ```
+//!
+//! Boundary: the form of a header. Does not know what a key means.
+
+use std::fs;
+use std::path::Path;
+
+/// The title, and the values of these keys, which have to come in this order.
+pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) -> Result<(String, [String; N]), String> {
+    let mut said = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
+    let title = said.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));
+    let title = title.ok_or_else(|| format!("the first line is not `# {label}: what is wrong`"))?;
+
+    let mut values: Vec<String> = Vec::new();
+    for line in said.filter(|line| !line.is_empty()) {
+        if let Some(value) = keys.get(values.len()).and_then(|key| line.strip_prefix(key)) {
+            values.push(value.trim().to_owned());
+        } else if let Some(value) = values.last_mut() {
+            *value = format!("{value} {line}");
+        } else {
+            return Err(format!("`{line}` is not `{}`", keys[0]));
+        }
+    }
+    let values = values.try_into().map_err(|found: Vec<_>| format!("the header lacks `{}`", keys[found.len()]))?;
+    Ok((title.to_owned(), values))
+}
+
+/// Reads the files with this extension in a folder of the workspace, in the order of their names. `parse` gets a file's
+/// name without the extension, and its text.
+pub(crate) fn read_all<T>(
+    workspace: &Path,
+    folder: &str,
+    extension: &str,
+    parse: impl Fn(&str, &str) -> Result<T, String>,
+) -> Result<Vec<T>, String> {
+    let entries = fs::read_dir(workspace.join(folder)).map_err(|error| format!("{folder}: {error}"))?;
+    let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.retain(|path| path.extension().is_some_and(|own| own == extension));
+    paths.sort_unstable();
+    let read = |path: &std::path::PathBuf| {
+        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        let text = fs::read_to_string(path).map_err(|error| error.to_string());
+        text.and_then(|text| parse(&name, &text)).map_err(|error| format!("{folder}/{name}.{extension}: {error}"))
+    };
+    paths.iter().map(read).collect()
+}

@@ -1,0 +1,70 @@
+//! `lab habits`: what harmless habits cost.
+//!
+//! Boundary: the choice of cases, the output, and the exit code.
+
+use std::process::ExitCode;
+
+use clap::Args;
+
+use tests::check::Kind;
+use tests::cli::{print, processors, workspace};
+
+use course::bank::Workshop;
+use course::habits::{self, Case, Grader, PROGRAMS};
+
+/// Put harmless habits into programs like those of students, and see what they cost.
+#[derive(Args)]
+pub(crate) struct Habits {
+    /// Habits and mistakes, by name or by a piece of a name; `together` is all habits at once [default: all]
+    #[arg(value_name = "NAME")]
+    words: Vec<String>,
+    /// Give the points for this many seeds; more are tried until each expected finding has shown [default: those of a
+    /// graded run]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    seeds: Option<u64>,
+    /// How many runs at a time [default: one for each processor]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+}
+
+impl Habits {
+    pub(crate) fn execute(self) -> Result<ExitCode, String> {
+        let root = workspace()?;
+        let habits = habits::load(&root)?;
+        let mut programs = PROGRAMS.map(|program| (program, Case::all(program, &habits)));
+        let names: Vec<&str> = programs.iter().flat_map(|(_, cases)| cases).map(|case| case.name.as_str()).collect();
+        if let Some(word) = self.words.iter().find(|word| !names.iter().any(|name| name.contains(*word))) {
+            return Err(format!("no habit is called `{word}`; there are {}", names.join(", ")));
+        }
+        for (_, cases) in &mut programs {
+            cases.retain(|case| self.words.is_empty() || self.words.iter().any(|word| case.name.contains(word)));
+        }
+
+        let workshop = Workshop::open(&root)?;
+        let (mut tried, mut held) = (0, 0);
+        for (program, cases) in programs.iter().filter(|(_, cases)| !cases.is_empty()) {
+            let lab = workshop.build_changed(|files| program.stand_in(files, &habits))?;
+            let grader = Grader { lab, root: workshop.root(), workers: self.jobs.map_or_else(processors, usize::from) };
+            for case in cases {
+                tried += 1;
+                held += usize::from(self.try_case(case, &grader)?);
+            }
+        }
+        print(&format!("{held} of {tried} cases are as expected\n"));
+        Ok(if held == tried { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
+    }
+
+    /// Grades a case and prints the result. Returns whether its claim holds.
+    fn try_case(&self, case: &Case<'_>, grader: &Grader) -> Result<bool, String> {
+        let grade = case.grade(grader, self.seeds)?;
+        let reports: Vec<String> = grade.reports.keys().map(ToString::to_string).collect();
+        let row = format!("{:<34}{:>5.1}/{:<3}  {}", case.name, grade.points, grade.of, reports.join(", "));
+        print(&format!("{}\n", row.trim_end()));
+        let objections = case.objections(&grade);
+        objections.iter().for_each(|objection| print(&format!("  error: {objection}\n")));
+        if !objections.is_empty() {
+            print(&format!("  to see a run: {}\n", grader.command_line(&case.habits)));
+        }
+        Ok(objections.is_empty())
+    }
+}

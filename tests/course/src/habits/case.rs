@@ -1,0 +1,179 @@
+//! What is claimed of a program with some habits, and whether a grade bears the claim out.
+//!
+//! | case | claim |
+//! |---|---|
+//! | no habit | all points, and no finding |
+//! | one habit | 95 % of the points of its parts, the findings of its header, and no other finding |
+//! | all compatible habits | 85 % of the points, and no safety violation |
+//! | a mistake, with those habits | the finding of its header |
+//!
+//! Boundary: chooses seeds, and judges. `grade.rs` runs the program.
+
+use std::fmt;
+
+use ::tests::check::Class;
+
+use super::{Expectation, Grade, Grader, Habit, Program, Report};
+
+/// A finding that few seeds have not shown is looked for under this many seeds, which a graded run has too.
+const SEEDS_MAX: u64 = 20;
+
+/// A program with some of its habits switched on.
+#[derive(Clone, Debug)]
+pub struct Case<'a> {
+    /// The name of the habit or the mistake; or the program's name with `-plain` or `-together`.
+    pub name: String,
+    /// The habits that are on.
+    pub habits: Vec<&'a str>,
+    parts: Vec<&'a str>,
+    claim: Claim,
+    findings: &'a [Expectation],
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Claim {
+    Plain,
+    Alone,
+    Together,
+    Mistake,
+}
+
+impl<'a> Case<'a> {
+    /// All cases of a program.
+    pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
+        let own = || habits.iter().filter(move |habit| habit.program == program);
+        let compatible = own().filter(|habit| habit.is_compatible && !habit.is_mistake);
+        let compatible: Vec<&str> = compatible.map(|habit| habit.name.as_str()).collect();
+        let whole = |name, claim, habits| {
+            let name = format!("{}-{name}", program.name);
+            Self { name, habits, parts: program.parts.to_vec(), claim, findings: &[] }
+        };
+        let single = |habit: &'a Habit| {
+            let others = compatible.iter().copied().filter(|_| habit.is_mistake && habit.is_compatible);
+            Self {
+                name: habit.name.clone(),
+                habits: others.chain([habit.name.as_str()]).collect(),
+                parts: habit.parts.iter().map(String::as_str).collect(),
+                claim: if habit.is_mistake { Claim::Mistake } else { Claim::Alone },
+                findings: &habit.findings,
+            }
+        };
+        let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
+        cases.extend(own().filter(|habit| !habit.is_mistake).map(single));
+        cases.push(whole("together", Claim::Together, compatible.clone()));
+        cases.extend(own().filter(|habit| habit.is_mistake).map(single));
+        cases
+    }
+
+    /// Grades it under this number of seeds, or those of a graded run. While a required finding has not shown, further
+    /// seeds are tried, which add findings and leave the points alone.
+    pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
+        let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
+        for seed in seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX {
+            if self.missing(&grade).next().is_none() {
+                break;
+            }
+            for (report, run) in grader.grade(&self.habits, &self.parts, Some(seed..seed + 1))?.reports {
+                grade.reports.entry(report).or_insert(run);
+            }
+        }
+        Ok(grade)
+    }
+
+    /// Everything in a grade that contradicts the claim.
+    pub fn objections(&self, grade: &Grade) -> Vec<String> {
+        let percent_min = match self.claim {
+            Claim::Plain => 100.0,
+            Claim::Alone => 95.0,
+            Claim::Together => 85.0,
+            Claim::Mistake => 0.0,
+        };
+        let is_allowed = |report: &Report| match self.claim {
+            Claim::Plain | Claim::Alone => self.findings.iter().any(|expected| expected.allows(report)),
+            Claim::Together => report.code.class() != Class::Safety,
+            Claim::Mistake => true,
+        };
+        let mut objections = Vec::new();
+        if grade.points * 100.0 < grade.of * percent_min {
+            objections.push(format!("it has less than {percent_min} % of the points"));
+        }
+        objections.extend(self.missing(grade).map(|Expectation { code, function, .. }| {
+            format!("no run has reported {}", Report { code: *code, function: function.clone() })
+        }));
+        let unexpected = grade.reports.iter().filter(|(report, _)| !is_allowed(report));
+        objections.extend(unexpected.map(|(report, run)| format!("{report} is not expected, and comes in {run}")));
+        objections
+    }
+
+    fn missing(&self, grade: &Grade) -> impl Iterator<Item = &Expectation> {
+        let is_reported = |expected: &Expectation| grade.reports.keys().any(|report| expected.allows(report));
+        self.findings.iter().filter(move |expected| expected.is_required && !is_reported(expected))
+    }
+}
+
+impl Expectation {
+    fn allows(&self, report: &Report) -> bool {
+        self.code == report.code && (self.function.is_none() || self.function == report.function)
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.code)?;
+        self.function.iter().try_for_each(|function| write!(f, " in {function}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::habits::PROGRAMS;
+    use ::tests::check::Code;
+
+    fn habits() -> Vec<Habit> {
+        let habit = |(name, findings, together, is_mistake)| {
+            let text = format!(
+                "# {name}: x\n# Parts: 2a\n# Harm: x\n# Findings: {findings}\n# Together: {together}\n\
+                 in tests/rafts/handout/lib.rs\nreplace a\nwith HABIT"
+            );
+            Habit::parse(name, &text, is_mistake).unwrap()
+        };
+        let late = ("late", "first-heartbeat-late in ask, maybe thrift", "yes", false);
+        [late, ("odd", "none", "no, since x", false), ("twice", "second-vote", "yes", true)].map(habit).into()
+    }
+
+    #[test]
+    fn a_mistake_is_graded_with_the_compatible_habits() {
+        let habits = habits();
+        let cases = Case::all(PROGRAMS[0], &habits);
+        let on: Vec<_> = cases.iter().map(|case| format!("{}: {}", case.name, case.habits.join(" "))).collect();
+        assert_eq!(on, ["raft-plain: ", "late: late", "odd: odd", "raft-together: late", "twice: late twice"]);
+    }
+
+    #[test]
+    fn a_grade_is_held_against_the_claim() {
+        let habits = habits();
+        let [plain, late, _, together, twice] = &Case::all(PROGRAMS[0], &habits)[..] else { panic!("five cases") };
+        let warning = (Code::FirstHeartbeatLate, "ask");
+        for (case, points, reports, objection) in [
+            (plain, 20.0, vec![], ""),
+            (plain, 19.9, vec![], "less than 100 %"),
+            (late, 19.0, vec![warning, (Code::Thrift, "any")], ""),
+            (late, 18.9, vec![warning], "less than 95 %"),
+            (late, 20.0, vec![], "no run has reported first-heartbeat-late in ask"),
+            (late, 20.0, vec![warning, (warning.0, "tick")], "first-heartbeat-late in tick is not expected"),
+            (late, 19.5, vec![warning, (Code::NoLeader, "any")], "no-leader in any is not expected"),
+            (together, 17.0, vec![warning, (Code::NoLeader, "any")], ""),
+            (together, 16.9, vec![], "less than 85 %"),
+            (together, 20.0, vec![(Code::SecondVote, "any")], "second-vote in any is not expected"),
+            (twice, 0.0, vec![warning, (Code::SecondVote, "any")], ""),
+            (twice, 0.0, vec![warning], "no run has reported second-vote"),
+        ] {
+            let report =
+                |(code, function): (Code, &str)| (Report { code, function: Some(function.into()) }, "x".into());
+            let said = case.objections(&Grade { points, of: 20.0, reports: reports.into_iter().map(report).collect() });
+            assert_eq!(said.len(), usize::from(!objection.is_empty()), "{}: {said:?}", case.name);
+            assert!(said.concat().contains(objection), "{}: {said:?}", case.name);
+        }
+    }
+}

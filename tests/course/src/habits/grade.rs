@@ -1,0 +1,127 @@
+//! The graded run of a program with some of its habits switched on.
+//!
+//! The program is run as a student runs it, by `lab run`, so the points are those of a report card.
+//!
+//! Boundary: starts the program and reads its JSON. `case.rs` judges the result.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::process::Command;
+
+use serde::Deserialize;
+
+use ::tests::check::Code;
+
+use super::program::VARIABLE;
+
+/// A program that was built with all of its habits.
+#[derive(Clone, Debug)]
+pub struct Grader {
+    /// Its `lab`.
+    pub lab: PathBuf,
+    /// The workspace that it was built from.
+    pub root: PathBuf,
+    /// How many runs are made at a time.
+    pub workers: usize,
+}
+
+/// What a graded run has given.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Grade {
+    /// The points.
+    pub points: f64,
+    /// The points that the parts have.
+    pub of: f64,
+    /// The distinct findings, each with the first run that has it.
+    pub reports: BTreeMap<Report, String>,
+}
+
+/// A warning, or the finding that has ended a run.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Report {
+    /// Its code.
+    pub code: Code,
+    /// The function in which its source line lies.
+    pub function: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Line {
+    Summary {
+        points: f64,
+        of: f64,
+    },
+    Run {
+        test: String,
+        seed: String,
+        finding: Option<Finding>,
+        #[serde(default)]
+        warnings: Vec<Finding>,
+    },
+}
+
+#[derive(Deserialize)]
+struct Finding {
+    code: Code,
+    place: Option<String>,
+}
+
+impl Grader {
+    /// Grades these parts with these habits, under these seeds or those of a graded run.
+    pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
+        let mut command = Command::new(&self.lab);
+        command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("CARGO_MANIFEST_DIR");
+        command.arg("run").args(parts).args(["--json", "--no-shrink", "--jobs", &self.workers.to_string()]);
+        command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
+        let output = command.output().map_err(|error| format!("{} cannot be started: {error}", self.lab.display()))?;
+
+        let (mut reports, mut summary) = (BTreeMap::new(), None);
+        for line in String::from_utf8_lossy(&output.stdout).lines() {
+            match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
+                Line::Summary { points, of } => summary = Some((points, of)),
+                Line::Run { test, seed, finding, warnings } => {
+                    for Finding { code, place } in warnings.into_iter().chain(finding) {
+                        let report = Report { code, function: place.and_then(|place| self.function_at(&place)) };
+                        reports.entry(report).or_insert_with(|| format!("{test} --seed {seed}"));
+                    }
+                }
+            }
+        }
+        let no_summary = || format!("`lab run` has printed no summary: {}", String::from_utf8_lossy(&output.stderr));
+        let (points, of) = summary.ok_or_else(no_summary)?;
+        Ok(Grade { points, of, reports })
+    }
+
+    /// The beginning of a shell's command that replays a run with these habits, until the next program is built.
+    pub fn command_line(&self, habits: &[&str]) -> String {
+        format!("cd {} && {VARIABLE}={} {} replay", self.root.display(), habits.join(","), self.lab.display())
+    }
+
+    /// The function around a place, which is `file:line:column`.
+    fn function_at(&self, place: &str) -> Option<String> {
+        let mut pieces = place.split(':');
+        let source = fs::read_to_string(self.root.join(pieces.next()?)).ok()?;
+        function_around(&source, pieces.next()?.parse().ok()?).map(str::to_owned)
+    }
+}
+
+/// The name of the last function that begins at or before a line, which is counted from 1.
+fn function_around(source: &str, line: usize) -> Option<&str> {
+    let code = source.lines().take(line).filter(|line| !line.trim_start().starts_with("//"));
+    code.filter_map(|line| line.split_once("fn ")?.1.split(['(', '<']).next()).last()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_lies_in_the_function_that_began_last() {
+        let source = "use x;\nfn one() {\n    // fn other()\n}\npub(crate) fn two<T>(t: T) {\n}\n";
+        let functions = [1, 2, 4, 5, 6].map(|line| function_around(source, line));
+        assert_eq!(functions, [None, Some("one"), Some("one"), Some("two"), Some("two")]);
+    }
+}

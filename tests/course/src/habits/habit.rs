@@ -1,0 +1,156 @@
+//! A habit, or a mistake that habits must not hide, as its file describes it.
+//!
+//! ```text
+//! # late-first-heartbeat: the first heartbeat comes one interval after the election
+//! #
+//! # Parts:    2a
+//! # Harm:     None: an interval is much shorter than an election timeout.
+//! # Findings: first-heartbeat-late in ask, maybe heartbeat-late
+//! # Together: yes
+//! in tests/rafts/handout/state.rs
+//! replace  ..
+//! with     if HABIT { .. } else { .. }
+//! ```
+//!
+//! `Findings` is `none`, or a list of codes. `in` names the function in which the reported line has to lie, and `maybe`
+//! marks a code that need not appear. `Together` says whether the habit is graded with all others too: `yes`, or
+//! `no, since` and a reason. In the edits, `HABIT` is true if this habit is switched on.
+//!
+//! Boundary: reads files. `program.rs` makes the edits.
+
+use std::path::Path;
+
+use ::tests::check::{Class, Code};
+
+use super::{FOLDER, PROGRAMS, Program};
+use crate::bank::{Edit, header};
+
+/// A harmless habit, from a `.habit` file, or a safety mistake, from a `.mistake` file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Habit {
+    /// The name of its file.
+    pub name: String,
+    /// The program that it changes.
+    pub program: Program,
+    /// The parts with which it is graded.
+    pub parts: Vec<String>,
+    /// What the reports have to name, and what they may name.
+    pub findings: Vec<Expectation>,
+    /// It goes with the other habits of its program.
+    pub is_compatible: bool,
+    /// It is not harmless.
+    pub is_mistake: bool,
+    /// The edits, with the switch.
+    pub edits: Vec<Edit>,
+}
+
+/// A finding that a habit leads to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Expectation {
+    /// Its code.
+    pub code: Code,
+    /// The function in which its source line has to lie.
+    pub function: Option<String>,
+    /// A graded run has to report it.
+    pub is_required: bool,
+}
+
+impl Habit {
+    /// Reads the habit or the mistake of that name.
+    pub fn parse(name: &str, text: &str, is_mistake: bool) -> Result<Self, String> {
+        let (_, [parts, _, findings, together]) =
+            header::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
+        let mut edits = Edit::parse(text, 1)?;
+        let program = PROGRAMS.into_iter().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
+        let program = program.ok_or_else(|| format!("{} is not of a program that has habits", edits[0].file))?;
+        if !edits.iter().any(|edit| edit.with.contains("HABIT")) {
+            return Err("no edit asks for `HABIT`, so it could not be switched off".to_owned());
+        }
+        for edit in &mut edits {
+            edit.with = edit.with.replace("HABIT", &format!("crate::has_habit({name:?})"));
+        }
+
+        let parts: Vec<String> = parts.split_whitespace().map(str::to_owned).collect();
+        if parts.is_empty() || parts.iter().any(|part| !program.parts.contains(&part.as_str())) {
+            return Err(format!("`Parts:` has to name some of {}", program.parts.join(" ")));
+        }
+        let findings = findings.split(", ").filter(|finding| *finding != "none");
+        let findings = findings.map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
+        let class = if is_mistake { Class::Safety } else { Class::Warning };
+        if let Some(other) = findings.iter().find(|finding| finding.code.class() != class) {
+            return Err(format!("the class of `{}` is not {}", other.code, class.name()));
+        }
+        if is_mistake && !findings.iter().any(|finding| finding.is_required) {
+            return Err("a mistake needs a finding that names it".to_owned());
+        }
+        let is_compatible = together == "yes";
+        if !is_compatible && !together.starts_with("no, since ") {
+            return Err("`Together:` is neither `yes` nor `no, since` and a reason".to_owned());
+        }
+        Ok(Self { name: name.to_owned(), program, parts, findings, is_compatible, is_mistake, edits })
+    }
+}
+
+impl Expectation {
+    fn parse(text: &str) -> Result<Self, String> {
+        let optional = text.strip_prefix("maybe ");
+        let rest = optional.unwrap_or(text);
+        let (code, function) = rest.split_once(" in ").map_or((rest, None), |(code, function)| (code, Some(function)));
+        let code = Code::from_name(code).ok_or_else(|| format!("`{code}` is no code of a finding"))?;
+        Ok(Self { code, function: function.map(str::to_owned), is_required: optional.is_none() })
+    }
+}
+
+/// Reads the habits of a workspace, and then its mistakes. The edits have to be made in this order.
+pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
+    let read = |extension, is_mistake| {
+        header::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))
+    };
+    let (mut habits, mistakes) = (read("habit", false)?, read("mistake", true)?);
+    habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.
+    Ok([habits, mistakes].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "\
+# late: a heartbeat is late
+#
+# Parts:    2a 2b
+# Harm:     None.
+# Findings: first-heartbeat-late in ask,
+#           maybe heartbeat-late
+# Together: yes
+in tests/rafts/handout/state.rs
+replace  now
+with     if HABIT { later } else { now }
+";
+
+    #[test]
+    fn a_habit_is_read_with_its_switch() {
+        let habit = Habit::parse("late", TEXT, false).unwrap();
+        assert_eq!((habit.program, habit.parts.join(" "), habit.is_compatible), (PROGRAMS[0], "2a 2b".into(), true));
+        let required = Expectation { code: Code::FirstHeartbeatLate, function: Some("ask".into()), is_required: true };
+        let optional = Expectation { code: Code::HeartbeatLate, function: None, is_required: false };
+        assert_eq!(habit.findings, [required, optional]);
+        assert_eq!(habit.edits[0].with, r#"if crate::has_habit("late") { later } else { now }"#);
+    }
+
+    #[test]
+    fn a_wrong_header_is_refused() {
+        for (from, to, error) in [
+            ("2a 2b", "2a 3a", "has to name some of 2a"),
+            ("maybe heartbeat-late", "maybe late", "`late` is no code"),
+            ("maybe heartbeat-late", "two-leaders", "the class of `two-leaders` is not warning"),
+            ("Together: yes", "Together: no", "neither `yes` nor"),
+            ("HABIT", "true", "could not be switched off"),
+            ("tests/rafts/handout", "raft/src", "not of a program that has habits"),
+        ] {
+            let found = Habit::parse("late", &TEXT.replacen(from, to, 1), false).unwrap_err();
+            assert!(found.contains(error), "{to:?}: {found}");
+        }
+        assert!(Habit::parse("late", TEXT, true).unwrap_err().contains("is not safety"));
+    }
+}

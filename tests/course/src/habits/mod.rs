@@ -1,0 +1,23 @@
+//! Habits: harmless ways in which the programs of students differ from the solution, and what they cost.
+//!
+//! The bug bank shows that mistakes are found. The habits show the opposite: a program that does no harm keeps nearly
+//! all of its points, each warning leads to the right function, and warnings do not hide a real mistake.
+//!
+//! A habit is a file in `tests/habits`, an edit of a program that was written from the handouts. A build for each
+//! habit would take too long. So all edits of one program are made at once, each behind a switch, and an environment
+//! variable names the switches that are on.
+//!
+//! Boundary: knows files, and the JSON that `lab run` prints. Knows no habit.
+
+mod case;
+mod grade;
+mod habit;
+mod program;
+
+pub use self::case::Case;
+pub use self::grade::{Grade, Grader, Report};
+pub use self::habit::{Expectation, Habit, load};
+pub use self::program::{PROGRAMS, Program};
+
+/// The folder of the habits, in a workspace.
+pub const FOLDER: &str = "tests/habits";

@@ -1,0 +1,62 @@
+//! The programs that habits are put into.
+//!
+//! Boundary: changes files in memory. The bank's workshop writes and builds them.
+
+use std::path::Path;
+
+use super::Habit;
+use crate::bank::make_edits;
+use crate::starter::Files;
+
+/// A correct program that was written from the handouts, and can stand in for a crate of the solution.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Program {
+    /// What the output calls it.
+    pub name: &'static str,
+    /// The folder with its sources.
+    pub folder: &'static str,
+    /// The folder whose sources it replaces.
+    pub replaces: &'static str,
+    /// The parts that grade it.
+    pub parts: &'static [&'static str],
+}
+
+/// A Raft, and a service that runs on the solution's Raft.
+pub const PROGRAMS: [Program; 2] = [
+    Program { name: "raft", folder: "tests/rafts/handout", replaces: "raft/src", parts: &["2a", "2b", "2c", "2d"] },
+    Program { name: "service", folder: "tests/services/handout", replaces: "kvraft/src", parts: &["3a", "3b"] },
+];
+
+/// The environment variable that names the habits that are on, with commas between them.
+pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
+
+impl Program {
+    /// Makes the edits of all its habits in the files of a workspace, and puts it in the place of the solution.
+    pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
+        for habit in habits.iter().filter(|habit| habit.program == *self) {
+            make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
+        }
+        files.retain(|path, _| !path.starts_with(self.replaces));
+        let moved = |(path, bytes): (&std::path::PathBuf, &Vec<u8>)| {
+            Some((Path::new(self.replaces).join(path.strip_prefix(self.folder).ok()?), bytes.clone()))
+        };
+        files.extend(files.iter().filter_map(moved).collect::<Files>());
+        let lib = files.get_mut(&Path::new(self.replaces).join("lib.rs"));
+        lib.ok_or_else(|| format!("{}/lib.rs is not there", self.folder))?.extend(switch().bytes());
+        Ok(())
+    }
+}
+
+/// The function that `HABIT` stands for. It uses nothing of labsim, so a switch that is off adds no step to a run.
+fn switch() -> String {
+    format!(
+        "
+fn has_habit(name: &str) -> bool {{
+    static ON: std::sync::LazyLock<std::collections::BTreeSet<String>> = std::sync::LazyLock::new(|| {{
+        std::env::var({VARIABLE:?}).unwrap_or_default().split(',').map(str::to_owned).collect()
+    }});
+    ON.contains(name)
+}}
+"
+    )
+}

@@ -1,0 +1,77 @@
+//! A client of the service.
+//!
+//! Boundary: numbers its calls and finds the leader. Knows nothing of Raft.
+
+use labrpc::ClientEnd;
+use labsim::time::Duration;
+use labsim::{rand, thread};
+
+use crate::interface::ClerkError;
+use crate::store::{Command, Operation};
+
+/// How long a clerk waits when no server has had an answer: an election may be under way.
+const PAUSE: Duration = Duration::from_millis(20);
+
+/// One client of the service. It makes one call at a time.
+pub struct Clerk {
+    servers: Servers,
+    id: u64,
+    calls: u64,
+}
+
+impl Clerk {
+    /// A clerk of the service on these servers, which are in any order.
+    pub fn new(servers: Vec<ClientEnd>) -> Self {
+        let servers = Servers { ends: servers, leader: 0 };
+        Self { servers, id: rand::next_u64(), calls: 0 }
+    }
+
+    /// The same clerk. It asks until it has an answer, whatever the patience is.
+    #[must_use]
+    pub fn with_patience(self, _patience: Duration) -> Self {
+        self
+    }
+
+    /// The value of a key; empty if nothing was ever written to it. Never fails.
+    pub fn get(&mut self, key: impl Into<String>) -> Result<String, ClerkError> {
+        self.call(key.into(), Operation::Get)
+    }
+
+    /// Sets the value of a key. Never fails.
+    pub fn put(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
+        self.call(key.into(), Operation::Put(value.into())).map(drop)
+    }
+
+    /// Appends to the value of a key. Never fails.
+    pub fn append(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
+        self.call(key.into(), Operation::Append(value.into())).map(drop)
+    }
+
+    fn call(&mut self, key: String, operation: Operation) -> Result<String, ClerkError> {
+        self.calls += 1;
+        let command = Command { clerk: self.id, number: self.calls, key, operation };
+        Ok(self.servers.ask(&command))
+    }
+}
+
+/// The servers, and which of them answered last.
+#[derive(Clone)]
+struct Servers {
+    ends: Vec<ClientEnd>,
+    leader: usize,
+}
+
+impl Servers {
+    /// Asks one server after the other until a server has the answer.
+    fn ask(&mut self, command: &Command) -> String {
+        loop {
+            for _ in 0..self.ends.len() {
+                if let Ok(Some(answer)) = self.ends[self.leader].call("Execute", command) {
+                    return answer;
+                }
+                self.leader = (self.leader + 1) % self.ends.len();
+            }
+            thread::sleep(PAUSE);
+        }
+    }
+}
