@@ -1,5 +1,8 @@
 //! What a clerk is told, and may conclude.
 //!
+//! A clerk's patience and the eviction of sessions are optional, so their tests run only when you ask for them:
+//! `cargo test -p kvraft --test clerk -- --ignored`.
+//!
 //! Boundary: a small cluster, and calls. Histories are judged in `tests`.
 
 mod cluster;
@@ -30,6 +33,7 @@ fn what_is_written_is_read_either_way_3a() {
 }
 
 #[test]
+#[ignore = "a clerk's patience is optional"]
 fn a_call_that_no_server_takes_is_not_executed_3a() {
     on_each_seed(Settings::default(), |cluster| {
         let servers = cluster.servers.clone();
@@ -47,6 +51,7 @@ fn a_call_that_no_server_takes_is_not_executed_3a() {
 
 /// A leader takes the command, and nobody can say whether others will.
 #[test]
+#[ignore = "a clerk's patience is optional"]
 fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {
     on_each_seed(Settings::default(), |cluster| {
         let shared = (cluster.network.clone(), cluster.nodes.clone());
@@ -70,6 +75,7 @@ fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {
 }
 
 #[test]
+#[ignore = "evicting sessions is optional"]
 fn a_clerk_that_was_forgotten_is_told_3a() {
     on_each_seed(Settings { sessions_max: 1, ..Settings::default() }, |cluster| {
         let network = cluster.network.clone();

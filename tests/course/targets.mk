@@ -18,6 +18,7 @@ UNITS := labsim linear grading
 .PHONY: $(UNITS:%=unit-%)
 thorough: $(UNITS:%=unit-%)
 	cargo test --no-fail-fast --package runner --package course --lib
+	cargo test --package kvraft --test clerk -- --ignored
 	cargo test --workspace --no-fail-fast --test agree --test docs --test hostile --test hostile_under_cargo \
 		--test machines --test nested --test outside --test project
 

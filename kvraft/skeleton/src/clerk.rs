@@ -13,8 +13,8 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// A clerk of the service on these servers, which are in any order. Its calls never time out. The threads
-    /// that use it belong to the node that the ends belong to.
+    /// A clerk of the service on these servers, which are in any order. Its calls never time out. This runs
+    /// on the client's node, and so does any thread that you spawn here.
     ///
     /// # Panics
     ///
@@ -26,6 +26,8 @@ impl Clerk {
 
     /// The same clerk, whose calls time out. An RPC that is under way then ends first, which takes up to
     /// another 7 seconds on a bad network.
+    ///
+    /// Optional: no graded test sets a patience, so your calls may ignore it.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience: Some(patience), ..self }
@@ -45,7 +47,7 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// See [`ClerkError`]. Without a patience, only if the session has expired.
+    /// See [`ClerkError`]. Without a patience, only if your service evicts sessions, which is optional.
     pub fn put(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         let _ = (key.into(), value.into());
         panic!("3A: not implemented yet: kvraft/docs/3a.md")

@@ -20,9 +20,11 @@ impl KvServer {
     /// [`service`](Self::service) to the other servers and to clients. The threads belong to the calling
     /// thread's node.
     ///
+    /// Evicting sessions is optional: you may ignore [`Settings::sessions_max`], and remember every clerk.
+    ///
     /// # Panics
     ///
-    /// As [`Raft::new`], and if [`Settings::sessions_max`] is 0.
+    /// As [`Raft::new`].
     pub fn new(ends: Vec<ClientEnd>, me: ServerId, disk: Disk, settings: Settings) -> Arc<Self> {
         let (apply_tx, apply_rx) = channel::unbounded();
         let raft = Raft::new(ends, me, disk, apply_tx, settings.raft);
