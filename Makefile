@@ -1,8 +1,9 @@
 # Short names for the commands of the README. Each of them is one cargo command.
 
 PARTS := 2a 2b 2c 2d 2e 3a 3b
+CAPITALS := $(shell echo $(PARTS) | tr a-z A-Z)
 
-.PHONY: help lab test check real $(PARTS)
+.PHONY: help lab test check real $(PARTS) $(CAPITALS)
 
 help:
 	@echo "make 2a     the tests of a part, as cargo runs them: $(PARTS)"
@@ -13,6 +14,9 @@ help:
 
 $(PARTS):
 	cargo test $@
+
+$(CAPITALS):
+	cargo test $(shell echo $@ | tr A-Z a-z)
 
 lab:
 	cargo lab run

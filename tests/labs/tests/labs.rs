@@ -1,6 +1,6 @@
 //! The lab tests, as cargo and editors see them: one `#[test]` for each.
 //!
-//! `cargo test 2a` runs a part, `cargo test reelection` one test, and
+//! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and
 //! `LAB_SEED=17 cargo test reelection` one seed of it. What a test does stands
 //! in `tests/grading/src/suites`, in the file of its part.
 //!

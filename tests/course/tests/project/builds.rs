@@ -30,7 +30,8 @@ fn every_crate_wants_what_all_of_them_want() {
     for (name, _) in CRATES.iter().filter(|(name, _)| !["tests/linear", "kvraft/cluster"].contains(name)) {
         let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
-        let others: Vec<_> = own.difference(&whole).collect();
+        // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
+        let others: Vec<_> = own.difference(&whole).filter(|package| !package.starts_with("labs-bridge ")).collect();
         assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see labsim/Cargo.toml");
     }
 }

@@ -79,7 +79,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     fs::remove_file(workspace.0.join("raft/src/publish.rs")).expect("it is there");
     workspace.write("tests/grading/src/suites/part_2a.rs", "old");
     fs::remove_file(workspace.0.join("raft/docs/working.md")).expect("it is there");
-    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 2\n", "");
+    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\n", "");
     let lock = "\n[[package]]\nname = \"zulu\"\nversion = \"1.0.0\"\n";
     // And the student's.
     let theirs = [
@@ -120,6 +120,30 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     let again = workspace.starter(&["--update"]);
     assert!(again.status.success() && stdout(&again).contains("already"), "{}{}", stdout(&again), stderr(&again));
     assert_eq!(workspace.git(&["status", "--short"]), "");
+}
+
+/// The workspace is from before the crates forwarded `cargo test`, and before points had weights.
+#[test]
+fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
+    let workspace = Workspace::new("handout");
+    workspace.replace("Cargo.toml", "handout = 3", "handout = 2");
+    let added = ["tests/labs/tests/bridge.rs", "tests/labs/bridge/src/lib.rs"];
+    added.iter().for_each(|file| fs::remove_file(workspace.0.join(file)).expect("it is handed out"));
+    for package in ["raft", "kvraft"] {
+        let manifest = format!("[package]\nname = \"{package}\"\n\n[[test]]\nname = \"mine\"\n");
+        workspace.write(&format!("{package}/Cargo.toml"), &manifest);
+        workspace.write(&format!("{package}/tests/mine.rs"), "");
+    }
+    workspace.commit();
+
+    let updated = workspace.starter(&["--update"]);
+    assert!(updated.status.success(), "{}", stderr(&updated));
+    assert!(workspace.read("Cargo.toml").contains("handout = 2\n"), "{}", workspace.read("Cargo.toml"));
+    assert!(added.iter().all(|file| workspace.0.join(file).is_file()));
+    for manifest in ["raft/Cargo.toml", "kvraft/Cargo.toml"].map(|file| workspace.read(file)) {
+        let needed = ["path = \"../tests/labs/tests/bridge.rs\"", "\nlabs-bridge = {", "name = \"mine\""];
+        assert!(needed.iter().all(|line| manifest.contains(line)), "{manifest}");
+    }
 }
 
 /// What git cannot bring back is not replaced.

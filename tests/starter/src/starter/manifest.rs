@@ -3,7 +3,7 @@
 //! Boundary: texts in TOML. Knows cargo's keys, and no part of the labs.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, Value, value};
 
@@ -11,7 +11,7 @@ use super::course::Files;
 
 /// Which demands a workspace has to meet: those of the handout that its student was given. A workspace that does not
 /// say so has the first one.
-const HANDOUT: i64 = 2;
+const HANDOUT: i64 = 3;
 /// Lists of programs, tests and the like, each with the folder of its files.
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
@@ -46,10 +46,21 @@ pub(crate) fn for_students(files: &mut Files) -> Result<(), String> {
     for path in manifests.into_iter().skip(1) {
         let mut manifest = read(files, &path)?;
         let folder = path.parent().unwrap_or(Path::new(""));
-        keep_targets(&mut manifest, &|file| files.contains_key(&folder.join(file)));
+        keep_targets(&mut manifest, &|file| files.contains_key(&within(folder, file)));
         write(files, &path, &manifest);
     }
     Ok(())
+}
+
+/// The path from the workspace to a file that the manifest in `folder` names, without any `..`.
+pub(crate) fn within(folder: &Path, file: &Path) -> PathBuf {
+    let mut path = folder.to_owned();
+    for component in file.components() {
+        if component != Component::ParentDir || !path.pop() {
+            path.push(component);
+        }
+    }
+    path
 }
 
 /// The manifest of a package whose examples are not written yet.
@@ -77,10 +88,11 @@ pub(crate) fn merged(newer: &str, older: &str, has: &dyn Fn(&Path) -> bool) -> R
     // The demands stay those that the student was given.
     let keys = ["workspace", "metadata", "raftlab", "handout"];
     let metadata = merged.get_mut("workspace").and_then(|root| root.get_mut("metadata"));
-    if keys.iter().try_fold(older.as_item(), |item, key| item.get(key)).is_none()
-        && let Some(metadata) = metadata.and_then(Item::as_table_mut)
-    {
-        metadata.remove("raftlab");
+    if let Some(metadata) = metadata.and_then(Item::as_table_mut) {
+        match keys.iter().try_fold(older.as_item(), |item, key| item.get(key)) {
+            Some(handout) => metadata["raftlab"]["handout"] = handout.clone(),
+            None => drop(metadata.remove("raftlab")),
+        }
     }
     // The order of the lines in a table is no reason to replace a file.
     let (merged, older) = (merged.to_string(), older.to_string());

@@ -44,7 +44,10 @@ impl Update {
         let former = FORMER.lines().map(PathBuf::from);
         let removed = former.filter(|path| !starter.files().contains_key(path) && folder.join(path).is_file());
         let removed: Vec<PathBuf> = removed.collect();
-        let stays = |path: &Path| folder.join(path).exists() && !removed.iter().any(|removed| removed == path);
+        let stays = |path: &Path| {
+            let is_kept = folder.join(path).exists() && !removed.iter().any(|removed| removed == path);
+            is_kept || starter.files().contains_key(path)
+        };
         let mut written = Files::new();
         for (path, newer) in starter.files() {
             if THEIRS.iter().any(|theirs| path.starts_with(theirs) && folder.join(theirs).exists()) {
@@ -107,7 +110,7 @@ fn joined(path: &Path, newer: &[u8], older: &[u8], stays: &dyn Fn(&Path) -> bool
     Ok(match path.file_name().and_then(OsStr::to_str) {
         Some("Cargo.toml" | "Cargo.lock") => {
             let folder = path.parent().unwrap_or(Path::new(""));
-            manifest::merged(&text(newer)?, &text(older)?, &|file| stays(&folder.join(file)))?.into_bytes()
+            manifest::merged(&text(newer)?, &text(older)?, &|file| stays(&manifest::within(folder, file)))?.into_bytes()
         }
         Some(".gitignore") => {
             let (newer, older) = (text(newer)?, text(older)?);

@@ -1,0 +1,60 @@
+//! Takes a `cargo test` to the lab tests when it would miss them.
+//!
+//! The lab tests are the `#[test]`s of `tests/labs/tests/labs.rs`. Cargo finds them only if it tests the package `labs`,
+//! and only by their names in lower case. So `cargo test 2A`, or `cargo test 2a` in the folder `raft`, would run no
+//! test and print `ok`. Therefore `labs`, `raft` and `kvraft` each have the test program `bridge`, which calls this
+//! library. It reads the filters, and has cargo run the lab tests that are asked for and that no other program runs.
+//!
+//! Boundary: arguments, and one call of cargo. It runs no test itself, and does not link the tests.
+
+mod request;
+
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+use self::request::{Package, Request};
+
+/// The exit code of a test program whose tests fail.
+const FAILED: u8 = 101;
+
+/// Runs the lab tests that this process's arguments ask of the package with that name.
+pub fn forward(package: &str) -> ExitCode {
+    // Cargo turns on a feature of this library for each of the three packages that it tests.
+    let features = [
+        (Package::Labs, cfg!(feature = "labs")),
+        (Package::Raft, cfg!(feature = "raft")),
+        (Package::Kvraft, cfg!(feature = "kvraft")),
+    ];
+    let selected: Vec<Package> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();
+    let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
+    let outcome = request.forwarded(Package::named(package), &selected, &test_names());
+    outcome.and_then(|arguments| arguments.map_or(Ok(ExitCode::SUCCESS), run_labs)).unwrap_or_else(|message| {
+        eprintln!("error: {message}");
+        ExitCode::from(FAILED)
+    })
+}
+
+/// The names of the lab tests of this workspace.
+fn test_names() -> Vec<&'static str> {
+    let functions = include_str!("../../tests/labs.rs").lines().filter_map(|line| line.strip_prefix("fn "));
+    functions.filter_map(|function| function.split('(').next()).collect()
+}
+
+fn run_labs(arguments: Vec<String>) -> Result<ExitCode, String> {
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.args(["test", "--package", "labs", "--test", "labs"]);
+    // This program is TARGET/PROFILE/deps/NAME. The lab tests are built in the same place.
+    let program = std::env::current_exe().unwrap_or_default();
+    if let Some(folder) = program.parent().filter(|folder| folder.ends_with("deps")).and_then(Path::parent)
+        && let (Some(target), Some(profile)) = (folder.parent(), folder.file_name())
+    {
+        cargo.arg("--target-dir").arg(target);
+        if profile != "debug" {
+            cargo.arg("--profile").arg(profile);
+        }
+    }
+    cargo.args(arguments.iter().find(|word| *word == "--quiet"));
+    let status =
+        cargo.arg("--").args(arguments).status().map_err(|error| format!("cargo cannot be started: {error}"))?;
+    Ok(ExitCode::from(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)))
+}
