@@ -32,10 +32,22 @@ pub struct Latest {
     pub configuration: Configuration,
 }
 
+/// The configuration with which a server's log begins. [`Configurations::new`] publishes it, so that the tests can check
+/// the configuration of a snapshot.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Base {
+    /// The last index of the snapshot; 0 if there is none.
+    pub index: u64,
+    /// The configuration as of that index.
+    pub configuration: Configuration,
+}
+
 impl Configurations {
     /// For a log without entries: 0 and [`Configuration::first`], or the last index and the configuration of a
     /// snapshot.
     pub fn new(index: u64, configuration: Configuration) -> Self {
+        labsim::watch::publish(|| Base { index, configuration: configuration.clone() });
         let configurations = Self(vec![(index, configuration)]);
         configurations.publish();
         configurations

@@ -12,5 +12,5 @@ mod tuning;
 
 pub use configuration::{Configuration, Servers};
 pub use ends::Ends;
-pub use history::{Configurations, Latest};
+pub use history::{Base, Configurations, Latest};
 pub use tuning::{Limits, Timeouts};

@@ -26,7 +26,7 @@ use super::injector::{Injector, Later, SIDE_LANE, State};
 use super::plan::Client;
 use super::scenario::Down;
 use super::triggers::{Armed, Deed, Trigger};
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::harness::{Lab, Service, command, listed};
 
 /// How long the first leader may take, and the first of each episode, in milliseconds.
@@ -134,8 +134,7 @@ impl<'a> Director<'a> {
     fn do_due_actions(&mut self) {
         let calls = self.lab.network().traffic().calls();
         if calls > CALLS_MAX {
-            let message = format!("message storm: {calls} calls, and {CALLS_MAX} are plenty for a run");
-            self.lab.fail(Broken::new(Kind::Limit, "Economy", message));
+            self.lab.end(Finding::new(Code::MessageStorm).actual(calls).expected(CALLS_MAX));
         }
         loop {
             let next = {

@@ -386,7 +386,7 @@ codes! {
     Panic = "panic", None, Failure, Panic,
         "thread `{thread}` panics";
     CallFromOtherNode = "call-from-other-node", None, Failure, Panic,
-        "a call of {node} is made by a thread of {subject}";
+        "a call of {figure} is made by a thread of {subject}";
     TimeLimit = "time-limit", None, Failure, Liveness,
         "the test is not done when its time is over";
     MachineLimit = "machine-limit", None, Failure, Limit,

@@ -6,6 +6,7 @@ use labsim::time::{Duration, Instant};
 use raft::{Bytes, Index, ServerId, Term};
 
 use super::Lab;
+use crate::check::{Code, Finding};
 use crate::events;
 use crate::watch::show;
 
@@ -70,9 +71,9 @@ impl Lab {
     /// Fails if some server has applied `index`.
     pub fn check_not_committed(&self, index: Index) {
         let count = self.n_committed(index);
-        self.expect(count == 0, "Leaders.4", || {
-            format!("{count} servers have applied index {index}, which no majority can have stored")
-        });
+        if count > 0 {
+            self.end(Finding::new(Code::AppliedWithoutMajority).index(index).actual(count as u64).expected(0));
+        }
     }
 
     /// Gets `command` agreed upon: offers it until a server accepts it, and waits until `expected`

@@ -19,7 +19,7 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 
 use super::{Lab, TIME_LIMIT};
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::events;
 use crate::student::{Clerk, student};
 use linear::{self, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
@@ -141,7 +141,7 @@ impl Lab {
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
                     let message = format!("client {} has ended and returned nothing", client.number);
-                    self.fail(Broken::unnamed(Kind::Harness, message));
+                    self.end(Finding::quoting(Code::HarnessFault, message));
                 }
             }
             if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
@@ -177,14 +177,10 @@ impl Lab {
     /// place, only the first of them.
     fn serving_threads(&self) -> Vec<String> {
         let methods = self.shared.clients.methods.lock();
-        let serves = |thread: &String| methods.iter().any(|method| thread.starts_with(&format!("`{method}` of ")));
         let mut places = BTreeSet::new();
-        let is_first = |thread: &String| {
-            let place = thread.split_once(", since ").map_or(thread.as_str(), |(place, _)| place);
-            places.insert(place.to_owned())
-        };
-        let all = (0..self.count()).flat_map(|server| labsim::watch::waiting_threads(self.node(server).id()));
-        all.filter(serves).filter(is_first).take(THREADS_NAMED).collect()
+        let all = (0..self.count()).flat_map(|server| labsim::watch::waiting_thread_infos(self.node(server).id()));
+        let first = all.filter(|thread| methods.contains(&*thread.name) && places.insert(thread.place));
+        first.take(THREADS_NAMED).map(|thread| thread.to_string()).collect()
     }
 
     /// Records the methods that clients call: a thread that serves them has the method's name.
@@ -229,15 +225,15 @@ impl Lab {
                 events::checks(|| format!("{} calls are linearizable", history.len()));
             }
             Verdict::Broken(breach) => {
-                let rule = if breach.kind == BreachKind::Twice { "ExactlyOnce" } else { "Linearizable" };
+                let code = if breach.kind == BreachKind::Twice { Code::ExecutedTwice } else { Code::NotLinearizable };
                 events::explains(&breach.prefix);
                 let moments = [Some(breach.first_bad), breach.other].into_iter().flatten();
                 let moments = moments.map(|call| Duration::from_nanos(history[call].called_at));
-                self.fail_in_any_case(Broken::new(Kind::NotLinearizable, rule, breach.message).since(moments));
+                self.end_in_any_case(Finding::quoting(code, breach.message).evidence(moments));
             }
             Verdict::Unknown(why) => {
                 let message = format!("whether {} calls are linearizable was not decided: {why}", history.len());
-                self.fail(Broken::unnamed(Kind::Harness, message));
+                self.end(Finding::quoting(Code::HarnessFault, message));
             }
         }
     }
@@ -284,7 +280,7 @@ impl Client {
                 linear::quoted(&got),
                 linear::quoted(value)
             );
-            self.lab.fail(Broken::new(Kind::NotLinearizable, "Linearizable", message));
+            self.lab.end(Finding::quoting(Code::NotLinearizable, message));
         }
     }
 
@@ -332,7 +328,7 @@ impl Client {
                 );
                 drop(history);
                 let moment = Duration::from_nanos(called_at);
-                self.lab.fail(Broken::new(Kind::Liveness, "NoProgress", message).since([moment]))
+                self.lab.end(Finding::quoting(Code::ClerkGivesUp, message).evidence([moment]))
             }
         }
     }

@@ -6,7 +6,8 @@ use labsim::time::Duration;
 use raft::Term;
 
 use super::Lab;
-use crate::check::{Broken, Kind};
+use super::servers::server_id;
+use crate::check::{Code, Finding, Rule};
 use crate::events;
 
 /// How often [`Lab::check_one_leader`] checks before it gives up.
@@ -34,8 +35,9 @@ impl Lab {
             leaders.sort_unstable();
             for pair in leaders.windows(2) {
                 if pair[0].0 == pair[1].0 {
-                    let message = format!("term {} has two leaders: S{} and S{}", pair[0].0, pair[0].1, pair[1].1);
-                    self.fail(Broken::new(Kind::Safety, "Figure3.ElectionSafety", message));
+                    let ((term, one), (_, other)) = (pair[0], pair[1]);
+                    let finding = about(Code::TwoLeaders, one).peer(server_id(other)).term(term);
+                    self.end(finding.detail(format!(": S{one} and S{other}")));
                 }
             }
             if let Some((term, server)) = leaders.last() {
@@ -53,11 +55,10 @@ impl Lab {
         let term = |server| self.status(server).map(|(term, _)| (server, term));
         let terms: Vec<(usize, Term)> = self.connected().into_iter().filter_map(term).collect();
         let Some((first, term)) = terms.first().copied() else {
-            self.fail(Broken::unnamed(Kind::Harness, "no server is connected".to_owned()));
+            self.end(Finding::quoting(Code::HarnessFault, "no server is connected"));
         };
         if let Some((other, other_term)) = terms.iter().find(|(_, other)| *other != term) {
-            let message = format!("servers disagree on the term: S{first} is in {term}, S{other} in {other_term}");
-            self.fail(Broken::new(Kind::Liveness, "AllServers.2", message));
+            self.end(about(Code::TermsDisagree, first).peer(server_id(*other)).actual(term).expected(*other_term));
         }
         term
     }
@@ -66,23 +67,23 @@ impl Lab {
     /// elected, and the former leader was replaced.
     pub fn check_no_leader(&self) {
         if let Some((term, server)) = self.connected_leaders().first().copied() {
-            let mut message = format!("expected no leader without a quorum, but S{server} says it leads term {term}");
             let terms = (0..self.count()).filter_map(|other| Some((self.status(other)?.0, other)));
-            let rule = match terms.max().filter(|(latest, _)| *latest > term) {
-                // An old leader, and the others have moved on.
-                Some((latest, other)) => {
-                    message += &format!("; S{other} is in term {latest}, and S{server} has not heard of that");
-                    match self.shared.watchers.lock().why_silent(server) {
-                        Some(why) => {
-                            message += &format!(": {why}");
-                            "Leaders.1"
-                        }
-                        None => "AllServers.2",
-                    }
-                }
-                None => "Candidates.2",
+            let Some((latest, other)) = terms.max().filter(|(latest, _)| *latest > term) else {
+                self.end(about(Code::LeaderWithoutQuorum, server).term(term));
             };
-            self.fail(Broken::new(Kind::Safety, rule, message));
+            // An old leader, and the others have moved on.
+            let finding = about(Code::OldLeaderRemains, server).peer(server_id(other)).term(term).expected(latest);
+            let finding =
+                finding.detail(format!("; S{other} is in term {latest}, and S{server} has not heard of that"));
+            let why = self.shared.watchers.lock().why_silent(server);
+            self.end(match why {
+                Some(why) => finding.rule(Rule::Leaders1).detail(format!(": {why}")),
+                None => finding,
+            });
         }
     }
+}
+
+fn about(code: Code, server: usize) -> Finding {
+    Finding::of(code, server_id(server), labsim::elapsed())
 }

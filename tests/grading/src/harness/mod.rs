@@ -17,7 +17,7 @@ use std::sync::{Arc, OnceLock};
 
 use labrpc::{Network, Traffic};
 use labsim::links;
-use labsim::node::{self, Node};
+use labsim::node::Node;
 use labsim::rand::Stream;
 use labsim::thread;
 use labsim::time::Duration;
@@ -25,7 +25,7 @@ use parking_lot::Mutex;
 use raft::{Bytes, Index, ServerId, Settings, StartError, Term};
 
 use crate::check::Spent;
-use crate::watch::{self, Applies, Coverage, Watchers};
+use crate::watch::{self, Applies, Coverage, FindingLog, Watchers};
 use crate::{events, student};
 
 use self::clients::Clients;
@@ -121,6 +121,7 @@ struct Shared {
     reads_by_index: bool,
     clients: Clients,
     watchers: Arc<Mutex<Watchers>>,
+    findings: FindingLog,
     applies: Mutex<Applies>,
     observer: Arc<Observer>,
     draws: Mutex<Stream>,
@@ -170,6 +171,7 @@ impl Lab {
         let servers: Vec<_> = (0..setup.servers).map(server).collect();
         let settings = Settings { batch_entries };
         let slack = labsim::is_simulated().then(|| Duration::from_micros(start_us));
+        let findings = FindingLog::installed_or_copying_to(&trail.warnings);
         let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&trail.sights));
         let watchers = watchers.with_first_members(first_members);
         let watchers = if setup.volatile { watchers.without_disks() } else { watchers };
@@ -192,6 +194,7 @@ impl Lab {
                 seed,
                 network,
                 watchers,
+                findings,
                 observer,
                 applies: Mutex::new(Applies::new(servers.len())),
                 servers: Mutex::new(servers),
@@ -307,10 +310,10 @@ impl Lab {
         self.shared.servers.lock()[server].raft.clone()
     }
 
-    /// Calls a server on the current thread. None if it is down, or crashes meanwhile.
+    /// Calls a server on the current thread, which acts for the server's node meanwhile. None if it is down, or crashes meanwhile.
     fn ask<T>(&self, server: usize, question: impl FnOnce(&dyn student::Server) -> T) -> Option<T> {
         let raft = self.raft(server)?;
-        node::visit(move || question(&*raft)).ok()
+        self.node(server).visit(move || question(&*raft)).ok()
     }
 
     /// The term of a server that is up, and whether it claims to lead.

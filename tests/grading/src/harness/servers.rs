@@ -12,7 +12,7 @@ use raft::{ApplyMsg, Bytes, EntryId, Index, ServerId};
 
 use super::observer::Happening;
 use super::{Lab, Service};
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::events;
 use crate::student::{Server, Start, student};
 use crate::watch::{Goal, threads};
@@ -73,12 +73,12 @@ impl Lab {
         (0..self.count()).filter(|server| !self.is_up(*server)).for_each(|server| self.restart(server));
     }
 
-    /// Kills all servers that are up, and fails the run if one of their threads waits for ever
-    /// afterwards.
+    /// Kills all servers that are up, and warns of each of their threads that waits for ever afterwards.
     pub fn kill_all(&self) {
         let begun = labsim::elapsed();
         self.note_fault(format!("{:.3}s all servers are killed, and their threads should end", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
+        self.shared.findings.note_kill();
         *self.shared.trail.killed.lock() = Some(begun);
         for server in 0..self.count() {
             crate::events::kills(server);
@@ -86,14 +86,13 @@ impl Lab {
         }
         self.run_for(LAST_CALL);
         for server in (0..self.count()).filter(|server| self.is_up(*server)) {
-            if let Some(thread) = threads::waiting(server_id(server)).first() {
-                let message = format!(
-                    "S{server} was killed at {:.3}s, and {} s later one of its threads still waits: {thread}; \
-                     `Raft::kill` has to end every wait of the server's threads",
-                    begun.as_secs_f64(),
+            for thread in threads::of_raft(server_id(server)) {
+                let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
+                let finding = finding.place(Some(thread.place)).detail(format!(
+                    " {} s later: {thread}; `Raft::kill` has to end every wait of the server's threads",
                     LAST_CALL.as_secs()
-                );
-                self.fail(Broken::new(Kind::Stuck, "Stuck", message));
+                ));
+                self.report(Finding { thread: Some(thread.name), ..finding }.by_omission());
             }
         }
     }
@@ -121,7 +120,7 @@ impl Lab {
             return;
         }
         let Ok(raft) = started else {
-            self.fail(Broken::unnamed(Kind::Harness, format!("{me} did not start")));
+            self.end(Finding::quoting(Code::HarnessFault, format!("{me} did not start")));
         };
         if let Some(applied) = applied {
             let (lab, served) = (self.clone(), Arc::clone(&raft));
@@ -144,19 +143,42 @@ impl Lab {
         }
     }
 
+    /// Lets a service read its snapshot by itself, with a warning, if its server has restarted and goes on behind that
+    /// snapshot without sending it. `before` is the index before a command that the service receives now.
+    pub(super) fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
+        if self.snapshot_every().is_none() || self.shared.applies.lock().last(me) > 0 {
+            return; // Nearly always.
+        }
+        let shown = self.shared.watchers.lock().first_base_and_applied(me);
+        let index = match (shown, before) {
+            (Some((base, _)), Some(before)) if before == base => base,
+            (Some((base, applied)), None) if applied == base => base,
+            (None, Some(before)) if before > 0 && self.node(me.0 as usize).life() > 0 => before,
+            _ => return,
+        };
+        if self.shared.applies.lock().restore(me, index) {
+            let finding = Finding::of(Code::SnapshotNotDelivered, me, labsim::elapsed()).index(index).by_omission();
+            let finding = self.shared.watchers.lock().at_applier(me, finding);
+            if let Err(denied) = self.shared.findings.admit(finding) {
+                self.end_in_any_case(denied);
+            }
+        }
+    }
+
     /// The service on a server: it records what it receives, and makes a snapshot of that now and
     /// then.
     fn serve(&self, me: ServerId, raft: &dyn Server, message: &ApplyMsg) {
         let (at, server) = (labsim::elapsed(), me.0 as usize);
         let (judged, happening) = match message {
             ApplyMsg::Command { index, term, command, .. } => {
+                self.restore_snapshot(me, Some(index.saturating_sub(1)));
                 events::applies(*index, command);
                 let (is_first, judged) = {
                     let mut applies = self.shared.applies.lock();
-                    (*index > applies.highest(), applies.command(at, me, *index, command))
+                    (*index > applies.highest(), applies.receive(at, me, *index, command))
                 };
                 let id = EntryId { term: *term, index: *index };
-                let judged = judged.and_then(|()| self.shared.watchers.lock().applies(at, me, id));
+                let judged = judged.and_then(|()| self.shared.watchers.lock().judge_apply(at, me, id));
                 (judged, Happening::Applies { server, is_first })
             }
             ApplyMsg::Snapshot { index, data, .. } => {
@@ -165,21 +187,23 @@ impl Lab {
                 if applies.last(me) > 0 {
                     self.shared.trail.sights.lock().see(Goal::SnapshotInstalled);
                 }
-                (applies.snapshot(at, me, *index, data), Happening::SnapshotTold { server })
+                (applies.install(at, me, *index, data), Happening::SnapshotTold { server })
             }
         };
         // After `kill` only the end of a server's threads is judged.
         let is_killed = self.shared.trail.killed.lock().is_some();
-        if let Err(broken) = judged
+        if let Err(finding) = judged
             && !is_killed
         {
-            self.fail_in_any_case(broken);
+            let finding = self.shared.watchers.lock().at_applier(me, finding);
+            self.end_in_any_case(finding);
         }
         self.shared.observer.show(&happening);
         if let (ApplyMsg::Command { index, .. }, Some(every)) = (message, self.snapshot_every())
             && (index + 1) % every == 0
         {
             let snapshot = self.shared.applies.lock().write_snapshot(me);
+            self.shared.applies.lock().note_snapshot(me);
             raft.snapshot(*index, Bytes::from(snapshot));
             self.shared.observer.show(&Happening::SnapshotSaved { server });
         }

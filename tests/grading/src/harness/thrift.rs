@@ -1,6 +1,6 @@
 //! Thrift: resources that a run used although a frugal program does not need them. No rule forbids it.
 //!
-//! Each figure has a usual amount: the card warns of a test that used more, but no run fails. A
+//! Each figure has a usual amount: more is a warning, and the run goes on. A
 //! figure is only recorded if nothing but the program explains it. So leaders and the speed of
 //! calls count only in a run in which no server crashed and no link was cut, held back or slowed
 //! down.
@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::sync::atomic::Ordering;
 
 use super::{Lab, Service};
-use crate::check::Spent;
+use crate::check::{Code, Finding, Spent};
 use crate::student::student;
 
 /// The leaders in a run whose network only loses messages: one is expected. Several lost heartbeats in a row may cost
@@ -44,8 +44,14 @@ pub fn advice(what: &str) -> Option<String> {
         }
         EXCESS => "send no more at a time, and the rest when the answer comes",
         CALLS => "wake the call whose command is applied, and not just one of those that wait",
-        SNAPSHOTS_MADE => "make a snapshot when the log comes near its limit, and not before",
-        WRITTEN => "append new entries to a file, and write a snapshot only when it is new",
+        SNAPSHOTS_MADE => {
+            "count the bytes of the commands since your last snapshot, and make the next one when they reach the limit; Raft's \
+             files also have entries that are not applied yet, and may stay above it"
+        }
+        WRITTEN => {
+            "each snapshot writes the whole store, so make fewer; a Raft of your own should append new entries to a file, and \
+             write a snapshot only when it is new"
+        }
         _ => return None,
     };
     Some(helps.to_owned())
@@ -57,6 +63,11 @@ impl Lab {
     pub fn thrift(&self, most: u64, usual: u64, what: &str) {
         let spent = Spent { most, allowed: usual, is_usual: true };
         self.shared.trail.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
+        // The watchers have warned of a long batch, with its line.
+        if most > usual && what != EXCESS {
+            let finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
+            self.report(finding.detail(advice(what).map_or(String::new(), |advice| format!(": {advice}"))));
+        }
     }
 
     /// From now on servers and links are disturbed.

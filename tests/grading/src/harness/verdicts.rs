@@ -8,25 +8,39 @@ use labsim::time::Duration;
 use raft::{Index, ServerId};
 
 use super::{Lab, Service, servers};
-use crate::check::{Broken, Kind, Spent};
-use crate::{events, watch};
+use crate::check::{Broken, Code, Finding, Kind, Rule, Spent};
+use crate::watch;
 
 impl Lab {
     /// Ends the run.
     pub fn fail(&self, broken: Broken) -> ! {
+        self.end(Finding::from(&broken))
+    }
+
+    /// Ends the run with a verdict of the test.
+    pub(crate) fn end(&self, finding: Finding) -> ! {
         if self.shared.trail.is_off_script.load(Ordering::Relaxed) {
             self.shared.trail.is_excused.store(true, Ordering::Relaxed);
-            labsim::fail("the test ends here: what it expects needs a fault that this run leaves out", broken);
+            watch::end_run_quietly(
+                finding,
+                "the test ends here: what it expects needs a fault that this run leaves out",
+            );
             unreachable!("the run is over")
         }
-        self.fail_in_any_case(broken)
+        self.end_in_any_case(finding)
     }
 
     /// Ends the run for a reason that holds whichever faults it had.
-    pub(super) fn fail_in_any_case(&self, broken: Broken) -> ! {
-        events::violation(&broken);
-        labsim::fail(broken.message.clone(), broken);
+    pub(super) fn end_in_any_case(&self, finding: Finding) -> ! {
+        watch::end_run(finding);
         unreachable!("the run is over")
+    }
+
+    /// Gives a warning of the test, which ends the run only if that is strict.
+    pub(crate) fn report(&self, warning: Finding) {
+        if let Err(denied) = self.shared.findings.admit(warning) {
+            self.end(denied);
+        }
     }
 
     /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`,
@@ -53,23 +67,21 @@ impl Lab {
         let received: Vec<Index> = (0..self.count()).filter(|_| is_known).map(|server| self.applied(server)).collect();
         let reason = self.shared.watchers.lock().why_no_progress(since, &among, &received);
         // A test that waits for a leader needs nothing else.
-        let rule = if rule == "NoLeader" { rule } else { reason.rule };
-        let kind = if rule == "Stuck" { Kind::Stuck } else { Kind::Liveness };
+        let rule = Rule::from_id(if rule == "NoLeader" { rule } else { reason.rule });
+        let kind = if rule == Some(Rule::Stuck) { Kind::Stuck } else { Kind::Liveness };
+        let code = if rule == Some(Rule::NoLeader) { Code::NoLeader } else { Code::NoProgress };
         // The threads come first: the servers may have nothing to do with the failure.
-        let mut message = message.to_owned();
-        threads.iter().for_each(|thread| message += &format!("\n{thread}"));
-        message += &format!("\n{}", reason.text);
+        let mut notes = threads.to_vec();
+        notes.extend(reason.text.lines().map(str::to_owned));
         // If no server has done anything, a thread sleeps that should not.
         if let Some(idle) = servers.first().filter(|_| reason.is_idle) {
-            message += &format!("\nthreads of S{idle} that wait until they are woken:");
-            watch::threads::waiting(servers::server_id(*idle))
-                .iter()
-                .for_each(|thread| message += &format!("\n  {thread}"));
+            notes.push(format!("threads of S{idle} that wait until they are woken:"));
+            notes.extend(watch::threads::of_raft(servers::server_id(*idle)).map(|thread| format!("  {thread}")));
         }
-        message += &format!("\n{}", self.describe());
-        let moments = reason.moments.iter().chain(moments).copied();
-        let broken = Broken::new(kind, rule, message).since(moments).by_omission();
-        self.fail(Broken { waited_since: Some(since), ..broken });
+        let servers = self.describe().lines().map(str::to_owned).collect();
+        let finding =
+            Finding::quoting(code, message).since(since).evidence(reason.moments.iter().chain(moments).copied());
+        self.end(Finding { rule, kind, notes, servers, waited_since: Some(since), ..finding }.by_omission());
     }
 
     /// The servers that the test has not cut off.
@@ -80,21 +92,28 @@ impl Lab {
     /// Ends the run if it used more of something than is allowed; the report card shows the most
     /// that any run used. `what` continues the sentence after a number.
     pub fn economy(&self, most: u64, allowed: u64, what: &str) {
-        self.limit(None, most, allowed, what);
+        self.limit(Code::LimitExceeded, None, most, allowed, what);
     }
 
     /// As [`economy`](Self::economy), for the messages that were sent since `begun`: the report lists
     /// them.
     pub fn economy_since(&self, begun: Duration, most: u64, allowed: u64, what: &str) {
-        self.limit(Some(begun), most, allowed, what);
+        self.limit(Code::LimitExceeded, Some(begun), most, allowed, what);
     }
 
-    fn limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
+    /// As [`economy`](Self::economy), for a limit that the Go course's test does not have: more is a warning.
+    pub(crate) fn soft_limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
+        self.limit(Code::SoftLimitExceeded, begun, most, allowed, what);
+    }
+
+    fn limit(&self, code: Code, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         let spent = Spent { most, allowed, is_usual: false };
         self.shared.trail.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         if most > allowed {
-            let message = format!("{most} {what}, where {allowed} are allowed");
-            self.fail(Broken { sent_since: begun, ..Broken::new(Kind::Limit, "Economy", message) });
+            self.report(Finding {
+                sent_since: begun,
+                ..Finding::new(code).figure(what).actual(most).expected(allowed)
+            });
         }
     }
 
@@ -102,7 +121,15 @@ impl Lab {
     /// broken promise. For something that is only late, use [`fail_waiting`](Self::fail_waiting).
     pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
         if !holds {
-            self.fail(Broken::new(Kind::Safety, rule, message()));
+            let rule = Rule::from_id(rule).unwrap_or_else(|| panic!("{rule} is no id of a rule"));
+            self.end(Finding::quoting(Code::ExpectationMissed, message()).rule(rule));
+        }
+    }
+
+    /// Ends the run with a finding of this code unless `holds`.
+    pub(crate) fn require(&self, holds: bool, code: Code, message: impl FnOnce() -> String) {
+        if !holds {
+            self.end(Finding::quoting(code, message()));
         }
     }
 }

@@ -40,7 +40,7 @@ fn initial_election(lab: &Lab) {
     // few messages are needed.
     let (begun, before) = (labsim::elapsed(), lab.requests());
     lab.run_for(2 * ELECTION_TIME);
-    lab.economy_since(begun, lab.requests() - before, 2 * IDLE_CALLS_MAX, "calls in two idle seconds");
+    lab.soft_limit(Some(begun), lab.requests() - before, 2 * IDLE_CALLS_MAX, "calls in two idle seconds");
     let later = lab.check_terms();
     if later != term {
         lab.warn(format!("the term changed from {term} to {later} although nothing failed; no rule forbids it, and heartbeats should prevent it"));

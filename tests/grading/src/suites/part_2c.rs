@@ -3,6 +3,7 @@
 //! Boundary: eight tests. Their functions are in `harness`.
 
 use super::{LabTest, PART_2C, Setup, test};
+use crate::check::Code;
 use crate::harness::{ELECTION_TIME, Lab, Retry, command};
 use crate::watch::Goal;
 use labsim::decision::Kind;
@@ -258,7 +259,7 @@ fn churn(lab: &Lab) {
     lab.one(lab.any_command(), lab.count(), Retry::Yes);
     let log: HashSet<Bytes> = lab.all_committed().into_iter().collect();
     for value in seen.lock().iter() {
-        lab.expect(log.contains(value), "Figure3.LeaderCompleteness", || {
+        lab.require(log.contains(value), Code::CommittedCommandLost, || {
             format!("a client saw {value:?} committed, and it is not in the log")
         });
     }

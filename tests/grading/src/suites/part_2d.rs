@@ -5,6 +5,7 @@
 use labsim::decision::Kind;
 
 use super::{LabTest, PART_2D, Setup, test};
+use crate::check::Code;
 use crate::harness::{Lab, Retry};
 use crate::watch::Goal;
 
@@ -85,7 +86,7 @@ fn snapshots(lab: &Lab, fault: Fault) {
         lab.one(lab.any_command(), up, Retry::Yes);
         check_state_bytes(lab);
         if fault == Fault::None {
-            lab.economy(lab.commands_held(), HELD_MAX, "commands held in memory");
+            lab.soft_limit(None, lab.commands_held(), HELD_MAX, "commands held in memory");
         }
         match fault {
             Fault::None => continue,
@@ -117,7 +118,7 @@ fn snapshot_all_crash(lab: &Lab) {
         let before = lab.one(lab.any_command(), 3, Retry::Yes);
         lab.restart_all();
         let after = lab.one(lab.any_command(), 3, Retry::Yes);
-        lab.expect(after > before, "Persistent", || {
+        lab.require(after > before, Code::IndexReused, || {
             format!("a command was committed at index {after} after a crash of all, and one at {before} before it")
         });
     }

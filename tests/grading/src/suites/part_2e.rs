@@ -8,7 +8,7 @@ use labsim::time::Duration;
 use raft_config::Configuration;
 
 use super::{LabTest, PART_2E, Setup, test};
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::harness::{ELECTION_TIME, Lab, Retry};
 use crate::watch::Goal;
 
@@ -171,7 +171,7 @@ fn removed_server(lab: &Lab) {
         if lab.status(leader) != before {
             let message =
                 format!("S{leader} is deposed when S{removed} is back; S{removed} is not in {}", lab.configuration());
-            lab.fail(Broken::new(Kind::Liveness, "Membership.6", message));
+            lab.end(Finding::quoting(Code::RemovedServerDisrupts, message));
         }
     }
     agree(lab, 2);

@@ -8,7 +8,7 @@ use labsim::time::Duration;
 use super::workload::With::{Crashes, Partitions};
 use super::workload::{crashes_and_partitions, expect_appends, shared_keys, text, workload};
 use super::{LabTest, PART_3A, Setup, test};
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::harness::{ELECTION_TIME, Lab};
 
 /// How long 1000 successive appends of one client may take: 33.3 ms each, a third of a heartbeat
@@ -68,12 +68,13 @@ pub(super) fn speed(lab: &Lab) {
 
     lab.judge_history();
     if made < APPENDS {
-        let message = format!(
-            "{made} appends of one client take {} ms, in which {APPENDS} have to be done: each waits for something else \
-             than a majority",
-            SPEED_LIMIT.as_millis()
+        lab.end(
+            Finding::new(Code::TooSlow)
+                .actual(made)
+                .expected(APPENDS)
+                .subject(SPEED_LIMIT.as_millis())
+                .detail(": each waits for something else than a majority"),
         );
-        lab.fail(Broken::new(Kind::Limit, "Economy", message));
     }
 }
 
@@ -129,7 +130,7 @@ fn one_partition(lab: &Lab) {
     lab.run_for(ELECTION_TIME);
     let returned = lab.calls_returned() - before;
     lab.judge_history(); // If an answer is wrong, that says more.
-    lab.expect(returned == 0, "Linearizable", || {
+    lab.require(returned == 0, Code::MinorityAnswers, || {
         format!("{returned} of two calls have returned, and their clients can reach {minority:?} of five servers only")
     });
 

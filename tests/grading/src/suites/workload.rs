@@ -10,7 +10,7 @@ use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::thread;
 use labsim::time::Duration;
 
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::harness::{Client, ELECTION_TIME, Lab, Service, Timetable};
 
 /// How long the clients work in each round.
@@ -170,8 +170,7 @@ pub(super) fn check_sizes(lab: &Lab) {
         None => {
             let snapshot = (0..lab.count()).map(|server| lab.snapshot_bytes(server)).max().unwrap_or(0);
             if snapshot > 0 {
-                let message = format!("there is a snapshot of {snapshot} bytes, and none was asked for");
-                lab.fail(Broken::new(Kind::Limit, "Economy", message));
+                lab.end(Finding::new(Code::SnapshotNotAskedFor).actual(snapshot as u64).expected(0));
             }
         }
     }

@@ -14,7 +14,7 @@ use raft::{Bytes, Index, ServerId};
 
 use super::at;
 use super::held::item_after;
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 
 /// The commands that each server's service has received, and those on which all servers agree.
 #[derive(Debug, Default)]
@@ -26,17 +26,22 @@ pub struct Applies {
     agreed: Vec<(Bytes, ServerId, Duration)>,
     /// The indexes of commands that clients have offered to leaders.
     offered: BTreeSet<Index>,
+    /// The last indexes of the snapshots that services have made.
+    snapshots: BTreeSet<Index>,
+    /// The services that have read their snapshot by themselves, and received nothing since.
+    restored: BTreeSet<ServerId>,
 }
 
 impl Applies {
     /// For this number of servers.
     pub fn new(count: usize) -> Self {
-        Self { last: vec![0; count], agreed: Vec::new(), offered: BTreeSet::new() }
+        Self { last: vec![0; count], ..Self::default() }
     }
 
     /// A service starts, and has forgotten everything.
     pub fn begin_life(&mut self, server: ServerId) {
         self.last[slot(server)] = 0;
+        self.restored.remove(&server);
     }
 
     /// A leader has accepted a client's command, for `index`.
@@ -56,23 +61,45 @@ impl Applies {
         )
     }
 
-    /// A service receives `command` to execute.
-    ///
-    /// # Errors
-    ///
-    /// If it is out of order, or differs from the command that another service received.
-    pub fn command(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Broken> {
+    /// A service receives `command` to execute. It must be the next one, and the same that other services received.
+    pub(crate) fn receive(
+        &mut self,
+        moment: Duration,
+        server: ServerId,
+        index: Index,
+        command: &Bytes,
+    ) -> Result<(), Finding> {
         let due = self.last(server) + 1;
         if index != due {
             let own = if index > due { self.explain(due) } else { String::new() };
-            let message = format!("{server} applied index {index} at {}, and {due} comes next{own}", at(moment));
-            return Err(Broken::new(Kind::Safety, "ApplyOrder", message));
+            return Err(Finding::of(Code::ApplyOutOfOrder, server, moment)
+                .index(index)
+                .actual(index)
+                .expected(due)
+                .detail(own));
         }
         self.last[slot(server)] = index;
+        self.restored.remove(&server);
         self.agree(moment, server, index, command)
     }
 
-    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Broken> {
+    /// A service that has received nothing since its start reads its snapshot up to `index` by itself, as the services
+    /// of the Go labs do. False if no service has made such a snapshot.
+    pub(crate) fn restore(&mut self, server: ServerId, index: Index) -> bool {
+        let can_restore = self.last(server) == 0 && self.snapshots.contains(&index);
+        if can_restore {
+            self.last[slot(server)] = index;
+            self.restored.insert(server);
+        }
+        can_restore
+    }
+
+    /// A service has made a snapshot of the commands that it has received.
+    pub(crate) fn note_snapshot(&mut self, server: ServerId) {
+        self.snapshots.insert(self.last(server));
+    }
+
+    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Finding> {
         let Some((first, by, since)) = item_after(&self.agreed, 0, index) else {
             // A copy: the code that started the command uses the original to see which servers
             // still hold it.
@@ -83,29 +110,25 @@ impl Applies {
             return Ok(());
         }
         let (first, then, second, now) = (show(first), at(*since), show(command), at(moment));
-        let message =
-            format!("two commands at index {index}: {by} applied {first} at {then}, and {server} {second} at {now}");
-        Err(Broken::new(Kind::Safety, "Figure3.StateMachineSafety", message))
+        let finding = Finding::of(Code::CommandsAppliedDiffer, server, moment).peer(*by).index(index).since(*since);
+        Err(finding.detail(format!(": {by} applied {first} at {then}, and {server} {second} at {now}")))
     }
 
-    /// A service forgets everything and installs `data`, the state as of `index`.
-    ///
-    /// # Errors
-    ///
-    /// If that takes the service back, or differs from the commands that were applied up to there.
-    pub fn snapshot(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Broken> {
+    /// A service forgets everything and installs `data`, the state as of `index`. That must not take the service back,
+    /// and must be the result of the commands that were applied up to there.
+    pub(crate) fn install(
+        &mut self,
+        moment: Duration,
+        server: ServerId,
+        index: Index,
+        data: &[u8],
+    ) -> Result<(), Finding> {
         let last = self.last(server);
-        if index <= last {
-            let now = at(moment);
-            let message = format!(
-                "{server}'s service receives a snapshot up to index {index}, after it had applied {last}, at {now}"
-            );
-            return Err(Broken::new(Kind::Safety, "ApplyOrder", message));
+        let is_its_own = self.restored.remove(&server) && index == last;
+        if index <= last && !is_its_own {
+            return Err(Finding::of(Code::SnapshotBehindService, server, moment).index(index).expected(last));
         }
-        let wrong = |what: String| {
-            let message = format!("the snapshot up to index {index} on {server} {what}, at {}", at(moment));
-            Err(Broken::new(Kind::Safety, "SnapshotMatches", message))
-        };
+        let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
         let Ok((said, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
             return wrong("is none that a service wrote".to_owned());
         };
@@ -180,6 +203,7 @@ pub fn show(command: &Bytes) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
 
     const A: ServerId = ServerId(0);
     const B: ServerId = ServerId(1);

@@ -78,7 +78,7 @@ impl Asked {
     pub fn confirmed_by(&self, answer: &Said<'_>) -> Option<EntryId> {
         match (answer, self) {
             (Said::Appended(reply), Self::Append { last, .. }) if reply.success => Some(*last),
-            (Said::Installed(reply), Self::Install { term, last }) if reply.term == *term => Some(*last),
+            (Said::Installed(reply), Self::Install { term, last }) if reply.term <= *term => Some(*last),
             _ => None,
         }
     }

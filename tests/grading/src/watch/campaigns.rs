@@ -14,16 +14,22 @@
 //! its timer has restarted, and no message shows that. If the server publishes views, they show it.
 //! If not, a higher term that arrives when its timer may have fired counts as such a moment.
 //!
+//! A call that is not in the paper may be a pre-vote (§9.6 of the thesis), which puts the candidacy off, or a chunk of a
+//! snapshot. So it may be a reason to wait, and need not be one.
+//!
 //! Boundary: judges by messages. Knows the timeouts that raft declares.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use labsim::sync::last_section;
 use labsim::time::Instant;
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Asked, Known, Said, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::sections::Section;
+use super::watcher::Watcher;
+use super::{Asked, Known, Said, ViewDiff, Wire, at, millis};
+use crate::check::{Code, Finding};
 use crate::student::student;
 
 /// A timer may fire this much too early: a message waits in a thread.
@@ -54,8 +60,10 @@ struct ServerState {
     deadline: Option<Instant>,
     /// The deadline that it had before it became a candidate.
     due: Option<Instant>,
-    /// When it last changed the deadline, other than by becoming a candidate.
-    moved: Option<Duration>,
+    /// When and where it last changed the deadline, other than by becoming a candidate.
+    moved: Option<(Duration, Section)>,
+    /// The highest term that it has received.
+    received: Term,
     /// The highest term that it has sent or received.
     term: Term,
     /// The last vote that it has given in a message.
@@ -68,6 +76,8 @@ struct Reason {
     since: Duration,
     until: Duration,
     what: &'static str,
+    /// The critical section that has handled it.
+    section: Section,
 }
 
 impl Watcher for Campaigns {
@@ -75,15 +85,21 @@ impl Watcher for Campaigns {
         let state = self.servers.entry(server).or_default();
         (state.shows, state.deadline, state.due, state.moved) = (None, None, None, None);
         state.reasons.clear();
-        state.note(known, Reason { since: moment, until: moment, what: "it started" });
+        state.note(known, Reason { since: moment, until: moment, what: "it started", section: None });
     }
 
-    fn repeats(&mut self, _known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn other_call(&mut self, _known: &Known, server: ServerId, moment: Duration) {
+        if let Some(last) = self.servers.entry(server).or_default().reasons.back_mut() {
+            last.until = moment;
+        }
+    }
+
+    fn repeats(&mut self, _known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
         self.servers.entry(view.server).or_default().shows_deadline(moment, view);
         Ok(())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let state = self.servers.entry(view.server).or_default();
         state.shows_deadline(moment, view);
         // The vote on its disk was perhaps sent before the restart.
@@ -94,10 +110,11 @@ impl Watcher for Campaigns {
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         let state = self.servers.entry(if wire.leaves { wire.from } else { wire.to }).or_default();
         state.hears_of_a_term(known, wire);
         if !wire.leaves {
+            state.received = state.received.max(wire.term());
             if Asked::read(&wire.said).is_some() {
                 self.arrived.insert(wire.call, (wire.at, wire.term()));
             }
@@ -111,17 +128,17 @@ impl Watcher for Campaigns {
                 return Ok(());
             }
             Said::Vote(reply) if !reply.granted => return Ok(()),
-            Said::Vote(_) => ("it gave a vote", Some((wire.term(), wire.to))),
+            Said::Vote(_) => ("it gave a vote", known.vote(wire)),
             Said::Appended(_) | Said::Installed(_) => ("it heard of its leader", None),
         };
         let is_repeated = vote.is_some() && vote == state.voted;
         state.voted = vote.or(state.voted);
         // An answer in a higher term goes to a leader that has been deposed.
-        let Some((since, _)) = arrived.filter(|(_, term)| *term == wire.term()) else { return Ok(()) };
+        let Some((since, _)) = arrived.filter(|(_, term)| *term >= wire.term()) else { return Ok(()) };
         match state.reasons.back_mut() {
             // Its timer may still count from the moment when it gave that vote.
             Some(last) if is_repeated => last.until = wire.at,
-            _ => state.note(known, Reason { since, until: wire.at, what }),
+            _ => state.note(known, Reason { since, until: wire.at, what, section: last_section() }),
         }
         Ok(())
     }
@@ -138,7 +155,7 @@ impl ServerState {
         if is_new && (view.role == RoleName::Candidate || view.voted_for == Some(view.server)) {
             self.due = due;
         } else {
-            self.moved = Some(moment);
+            self.moved = Some((moment, last_section()));
         }
     }
 
@@ -151,6 +168,13 @@ impl ServerState {
         // A candidate has voted for itself, and may show that role only when the vote is on disk. A candidate without
         // its own vote is slow to follow a new term.
         let is_candidate = !leads && view.voted_for == Some(view.server);
+        // A follower that has learned its term from a message may have kept its vote of the term before.
+        let is_doubtful = view.role == RoleName::Follower && view.term <= self.received;
+        if is_candidate && is_doubtful && self.shows.is_none_or(|(term, _)| term != view.term) {
+            self.shows = None;
+            self.reasons.back_mut().into_iter().for_each(|last| last.until = moment);
+            return;
+        }
         let before = self.shows;
         let kept = before.filter(|(term, _)| is_candidate && *term == view.term);
         self.shows = kept.or(is_candidate.then_some((view.term, moment)));
@@ -159,7 +183,7 @@ impl ServerState {
             self.last_election = term; // Its requests may leave yet: it saves first.
             // It may have followed a leader of that term since.
             if self.reasons.back().is_none_or(|last| last.since <= since) {
-                self.note(known, Reason { since, until: since, what: "it became a candidate" });
+                self.note(known, Reason { since, until: since, what: "it became a candidate", section: None });
             }
         }
     }
@@ -189,56 +213,56 @@ impl ServerState {
         }
     }
 
-    fn begins_election(&mut self, known: &Known, me: ServerId, term: Term, moment: Duration) -> Result<(), Broken> {
+    fn begins_election(&mut self, known: &Known, me: ServerId, term: Term, moment: Duration) -> Result<(), Finding> {
         if term <= self.last_election {
             return Ok(()); // The same candidacy, to another server.
         }
         let (timeout, slack) = (student().election_timeout(), known.slack());
         self.last_election = term;
         self.shows = None;
-        let (moved, has_timer) = (self.moved.take(), self.deadline.is_some());
+        let moved = self.moved.take();
         let due = self.due.take().and_then(Instant::since_start);
         let decided = moment.saturating_sub(EARLY + slack);
         let last = self.reasons.iter().rfind(|reason| reason.since <= decided).copied();
-        self.note(known, Reason { since: decided, until: moment, what: "it became a candidate" });
-        let Some(Reason { since, until, what: why }) = last else { return Ok(()) };
+        let candidacy = known.server(me).sections.role;
+        self.note(known, Reason { since: decided, until: moment, what: "it became a candidate", section: candidacy });
+        let Some(Reason { since, until, what, section }) = last else { return Ok(()) };
         let (longest, shortest) = (moment - since, moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
-        let (what, waited) = if longest + EARLY + slack < timeout.start {
-            ("too early", longest)
+        let (code, waited, limit) = if longest + EARLY + slack < timeout.start {
+            (Code::ElectionTooEarly, longest, timeout.start)
         } else if is_late {
-            ("too late", shortest)
+            (Code::ElectionTooLate, shortest, timeout.end)
         } else {
             return Ok(());
         };
-        let was_set = moved.is_some_and(|moved| moved + EARLY >= since);
+        let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= since);
         // The record of that moment shows why it set its deadline.
-        let moved = moved.filter(|moved| is_late && *moved > until + EARLY);
-        let again = match (moved, due) {
-            (Some(moved), _) => format!("; it set its timer again at {}, which is no reason to wait", at(moved)),
+        let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
+        let (seen, place) = match (again, due) {
+            (Some((moved, place)), _) => {
+                (format!("; it set its timer again at {}, which is no reason to wait", at(moved)), place)
+            }
             (None, Some(due)) if is_late && due + LATE < moment => {
-                let due = at(due);
-                format!("; its timer was to ring at {due}: was the thread that waits for it in a call, or asleep?")
+                (format!("; its timer was to ring at {}, and no thread acted on that until now", at(due)), candidacy)
             }
-            (None, Some(_)) if !is_late && !was_set => "; it has not set its timer since".to_owned(),
-            (None, _) if is_late && !has_timer => {
-                "; if a thread sleeps and then checks the time, the two delays add up".to_owned()
-            }
-            _ => String::new(),
+            (None, Some(_)) if !is_late && !was_set => ("; it has not set its timer since".to_owned(), section),
+            (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
+            (None, None) => (String::new(), section.filter(|_| !is_late)),
         };
-        let (now, waited) = (at(moment), waited.as_millis());
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
-        let message = format!(
-            "{me} becomes a candidate in term {term} at {now}, {what}: {why} {waited} ms before, and raft::ELECTION_TIMEOUT \
-             is {start} to {end} ms{again}"
-        );
-        Err(Broken::new(Kind::Liveness, "Followers.2", message).since(moved))
+        let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
+        let finding =
+            finding.subject(what).since(since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
+        Err(finding.detail(format!(", and raft::ELECTION_TIMEOUT is {start} to {end} ms{seen}")))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::{view_of, wire};
     use raft::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 

@@ -17,17 +17,19 @@
 //!
 //! Boundary: messages of servers that publish their role and their log.
 
+use labsim::node::NodeId;
 use raft::{EntryId, RoleName};
 
-use super::{Asked, Known, LastView, Said, Watcher, Wire, at, of_term, show_entry};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Known, LastView, Said, Wire, of_term};
+use crate::check::{Code, Finding};
 
 /// The claims of a message about its sender: its role, its own log, and its term.
 #[derive(Debug)]
 pub(super) struct Senders;
 
 impl Watcher for Senders {
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         roles(known, wire)?;
         own_log(known, wire)?;
         terms(known, wire)
@@ -39,28 +41,23 @@ impl Watcher for Senders {
 pub(super) struct Answers;
 
 impl Watcher for Answers {
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         logs(known, wire)
     }
 }
 
 /// The sender claims a role that it never had, or answers a leader while it is still a candidate.
-fn roles(known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+fn roles(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
     let (me, term, server) = (wire.from, wire.term(), known.server(wire.from));
     let Some(last_view) = server.last_view.filter(|_| wire.leaves) else { return Ok(()) };
-    let (role, rule, does, name) = match wire.said {
-        Said::RequestVote(_) => (RoleName::Candidate, "Candidates.1", "asks for votes in", "a candidate"),
-        Said::AppendEntries(_) | Said::InstallSnapshot(_) => {
-            (RoleName::Leader, "Leaders.1", "sends a message as the leader of", "the leader")
-        }
+    let finding = |code| Finding::of(code, me, wire.at).peer(wire.to).term(term).evidence([last_view.at, wire.at]);
+    let (role, code) = match wire.said {
+        Said::RequestVote(_) => (RoleName::Candidate, Code::VoteRequestOfPastTerm),
+        Said::AppendEntries(_) | Said::InstallSnapshot(_) => (RoleName::Leader, Code::LeaderMessageOfNonLeader),
         Said::Appended(_) | Said::Installed(_) => {
             let asked = known.asked(wire.call).map(|asked| asked.term());
             if asked == Some(term) && (last_view.role, last_view.term) == (RoleName::Candidate, term) {
-                let (leader, now) = (wire.to, at(wire.at));
-                let message = format!(
-                    "{me} answers {leader}, which leads term {term}, at {now}, and is still a candidate in that term"
-                );
-                return Err(Broken::new(Kind::Safety, "Candidates.3", message).since([last_view.at, wire.at]));
+                return Err(finding(Code::CandidateIgnoresLeader));
             }
             return Ok(());
         }
@@ -75,96 +72,95 @@ fn roles(known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
     }
     let vote =
         last_view.voted_for.map_or("no vote given".to_owned(), |candidate| format!("its vote given to {candidate}"));
-    let (now, own) = (at(wire.at), last_view.term);
-    let message = format!(
-        "{me} {does} term {term} at {now}, and was never {name} in it: it is in term {own}, {vote}; was the message made \
-         after the lock was released?"
-    );
-    Err(Broken::new(Kind::Safety, rule, message).since([last_view.at, wire.at]))
+    let own = last_view.term;
+    let advice = if role == RoleName::Candidate && own == term {
+        "a server that is no candidate must not send RequestVote, and a pre-vote needs an RPC of its own"
+    } else {
+        "make a message in the critical section that checks the role and the term"
+    };
+    Err(finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}; {advice}")))
+}
+
+/// The sender asks for votes in a term that it has not begun, as a pre-vote does. That is certain only if none of its
+/// critical sections is under way.
+pub(super) fn without_candidacy(known: &Known, wire: &Wire<'_>) -> Option<Finding> {
+    let Said::RequestVote(args) = wire.said else { return None };
+    let own = known.server(wire.from).last_view.filter(|view| wire.leaves && view.term < args.term)?.term;
+    (labsim::watch::is_lock_held_on(NodeId(wire.from.0)) == Some(false)).then(|| {
+        let finding = Finding::of(Code::VoteRequestWithoutCandidacy, wire.from, wire.at).peer(wire.to).term(own);
+        finding.actual(args.term).expected(own).evidence([wire.at])
+    })
 }
 
 /// The sender makes a false claim about its own log. Judged only if its last view has the role and term of the message.
-fn own_log(known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+fn own_log(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
     let (me, to, term, server) = (wire.from, wire.to, wire.term(), known.server(wire.from));
     let is_present = |last_view: &LastView| last_view.term == term && wire.leaves;
     let Some(last_view) = server.last_view.filter(is_present) else { return Ok(()) };
     let differs = |id: &EntryId| server.log.term_at(id.index).is_some_and(|own| own != id.term);
-    let (rule, does, id) = match (wire.said, last_view.role) {
+    let finding = |code, id| Finding::of(code, me, wire.at).peer(to).term(term).seen_entry(id);
+    let (code, id) = match (wire.said, last_view.role) {
         (Said::RequestVote(args), RoleName::Candidate) if args.last != server.log.last() => {
-            let (now, said, own) = (at(wire.at), of_term(args.last), of_term(server.log.last()));
-            let message = format!(
-                "{me} asks {to} for its vote in term {term} at {now}, and says that its last entry is {said}; it is {own}"
-            );
-            return Err(Broken::new(Kind::Safety, "Candidates.1", message).since([last_view.at, wire.at]));
+            let own = server.log.last();
+            let code = if args.last > own { Code::LastEntryOverstated } else { Code::LastEntryUnderstated };
+            return Err(finding(code, args.last).subject(of_term(own)).evidence([last_view.at, wire.at]));
         }
         (Said::AppendEntries(args), RoleName::Leader) => {
             let new = (args.prev.index + 1..).zip(&args.entries);
             let new = new.map(|(index, entry)| EntryId { term: entry.term, index });
             let Some(id) = std::iter::once(args.prev).chain(new).find(differs) else { return Ok(()) };
-            ("Leaders.3", "sends", id)
+            (Code::EntryDiffersFromOwn, id)
         }
         (Said::InstallSnapshot(args), RoleName::Leader) if differs(&args.last_included) => {
-            ("SnapshotMatches", "sends a snapshot up to", args.last_included)
+            (Code::SnapshotSentWithOtherTerm, args.last_included)
         }
         _ => return Ok(()),
     };
-    let (now, own, id) = (at(wire.at), server.log.term_at(id.index).unwrap_or_default(), of_term(id));
-    let message =
-        format!("{me}, which leads term {term}, {does} {id} to {to} at {now}; the one in its own log is of term {own}");
-    Err(Broken::new(Kind::Safety, rule, message).since([wire.at]))
+    Err(finding(code, id).expected(server.log.term_at(id.index).unwrap_or_default()).evidence([wire.at]))
 }
 
 /// The sender accepts a request of a term that it was never in.
-fn terms(known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+fn terms(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
     let (me, to) = (wire.from, wire.to);
     let Some(open) = known.open(me, wire.call).filter(|_| wire.leaves) else { return Ok(()) };
     let (asked, own) = (open.asked.term(), open.term_before);
     if asked >= own {
         return Ok(());
     }
-    let now = at(wire.at);
-    let (rule, does) = match wire.said {
-        Said::Vote(reply) if reply.granted => ("RequestVote.1", format!("votes for {to} in term {asked} at {now}")),
-        Said::Appended(reply) if reply.success => {
-            ("AppendEntries.1", format!("accepts at {now} an AppendEntries of {to} of term {asked}"))
-        }
+    let code = match wire.said {
+        Said::Vote(reply) if reply.granted => Code::StaleVoteGranted,
+        Said::Appended(reply) if reply.success => Code::StaleAppendAccepted,
         _ => return Ok(()),
     };
-    let message = format!("{me} {does}, and its own term is {own}");
-    Err(Broken::new(Kind::Safety, rule, message).since([open.since, wire.at]))
+    Err(Finding::of(code, me, wire.at).peer(to).term(own).actual(asked).expected(own).evidence([open.since, wire.at]))
 }
 
 /// The sender makes a claim about the logs that was never true.
-fn logs(known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+fn logs(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
     let (me, to, server) = (wire.from, wire.to, known.server(wire.from));
     let Some(open) = known.open(me, wire.call).filter(|_| wire.leaves && server.last_view.is_some()) else {
         return Ok(());
     };
-    let (log, now) = (&server.log, at(wire.at));
-    let accepts = |what: String| format!("{me} accepts at {now} an AppendEntries of {to} {what}");
-    let (rule, message) = match (wire.said, open.asked) {
-        (Said::Vote(reply), Asked::Vote { candidate, last, term }) if reply.granted && !open.could_accept => {
-            let (last, own) = (of_term(last), of_term(log.last()));
-            let message = format!(
-                "{me} votes for {candidate} in term {term} at {now}, whose last entry is {last}; its own is {own}, which is \
-                 more up to date"
-            );
-            ("RequestVote.2", message)
+    let log = &server.log;
+    let finding =
+        |code| Finding::of(code, me, wire.at).peer(to).term(open.asked.term()).evidence([open.since, wire.at]);
+    Err(match (wire.said, open.asked) {
+        (Said::Vote(reply), Asked::Vote { last, .. }) if reply.granted && !open.could_accept => {
+            finding(Code::VoteForShorterLog).seen_entry(last).subject(of_term(log.last()))
         }
         (Said::Appended(reply), Asked::Append { prev, .. }) if reply.success && !open.could_accept => {
-            let has = match log.term_at(prev.index) {
-                Some(term) => format!("it has one of term {term} there"),
-                None => format!("its log ends at {}", log.last().index),
-            };
-            ("AppendEntries.2", accepts(format!("whose prev is entry {}, and {has}", of_term(prev))))
+            let finding = finding(Code::GapAccepted).due_entry(prev);
+            match log.term_at(prev.index) {
+                Some(term) => finding.actual(term).subject(format!("it has one of term {term} there")),
+                None => finding.subject(format!("its log ends at {}", log.last().index)),
+            }
         }
         (Said::Appended(reply), Asked::Append { last, .. }) if reply.success && open.had_last.is_none() => {
             let lacks = open.lacks(log).unwrap_or(last);
-            let (rule, has) = match log.term_at(lacks.index) {
-                Some(term) => ("AppendEntries.3", format!("it keeps one of term {term} there")),
-                None => ("AppendEntries.4", format!("its log ends at {}", log.last().index)),
-            };
-            (rule, accepts(format!("that brings entry {}, and {has}", of_term(lacks))))
+            match log.term_at(lacks.index) {
+                Some(term) => finding(Code::ConflictKept).due_entry(lacks).actual(term),
+                None => finding(Code::EntriesNotAppended).due_entry(lacks).actual(log.last().index),
+            }
         }
         (Said::Appended(reply), Asked::Append { .. }) if reply.success => {
             let is_other = |id: &EntryId| {
@@ -172,22 +168,10 @@ fn logs(known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
                 known.written.get(id).zip(own).is_some_and(|(written, own)| *written != own)
             };
             let Some(other) = open.brought().find(is_other) else { return Ok(()) };
-            let what = "and has another command there than the leader of that term";
-            ("Figure3.LogMatching", accepts(format!("that brings entry {}, {what}", of_term(other))))
-        }
-        (Said::Installed(reply), Asked::Install { term, last })
-            if reply.term == term && open.had_last.is_none() && !open.was_committed =>
-        {
-            let (last, base, end) = (show_entry(last), show_entry(log.base), show_entry(log.last()));
-            let message = format!(
-                "{me} answers {to} at {now} as if it had installed the snapshot up to entry {last}; it has not, not even in \
-                 memory: its own snapshot ends with entry {base}, and its log with entry {end}"
-            );
-            ("InstallSnapshot.5", message)
+            finding(Code::CommandStoredDiffers).due_entry(other)
         }
         _ => return Ok(()),
-    };
-    Err(Broken::new(Kind::Safety, rule, message).since([open.since, wire.at]))
+    })
 }
 
 #[cfg(test)]
@@ -195,7 +179,9 @@ mod tests {
     use super::*;
     use raft::View;
 
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, request_vote, view, vote, yes};
+    use crate::watch::testing::{
+        Cluster, S0, S1, ViewExt, append, id, install, request_vote, rule_id, view, vote, yes,
+    };
 
     /// S1 has entries of terms 1, 2, receives a request, publishes the views in `then`, and answers.
     fn judged(asked: Said<'_>, then: &[&[u64]], answered: Said<'_>) -> Option<&'static str> {
@@ -206,7 +192,7 @@ mod tests {
             cluster.publish(&view(S1, 3, log));
         }
         let answer = cluster.wire(call, S1, S0, true, answered);
-        terms(&cluster.known, &answer).and_then(|()| logs(&cluster.known, &answer)).err().and_then(|broken| broken.rule)
+        terms(&cluster.known, &answer).and_then(|()| logs(&cluster.known, &answer)).err().and_then(rule_id)
     }
 
     /// S0 has published those views, and then sends this message to S1 in term 3.
@@ -215,7 +201,7 @@ mod tests {
         for view in shown {
             cluster.publish(view);
         }
-        roles(&cluster.known, &cluster.wire(1, S0, S1, true, said)).err().and_then(|broken| broken.rule)
+        roles(&cluster.known, &cluster.wire(1, S0, S1, true, said)).err().and_then(rule_id)
     }
 
     #[test]
@@ -242,7 +228,7 @@ mod tests {
         fn says(shown: &View, said: Said<'_>) -> Option<&'static str> {
             let mut cluster = Cluster::new(2);
             cluster.publish(shown);
-            own_log(&cluster.known, &cluster.wire(1, S0, S1, true, said)).err().and_then(|broken| broken.rule)
+            own_log(&cluster.known, &cluster.wire(1, S0, S1, true, said)).err().and_then(rule_id)
         }
         let log = [1, 1, 3];
         let campaigns = |term| View { role: RoleName::Candidate, ..view(S0, term, &log) };
@@ -276,7 +262,7 @@ mod tests {
             cluster.publish(&campaigns(then));
             let says_yes = yes(3);
             let answer = cluster.wire(call, S1, S0, true, Said::Appended(&says_yes));
-            assert_eq!(roles(&cluster.known, &answer).err().and_then(|broken| broken.rule), rule);
+            assert_eq!(roles(&cluster.known, &answer).err().and_then(rule_id), rule);
         }
     }
 
@@ -318,7 +304,7 @@ mod tests {
             cluster.publish(&after);
             let says_yes = yes(3);
             let answer = cluster.wire(call, S1, S0, true, Said::Appended(&says_yes));
-            assert_eq!(logs(&cluster.known, &answer).err().and_then(|broken| broken.rule), rule);
+            assert_eq!(logs(&cluster.known, &answer).err().and_then(rule_id), rule);
         }
         // Entries that a leader has in another term do not count.
         let mut cluster = Cluster::new(2);

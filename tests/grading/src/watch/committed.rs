@@ -15,27 +15,24 @@ use raft::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
 use super::held::item_after;
 use super::members::InForce;
-use super::{Asked, Commit, Known, LastView, ViewDiff, Watcher, Wire, at, of_term};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Commit, Known, LastView, ViewDiff, Wire, of_term};
+use crate::check::{Code, Finding, Rule};
 
 /// See above.
 #[derive(Debug)]
 pub struct Committed;
 
 impl Watcher for Committed {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, base, commit_index, last, .. } = *view;
         if commit_index > last.index {
-            let message =
-                format!("{me} commits index {commit_index} at {}, and its log ends at {}", at(moment), last.index);
-            let (rule, why) = match role {
-                RoleName::Leader => ("Leaders.4", ""),
-                _ => (
-                    "AppendEntries.5",
-                    ": it commits up to the last new entry, also where the leader has committed more",
-                ),
-            };
-            return Err(Broken::new(Kind::Safety, rule, message + why).since([moment]));
+            let finding = Finding::of(Code::CommitPastLog, me, moment).term(view.term).index(commit_index);
+            let finding = finding.actual(commit_index).expected(last.index).evidence([moment]);
+            return Err(match role {
+                RoleName::Leader => finding.rule(Rule::Leaders4),
+                _ => finding.detail(": it commits up to the last new entry, also where the leader has committed more"),
+            });
         }
         // After a restart the first view starts with the snapshot, which was committed earlier.
         let from = diff.before.map_or(base.index, |before| before.commit_index);
@@ -49,52 +46,46 @@ impl Watcher for Committed {
         if known.commits_first(diff, view) { judge_right(moment, known, me, commit_index) } else { Ok(()) }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         let Some(commit_index) = known.announces(wire) else { return Ok(()) }; // Nearly always.
-        judge_right(wire.at, known, wire.from, commit_index).map_err(|broken| {
-            let message = format!("{}; it says so to {}, and has not shown it yet", broken.message, wire.to);
-            Broken { message, ..broken }
-        })
+        judge_right(wire.at, known, wire.from, commit_index)
+            .map_err(|finding| finding.detail(format!("; it says so to {}, and has not shown it yet", wire.to)))
     }
 }
 
-fn differs(moment: Duration, known: &Known, view: &View, index: Index, own: Shown, first: &Commit) -> Broken {
-    let (me, now, then, Commit { entry, by, .. }) = (view.server, at(moment), at(first.at), first);
-    let message = format!(
-        "{me} commits index {index} with an entry of term {} at {now}; {by} committed one of term {} there at {then}",
-        own.term, entry.term
-    );
-    let (rule, why) = if own.term == entry.term {
-        ("Figure3.LogMatching", ": another command, though index and term are the same".to_owned())
+fn differs(moment: Duration, known: &Known, view: &View, index: Index, own: Shown, first: &Commit) -> Finding {
+    let (code, why) = if own.term == first.entry.term {
+        (Code::CommandCommittedDiffers, ": another command, though index and term are the same".to_owned())
     } else if view.role == RoleName::Leader {
-        ("Figure3.StateMachineSafety", String::new())
+        (Code::LeaderCommitsOtherEntry, String::new())
     } else {
         why_a_follower(known, view)
     };
-    Broken::new(Kind::Safety, rule, message + &why).since([first.at, moment])
+    let finding = Finding::of(code, view.server, moment).peer(first.by).term(view.term).index(index).since(first.at);
+    finding.actual(own.term).expected(first.entry.term).detail(why).evidence([first.at, moment])
 }
 
 /// The rule that a follower breaks if it commits an entry that it should not: the narrowest that
 /// fits the message which it is answering.
-fn why_a_follower(known: &Known, view: &View) -> (&'static str, String) {
+fn why_a_follower(known: &Known, view: &View) -> (Code, String) {
     for open in known.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
         let Asked::Append { prev, last, .. } = open.asked else { continue };
-        let (rule, what, lacks) = if !open.could_accept {
-            ("AppendEntries.2", "comes after", prev)
+        let (code, what, lacks) = if !open.could_accept {
+            (Code::CommitAfterGap, "comes after", prev)
         } else if open.had_last.is_none() {
-            ("AppendEntries.3", "ends with", last)
+            (Code::CommitOfConflict, "ends with", last)
         } else {
             continue;
         };
         let lacks = of_term(lacks);
         let why = format!("; the AppendEntries that it is answering {what} entry {lacks}, which it does not have");
-        return (rule, why);
+        return (code, why);
     }
-    ("AppendEntries.5", String::new())
+    (Code::CommitOfOtherEntry, String::new())
 }
 
 /// Whether a server may be the first to commit the entries up to `index`.
-fn judge_right(moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Broken> {
+fn judge_right(moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Finding> {
     let (before, now) = (known.in_force_before(me), known.in_force(me));
     // In one critical section it may commit a configuration, append the next, and count again.
     judge_by(before, moment, known, me, index).or_else(|broken| {
@@ -105,7 +96,7 @@ fn judge_right(moment: Duration, known: &Known, me: ServerId, index: Index) -> R
 }
 
 /// The same, by the majorities of one configuration.
-fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Broken> {
+fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Finding> {
     let server = known.server(me);
     let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
     if !known.has_heard() && known.count() > 1 {
@@ -113,51 +104,38 @@ fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, in
     }
     // A leader steps down as it commits its own removal.
     let has_left = server.was(RoleName::Leader, term) && !members.is_voter(me);
+    let finding = |code| Finding::of(code, me, moment).term(term).index(index).evidence([moment]);
     if role != RoleName::Leader && !has_left {
-        let message =
-            format!("{me} commits index {index} at {} as a follower, and no leader has committed it", at(moment));
-        return Err(Broken::new(Kind::Safety, "AppendEntries.5", message).since([moment]));
+        return Err(finding(Code::FollowerCommitsFirst));
     }
     let stored = |peer| server.confirmed(term, peer).max(known_otherwise(known, me, peer, index));
     // With its own copy, a majority has the log up to here.
     let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
     if majority < index {
         if let Some((rule, how)) = known.miscount(me, members, |member| member == me || stored(member) >= index) {
-            let message = format!("{me} commits index {index} at {} {how}", at(moment));
-            return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("commits index {index} {how}")));
         }
         let mut confirmed: Vec<(Index, ServerId)> = known.peers(me).map(|peer| (stored(peer), peer)).collect();
         confirmed.sort_unstable_by(|a, b| b.cmp(a));
-        let (rule, why) = why_no_majority(known, me, term, index);
+        let (code, why) = why_no_majority(known, me, term, index);
         let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} {stored}")).collect();
-        let (now, majority, list) = (at(moment), members.configuration.old_and_new().0.len() / 2 + 1, list.join(", "));
-        let message = format!(
-            "{me} leads term {term} and commits index {index} at {now}; it takes {majority} servers, and in this term the \
-             others have confirmed: {list}{why}"
-        );
-        return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+        let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
+        let needed = members.configuration.old_and_new().0.len() / 2 + 1;
+        let detail = format!(", and in this term the others have confirmed: {}{why}", list.join(", "));
+        return Err(finding(code).actual(copies as u64).expected(needed as u64).detail(detail));
     }
     let majority = majority.min(server.log.last().index);
     let term_there = server.log.term_at(majority).unwrap_or_default();
     if term_there != term {
-        let now = at(moment);
-        let message = format!(
-            "{me} leads term {term} and commits index {index} at {now}; the last entry that a majority has confirmed to it is \
-             {majority}, of term {term_there}"
-        );
-        return Err(Broken::new(Kind::Safety, "Leaders.4", message).since([moment]));
+        return Err(finding(Code::CommitOfOldTerm).subject(majority).actual(term_there).expected(term));
     }
     // The leader's own copy counts only if it is on its disk, and is not needed if the others are enough.
     let own = EntryId { term: server.log.term_at(index).unwrap_or_default(), index };
     if !server.has_on_disk(own) && !members.by_majority(|member| member != me && stored(member) >= index) {
         let others = known.peers(me).filter(|peer| stored(*peer) >= index).count();
-        let message = format!(
-            "{me} commits index {index} at {}: {others} of the others have confirmed it, so it counts itself; but its \
-             own entry {index} is not on its disk: nothing was synced since it was appended",
-            at(moment)
-        );
-        let kind = Kind::PromisedBeforePersisted;
-        return Err(Broken::new(kind, "PersistedBeforePromised", message).since([moment]));
+        return Err(finding(Code::OwnUnsavedEntryCounted)
+            .actual(others as u64)
+            .detail(": nothing was synced since it was appended"));
     }
     Ok(())
 }
@@ -176,7 +154,7 @@ fn known_otherwise(known: &Known, me: ServerId, peer: ServerId, commit_index: In
 }
 
 /// Which mistake in counting would give a leader a majority: the rule that it breaks.
-fn why_no_majority(known: &Known, me: ServerId, term: Term, index: Index) -> (&'static str, &'static str) {
+fn why_no_majority(known: &Known, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
     let server = known.server(me);
     let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {
         let counts = |of: &&PeerProgress| of.server != me && (server.confirmed(term, of.server) >= index || counts(of));
@@ -189,11 +167,11 @@ fn why_no_majority(known: &Known, me: ServerId, term: Term, index: Index) -> (&'
         progress.matched >= index && other.is_some_and(|(_, other)| other >= index)
     };
     if would_do(&otherwise) {
-        ("StaleReply", "; with what they confirmed in another term it would be a majority")
+        (Code::CommitByStaleReplies, "; with what they confirmed in another term it would be a majority")
     } else if would_do(&|progress| progress.next > index) {
-        ("Leaders.3", "; a majority is reached only if next index, a guess, counts as match index")
+        (Code::CommitByNextIndex, "; a majority is reached only if next index, a guess, counts as match index")
     } else {
-        ("Leaders.4", "")
+        (Code::CommitWithoutMajority, "")
     }
 }
 
@@ -202,6 +180,8 @@ mod tests {
     use raft::AppendEntriesArgs;
 
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
     use crate::watch::wire::Said;
     use raft::Term;

@@ -13,26 +13,27 @@ use std::time::Duration;
 use raft::{EntryId, Index, ServerId, View};
 
 use super::members::InForce;
-use super::{Known, Server, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, Server, ViewDiff, Wire};
+use crate::check::{Code, Finding};
 
 /// See above.
 #[derive(Debug)]
 pub(super) struct Electable;
 
 impl Watcher for Electable {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if known.commits_first(diff, view) { judge(known, view.server, view.commit_index, moment) } else { Ok(()) }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         known.announces(wire).map_or(Ok(()), |commit_index| judge(known, wire.from, commit_index, wire.at))
     }
 }
 
 /// A server is the first to commit entries: a crash of all servers and an election must not be able
 /// to take them back.
-fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Broken> {
+fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Finding> {
     // A server that has published nothing may have any entry.
     if known.servers().any(|(_, server)| server.views == 0 && server.disk.view == 0) {
         return Ok(());
@@ -41,14 +42,15 @@ fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> 
         let Some(term) = known.server(by).log.term_at(index) else { continue };
         let (have, lack): (Vec<_>, Vec<_>) =
             known.servers().partition(|(_, server)| server.has_on_disk(EntryId { term, index }));
-        let what = format!("{by} commits index {index}, an entry of term {term}, at {}", at(moment));
+        let finding = |code| Finding::of(code, by, moment).due_entry(EntryId { term, index }).evidence([moment]);
         let is_durable = |own: &InForce| own.by_majority(|server| is_among(&have, server));
         if !is_durable(known.in_force_before(by)) && !is_durable(known.in_force(by)) {
             let colon = if have.is_empty() { "" } else { ": " };
-            let (on, disks, names, majority) = (have.len(), known.count(), names(&have), known.majority());
-            let message = format!("{what}; it is on {on} of {disks} disks{colon}{names}, and a majority is {majority}");
-            let kind = Kind::PromisedBeforePersisted;
-            return Err(Broken::new(kind, "PersistedBeforePromised", message).since([moment]));
+            let detail = format!("{colon}{}, and a majority is {}", names(&have), known.majority());
+            return Err(finding(Code::CommitNotDurable)
+                .actual(have.len() as u64)
+                .subject(known.count())
+                .detail(detail));
         }
         for (candidate, server) in lack {
             let last = server.last_on_disk();
@@ -57,11 +59,10 @@ fn judge(known: &Known, by: ServerId, commit_index: Index, moment: Duration) -> 
             let is_known = !known.has_changes() || last == server.log.last();
             if is_known && known.in_force(candidate).by_majority(|voter| is_among(&voters, voter)) {
                 let (EntryId { term, index }, voters) = (last, names(&voters));
-                let message = format!(
-                    "{what}; {candidate} does not have it, and its last entry ({index}, term {term}) is at least as up to \
-                     date as those of {voters}: they could elect it"
-                );
-                return Err(Broken::new(Kind::Safety, "Figure3.LeaderCompleteness", message).since([moment]));
+                return Err(finding(Code::ElectableWithoutEntry).peer(candidate).detail(format!(
+                    ", and its last entry ({index}, term {term}) is at least as up to date as those of {voters}: they could \
+                     elect it"
+                )));
             }
         }
     }
@@ -79,7 +80,7 @@ fn names(of: &[(ServerId, &Server)]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, view};
+    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, rule_id, view};
     use raft::Term;
 
     /// S0 commits index 2 in term 4, an entry of term 2; `others` are the logs on the other disks.
@@ -89,7 +90,7 @@ mod tests {
         cluster.save(&view(S2, 3, others[1]));
         let leads = view(S0, 4, &[1, 2]).leads().commits(2);
         cluster.save(&leads);
-        judge(&cluster.known, S0, 2, cluster.moment).err().and_then(|broken| broken.rule)
+        judge(&cluster.known, S0, 2, cluster.moment).err().and_then(rule_id)
     }
 
     /// Figure 8 in two forms: (c), where a majority has the entry and it can still be replaced; and

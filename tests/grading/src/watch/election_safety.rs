@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Known, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, ViewDiff, Wire, at};
+use crate::check::{Code, Finding};
 
 /// The leader of each term, and when it was first seen.
 #[derive(Debug, Default)]
@@ -19,24 +20,23 @@ pub struct ElectionSafety {
 }
 
 impl Watcher for ElectionSafety {
-    fn observe(&mut self, _known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, _known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader { self.leads(moment, view.server, view.term) } else { Ok(()) }
     }
 
-    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         if wire.leaves && wire.is_a_leaders() { self.leads(wire.at, wire.from, wire.term()) } else { Ok(()) }
     }
 }
 
 impl ElectionSafety {
-    fn leads(&mut self, moment: Duration, server: ServerId, term: Term) -> Result<(), Broken> {
+    fn leads(&mut self, moment: Duration, server: ServerId, term: Term) -> Result<(), Finding> {
         let (first, since) = *self.winners.entry(term).or_insert((server, moment));
         if first == server {
             return Ok(());
         }
-        let message =
-            format!("two leaders in term {term}: {first} since {} and {server} since {}", at(since), at(moment));
-        Err(Broken::new(Kind::Safety, "Figure3.ElectionSafety", message))
+        let detail = format!(": {first} since {} and {server} since {}", at(since), at(moment));
+        Err(Finding::of(Code::TwoLeaders, server, moment).peer(first).term(term).since(since).detail(detail))
     }
 }
 

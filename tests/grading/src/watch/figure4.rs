@@ -15,8 +15,9 @@ use std::time::Duration;
 
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Known, LastView, Said, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, LastView, Said, ViewDiff, Wire, at};
+use crate::check::{Code, Finding};
 
 /// A leader that has not heard from a majority for this long may step down. The time is longer than
 /// a heartbeat interval, so a leader whose followers answer has heard from them.
@@ -59,7 +60,7 @@ impl Watcher for Figure4 {
         self.servers.remove(&server);
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         let heard = self.servers.entry(me).or_default();
         let Some(LastView { term: led, .. }) = diff.before.filter(|before| before.role == RoleName::Leader) else {
@@ -85,18 +86,14 @@ impl Watcher for Figure4 {
             if removal.is_some_and(|removal| removal.index <= view.commit_index) {
                 return Ok(());
             }
-            let message = format!("{me} steps down at {}; {} is not committed yet", at(moment), own.configuration);
-            return Err(Broken::new(Kind::Liveness, "Membership.5", message).since([moment]));
+            let finding = Finding::of(Code::RemovedLeaderLeavesEarly, me, moment).term(led).index(own.index);
+            return Err(finding.subject(&own.configuration).evidence([moment]));
         }
-        let (now, last) = (at(moment), at(last));
-        let message = format!(
-            "{me}, which leads term {led}, becomes {becomes} at {now}; no message with a higher term has reached it, and a \
-             majority answered it up to {last}"
-        );
-        Err(Broken::new(Kind::Liveness, "Figure4", message).since([moment]))
+        let finding = Finding::of(Code::NeedlessStepDown, me, moment).term(led).subject(becomes).since(last);
+        Err(finding.detail(format!(", and a majority answered it up to {}", at(last))).evidence([moment]))
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         if wire.leaves {
             return Ok(());
         }
@@ -117,6 +114,7 @@ impl Watcher for Figure4 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::Watcher;
     use raft::RequestVoteReply;
 
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};

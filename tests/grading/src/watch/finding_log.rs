@@ -34,6 +34,7 @@ pub enum Strictness {
 pub struct FindingLog {
     strictness: Strictness,
     entries: Arc<Mutex<Entries>>,
+    lines: Option<Arc<Mutex<Vec<String>>>>,
 }
 
 #[derive(Default, Debug)]
@@ -47,7 +48,7 @@ struct Entries {
 impl FindingLog {
     /// An empty log.
     pub fn new(strictness: Strictness) -> Self {
-        Self { strictness, entries: Arc::default() }
+        Self { strictness, ..Self::default() }
     }
 
     /// Makes this the log of the calling thread's world. Call it before the lab is made.
@@ -62,6 +63,16 @@ impl FindingLog {
         labsim::environment::get()
     }
 
+    /// The log of the calling thread's world. If there is none, installs a lenient log that copies its warnings to
+    /// `lines`, so that they are not lost.
+    pub(crate) fn installed_or_copying_to(lines: &Arc<Mutex<Vec<String>>>) -> Self {
+        Self::installed().unwrap_or_else(|| {
+            let log = Self { lines: Some(Arc::clone(lines)), ..Self::default() };
+            log.install();
+            log
+        })
+    }
+
     /// The first of each distinct warning, in the order in which they came.
     pub fn warnings(&self) -> Vec<Finding> {
         // A thread that was abandoned may still hold the lock.
@@ -73,11 +84,7 @@ impl FindingLog {
         let fatal = self.entries.try_lock().and_then(|entries| entries.fatal.clone());
         // On OS threads a panic may have come first.
         let is_it = |fatal: &Finding| failure.payload.is_some() || fatal.at == failure.at;
-        let Some(mut fatal) = fatal.filter(is_it) else { return Finding::from_failure(failure) };
-        if !fatal.is_omission && fatal.thread.is_none() && fatal.place.is_some() {
-            fatal.thread = Some(failure.thread.clone());
-        }
-        fatal
+        fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure))
     }
 
     /// All servers are killed now.
@@ -99,6 +106,7 @@ impl FindingLog {
         let has_room = warnings.len() < WARNINGS_MAX || warnings.iter().all(|known| known.code != finding.code);
         if has_room && !labsim::record::is_dying() && warnings.iter().all(|known| known.signature() != signature) {
             events::warning(&finding);
+            self.lines.iter().for_each(|lines| lines.lock().push(finding.sentence()));
             warnings.push(finding);
         }
         Ok(())
@@ -127,9 +135,15 @@ impl FindingLog {
 /// Ends the run with a finding. Does not return, unless the calling thread is unwinding already.
 pub(crate) fn end_run(finding: Finding) {
     events::finding(&finding);
+    let message = finding.message();
+    end_run_quietly(finding, &message);
+}
+
+/// As [`end_run`], with another message for labsim, and without an event in the record.
+pub(crate) fn end_run_quietly(finding: Finding, message: &str) {
     let broken = Broken::from(&finding);
     if let Some(log) = FindingLog::installed().filter(|_| !labsim::record::is_dying()) {
         log.entries.lock().fatal.get_or_insert(finding);
     }
-    labsim::fail(broken.message.clone(), broken);
+    labsim::fail(message, broken);
 }

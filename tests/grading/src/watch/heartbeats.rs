@@ -9,10 +9,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use labsim::sync::last_section;
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Known, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::sections::Section;
+use super::watcher::Watcher;
+use super::{Known, ViewDiff, Wire, at};
+use crate::check::{Code, Finding};
 use crate::student::student;
 
 /// A thread that sends may wait this long for its turn.
@@ -31,19 +34,31 @@ struct Leads {
     term: Term,
     /// When it last sent something, by peer.
     sent: BTreeMap<ServerId, Duration>,
+    /// The critical section that made its last message; before the first, the one in which it was elected.
+    section: Section,
 }
 
 fn limit(known: &Known) -> Duration {
     student().election_timeout().start + LATE + 3 * known.slack()
 }
 
-fn silent(leader: ServerId, term: Term, peer: ServerId, sent: Duration, moment: Duration) -> Broken {
-    let (now, since, timeout) = (at(moment), at(sent), student().election_timeout().start.as_millis());
-    let message = format!(
-        "{leader} leads term {term}, and up to {now} it has sent {peer} nothing since {since}; {peer} may start an election \
-         {timeout} ms after it last heard its leader, so heartbeats go out whatever became of earlier messages"
-    );
-    Broken::new(Kind::Liveness, "Leaders.1", message).since([sent]).by_omission()
+fn silent(known: &Known, leader: ServerId, term: Term, peer: ServerId, sent: Duration, moment: Duration) -> Finding {
+    let server = known.server(leader);
+    let finding = if known.has_changes() && server.progress.iter().all(|of| of.server != peer) {
+        let (rule, why) = known.other_configuration(leader);
+        let subject = format!("leads, and sends {peer} nothing");
+        Finding::of(Code::MemberNeglected, leader, moment)
+            .rule(rule)
+            .subject(subject)
+            .detail(format!(" since {}; {why}", at(sent)))
+    } else {
+        let timeout = student().election_timeout().start.as_millis();
+        Finding::of(Code::HeartbeatLate, leader, moment).detail(format!(
+            "; {peer} may start an election {timeout} ms after it last heard its leader, so heartbeats go out whatever became \
+             of earlier messages"
+        ))
+    };
+    finding.peer(peer).term(term).since(sent).evidence([sent]).by_omission()
 }
 
 impl Watcher for Heartbeats {
@@ -51,34 +66,32 @@ impl Watcher for Heartbeats {
         self.leaders.remove(&server);
     }
 
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Broken> {
+    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
         if moment < self.due {
             return Ok(()); // Nearly always.
         }
         let limit = limit(known);
         self.due = moment + limit;
-        for (leader, Leads { term, sent }) in &self.leaders {
+        let mut first = None;
+        for (leader, Leads { term, sent, section }) in &mut self.leaders {
             for (peer, sent) in sent {
                 if moment >= *sent + limit {
-                    if known.has_changes() && known.server(*leader).progress.iter().all(|of| of.server != *peer) {
-                        let (rule, why) = known.other_configuration(*leader);
-                        let message = format!("{leader} leads, and sends {peer} nothing since {}; {why}", at(*sent));
-                        return Err(Broken::new(Kind::Liveness, rule, message).since([*sent]).by_omission());
-                    }
-                    return Err(silent(*leader, *term, *peer, *sent, moment));
+                    let since = std::mem::replace(sent, moment);
+                    first.get_or_insert_with(|| silent(known, *leader, *term, *peer, since, moment).place(*section));
                 }
                 self.due = self.due.min(*sent + limit);
             }
         }
-        Ok(())
+        first.map_or(Ok(()), Err)
     }
 
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || known.server(me).is_down {
             self.leaders.remove(&me);
         } else if self.leaders.get(&me).is_none_or(|leads| leads.term != term) {
-            self.leaders.insert(me, Leads { term, sent: known.peers(me).map(|peer| (peer, moment)).collect() });
+            let sent = known.peers(me).map(|peer| (peer, moment)).collect();
+            self.leaders.insert(me, Leads { term, sent, section: last_section() });
             self.due = self.due.min(moment + limit(known));
         } else if let Some(Leads { sent, .. }) = self.leaders.get_mut(&me).filter(|_| known.has_changes()) {
             *sent = known.peers(me).map(|peer| (peer, sent.get(&peer).copied().unwrap_or(moment))).collect();
@@ -86,22 +99,23 @@ impl Watcher for Heartbeats {
         self.check_due(known, moment)
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
-        self.check_due(known, wire.at)?;
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
+        let late = self.check_due(known, wire.at);
         if wire.leaves
             && wire.is_a_leaders()
             && let Some(leads) = self.leaders.get_mut(&wire.from)
             && let Some(sent) = leads.sent.get_mut(&wire.to)
         {
-            *sent = wire.at;
+            (*sent, leads.section) = (wire.at, last_section());
         }
-        Ok(())
+        late
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
     use crate::watch::wire::Said;
 

@@ -15,8 +15,9 @@ use std::time::Duration;
 
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Known, LastView, Said, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, LastView, Said, ViewDiff, Wire};
+use crate::check::{Code, Finding};
 
 /// An answer may take this long to pass through its receiver's threads.
 const PROMPT: Duration = Duration::from_millis(50);
@@ -51,7 +52,7 @@ impl Watcher for Heeded {
     }
 
     /// Servers must have followed by now the higher terms that are due.
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Broken> {
+    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
         let allowed = PROMPT + known.slack();
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + allowed <= moment) {
             self.due.pop_front();
@@ -59,7 +60,7 @@ impl Watcher for Heeded {
             let Some(last_view) = known.server(server).last_view else { continue };
             let has_voted = by == server && last_view.voted_for == Some(server);
             if (last_view.role, last_view.term) == (role, own) && !has_voted {
-                return Err(answer.breach(moment, known.has_asked_for_votes(server, own)));
+                return Err(answer.finding(known, moment));
             }
         }
         Ok(())
@@ -67,7 +68,7 @@ impl Watcher for Heeded {
 
     /// A candidate has voted for itself. A server that shows another role without that vote was a
     /// candidate of an earlier term, and has learned of a new one, in which it must follow.
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server, role, term, voted_for, .. } = *view;
         if role != RoleName::Follower && voted_for != Some(server) {
             self.due.push_back(HigherTerm { server, role, own: term, term, by: server, at: moment });
@@ -75,7 +76,7 @@ impl Watcher for Heeded {
         self.check_due(known, moment)
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         let asks_as = match wire.said {
             Said::Vote(_) => Some(RoleName::Candidate),
             Said::Appended(_) | Said::Installed(_) => Some(RoleName::Leader),
@@ -94,22 +95,22 @@ impl Watcher for Heeded {
 }
 
 impl HigherTerm {
-    /// `has_asked`: the server has asked for votes in its term.
-    fn breach(&self, moment: Duration, has_asked: bool) -> Broken {
-        let Self { server, role, own, term, by, at: when } = self;
-        let (now, since) = (at(moment), at(*when));
-        let role = if *role == RoleName::Leader { "leads" } else { "is a candidate in" };
-        let without_vote = format!("{server} {role} term {own} since {since}, and has not voted for itself in it");
-        let (rule, message) = if by != server {
-            let message =
-                format!("{server} {role} term {own} still at {now}; {by} has answered it with term {term} at {since}");
-            ("AllServers.2", message)
-        } else if has_asked {
-            ("Candidates.1", without_vote)
+    fn finding(&self, known: &Known, moment: Duration) -> Finding {
+        let Self { server, role, own, term, by, at: since } = *self;
+        let sections = known.server(server).sections;
+        let finding = if by != server {
+            Finding::of(Code::HigherTermIgnored, server, moment)
+                .peer(by)
+                .actual(own)
+                .expected(term)
+                .place(sections.higher_reply)
+        } else if known.has_asked_for_votes(server, own) {
+            Finding::of(Code::CandidateWithoutOwnVote, server, moment).place(sections.role)
         } else {
-            ("AllServers.2", without_vote + ": it has learned of that term, and has to follow")
+            Finding::of(Code::RoleKeptInNewTerm, server, moment).place(sections.role)
         };
-        Broken::new(Kind::Safety, rule, message).since([*when]).by_omission()
+        let role = if role == RoleName::Leader { "leads" } else { "is a candidate in" };
+        finding.term(own).subject(role).since(since).evidence([since]).by_omission()
     }
 }
 
@@ -118,6 +119,7 @@ mod tests {
     use raft::{RequestVoteReply, View};
 
     use super::*;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view};
 
     fn campaigns(term: Term) -> View {

@@ -8,13 +8,16 @@
 //!
 //! Boundary: remembers. Judges nothing.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use labsim::time::Instant;
 use raft::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
+use raft_config::Configuration;
+
 use super::members::Members;
+use super::sections::Sections;
 use super::{Asked, Log, OnDisk, Open, Said, Wire};
 
 /// How many AppendEntries that a server has refused are kept.
@@ -37,6 +40,9 @@ pub struct Known {
     pub(super) members: Members,
     /// When one server last made a call of another that is not in the paper.
     pub(super) other_calls: BTreeMap<(ServerId, ServerId), Duration>,
+    /// The calls of InstallSnapshot whose reply left although the snapshot was not stored: it was declined, or is
+    /// installed later.
+    unstored: BTreeSet<u64>,
 }
 
 /// One server, in its present life.
@@ -81,6 +87,16 @@ pub struct Server {
     pub answers: BTreeMap<ServerId, (Term, bool)>,
     /// The last entry that each peer has confirmed to it, by the term of its request.
     confirmed: BTreeMap<(Term, ServerId), Index>,
+    /// The end of the last snapshot to which each peer has replied without having stored it, by the term of the request.
+    pub(super) unstored: BTreeMap<(Term, ServerId), Index>,
+    /// The highest commit index that it has shown.
+    pub(super) highest_commit: Index,
+    /// The end of the snapshot in its first view.
+    pub(super) first_base: Index,
+    /// The configuration that it has last read from a snapshot, with the snapshot's last index.
+    pub(super) base_configuration: Option<(Index, Configuration)>,
+    /// The source lines that have changed its state.
+    pub(super) sections: Sections,
 }
 
 /// When a disk was written, as far as this affects its possible contents: one thread may write
@@ -316,6 +332,13 @@ impl Known {
         }
     }
 
+    /// A server has read the configuration as of `index` from a snapshot.
+    pub(super) fn note_base(&mut self, server: ServerId, index: Index, configuration: &Configuration) {
+        if let Some(known) = self.servers.get_mut(server.0 as usize) {
+            known.base_configuration = Some((index, configuration.clone()));
+        }
+    }
+
     /// A server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
         self.servers[server.0 as usize].is_down = true;
@@ -393,8 +416,12 @@ impl Known {
     pub fn is_repeated(&mut self, view: &View) -> bool {
         let known = &mut self.servers[view.server.0 as usize];
         if known.timer.is_some() || view.election_deadline.is_some() {
+            if known.timer != Some(view.election_deadline) {
+                known.sections.note_timer();
+            }
             known.timer = Some(view.election_deadline);
         }
+        known.sections.note_view();
         let is_same = known.last_view.is_some_and(|last_view| last_view == LastView::of(view, last_view.at))
             && view.changed.is_empty()
             && (known.log.base, known.log.last()) == (view.base, view.last)
@@ -412,7 +439,10 @@ impl Known {
         let (before, base_before) = (known.last_view, known.log.base);
         if before.is_none() {
             known.log = Log::default(); // The old log is from before the restart.
+            known.first_base = view.base.index;
         }
+        known.sections.note_change(before, view);
+        known.highest_commit = known.highest_commit.max(view.commit_index);
         let was_at_base = known.log.term_at(view.base.index);
         let kept_to = known.log.last().index.min(view.changed_from.saturating_sub(1));
         let removed = known.log.fold(view);
@@ -466,19 +496,19 @@ impl Known {
         if wire.leaves {
             let call = usize::try_from(wire.call).expect("calls can be counted");
             self.calls.resize(self.calls.len().max(call + 1), None);
-            self.calls[call] = Some((asked, wire.at));
+            self.calls[call] = Some((self.corrected(wire.from, asked), wire.at));
             if let Said::AppendEntries(args) = wire.said {
                 args.entries.iter().for_each(|entry| self.read_command(&entry.command));
             }
             return;
         }
+        let asked = if matches!(asked, Asked::Vote { .. }) { self.asked(wire.call).unwrap_or(asked) } else { asked };
         let known = &mut self.servers[wire.to.0 as usize];
         if let Some(open) = known.open.iter_mut().find(|open| open.call == wire.call) {
             open.count += 1;
             return;
         }
-        let (term_before, commit_index) =
-            known.last_view.map_or((0, 0), |last_view| (last_view.term, last_view.commit_index));
+        let (term_before, commit_index) = (known.last_view.map_or(0, |last_view| last_view.term), known.highest_commit);
         let snapshot = if let Asked::Install { last, .. } = asked { Some(last) } else { None };
         known.snapshots.extend(snapshot.filter(|last| !known.snapshots.contains(last)));
         let terms = match wire.said {
@@ -502,15 +532,49 @@ impl Known {
 
     /// An answer arrives: its receiver now knows the entries that it confirms.
     fn hear_answer(&mut self, wire: &Wire<'_>) {
-        let Some(asked) = self.asked(wire.call).filter(|_| !wire.leaves) else { return };
+        let Some(asked) = self.asked(wire.call) else { return };
+        if wire.leaves {
+            if let Asked::Install { last, .. } = asked {
+                self.note_whether_stored(wire, last);
+            }
+            return;
+        }
+        let is_unstored = self.unstored.contains(&wire.call);
         let known = &mut self.servers[wire.to.0 as usize];
+        if known.last_view.is_some_and(|view| view.term < wire.term()) {
+            known.sections.await_handler();
+        }
         if let Said::Appended(reply) = wire.said {
             known.answers.insert(wire.from, (asked.term(), reply.success));
         }
         if let Some(last) = asked.confirmed_by(&wire.said) {
-            let most = known.confirmed.entry((asked.term(), wire.from)).or_default();
+            let table = if is_unstored { &mut known.unstored } else { &mut known.confirmed };
+            let most = table.entry((asked.term(), wire.from)).or_default();
             *most = last.index.max(*most);
         }
+    }
+
+    /// The reply to a snapshot leaves. It has no field that says "stored", so it confirms only what may be on the disk.
+    fn note_whether_stored(&mut self, wire: &Wire<'_>, last: EntryId) {
+        let server = self.server(wire.from);
+        let was_committed = self.open(wire.from, wire.call).is_some_and(|open| open.was_committed);
+        if server.last_view.is_none() || was_committed || server.is_synced || server.has_on_disk(last) {
+            self.unstored.remove(&wire.call);
+        } else {
+            self.unstored.insert(wire.call);
+        }
+    }
+
+    /// The last entry that the sender of a reply confirms to have.
+    pub(super) fn confirmed_by(&self, wire: &Wire<'_>) -> Option<EntryId> {
+        self.asked(wire.call)?.confirmed_by(&wire.said).filter(|_| !self.unstored.contains(&wire.call))
+    }
+
+    /// A candidate that understates its last entry is warned of that. Its voters are judged by its true log.
+    fn corrected(&self, sender: ServerId, asked: Asked) -> Asked {
+        let (Asked::Vote { term, candidate, last }, server) = (asked, self.server(sender)) else { return asked };
+        let is_present = server.last_view.is_some_and(|view| (view.role, view.term) == (RoleName::Candidate, term));
+        Asked::Vote { term, candidate, last: if is_present { last.max(server.log.last()) } else { last } }
     }
 
     /// The open request that a server's answer belongs to.

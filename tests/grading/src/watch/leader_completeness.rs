@@ -7,15 +7,16 @@ use std::time::Duration;
 
 use raft::{EntryId, Index, RoleName, View};
 
-use super::{Known, ViewDiff, Watcher, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, ViewDiff, at};
+use crate::check::{Code, Finding};
 
 /// See above.
 #[derive(Debug)]
 pub(super) struct LeaderCompleteness;
 
 impl Watcher for LeaderCompleteness {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {
             return Ok(());
@@ -31,13 +32,9 @@ impl Watcher for LeaderCompleteness {
             Some(term) => format!("has an entry of term {term} there"),
             None => format!("has a log that ends at {}", log.last().index),
         };
-        let (now, then) = (at(moment), at(commit.at));
-        let message = format!(
-            "{me} leads term {term} at {now} and {has}; {} committed index {index}, an entry of term {committed}, in term {} \
-             at {then}",
-            commit.by, commit.in_term
-        );
-        Err(Broken::new(Kind::Safety, "Figure3.LeaderCompleteness", message).since([commit.at, moment]))
+        let finding = Finding::of(Code::LeaderLacksCommittedEntry, me, moment).peer(commit.by).term(term).subject(has);
+        let detail = format!(", in term {} at {}", commit.in_term, at(commit.at));
+        Err(finding.index(index).expected(committed).since(commit.at).detail(detail).evidence([commit.at, moment]))
     }
 }
 

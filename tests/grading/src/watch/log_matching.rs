@@ -12,8 +12,9 @@ use std::time::Duration;
 
 use raft::{Bytes, EntryId, Index, ServerId, Term};
 
-use super::{Known, Said, Watcher, Wire, at, show};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, Said, Wire, at, show};
+use crate::check::{Code, Finding};
 
 /// No log of a run is this long: a greater number is an error.
 const INDEX_MAX: Index = 10_000_000;
@@ -34,16 +35,19 @@ struct Sent {
 }
 
 impl Watcher for LogMatching {
-    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         let Said::AppendEntries(args) = wire.said else { return Ok(()) };
         if !wire.leaves {
             return Ok(());
         }
         let mut before = args.prev;
         if before.index > INDEX_MAX {
-            let message =
+            let subject =
                 format!("{} sends entries after index {}, which no log of a run reaches", wire.from, before.index);
-            return Err(Broken::unnamed(Kind::Limit, message));
+            return Err(Finding::of(Code::MachineLimit, wire.from, wire.at)
+                .figure("index")
+                .actual(before.index)
+                .subject(subject));
         }
         // Most entries are sent again and again. They lie side by side in the table, where one search finds them all.
         let Some(first) = args.entries.first() else { return Ok(()) };
@@ -74,19 +78,21 @@ impl Watcher for LogMatching {
     }
 }
 
-fn breach(id: EntryId, first: &Sent, second: &Sent) -> Broken {
+fn breach(id: EntryId, first: &Sent, second: &Sent) -> Finding {
     let (index, term) = (id.index, id.term);
     let describe = |sent: &Sent| {
         let Sent { command, term_before, by, at: when, .. } = sent;
         format!("{by} sent {} after an entry of term {term_before}, at {}", show(command), at(*when))
     };
-    let message = format!("two entries of term {term} at index {index}: {}; {}", describe(first), describe(second));
-    Broken::new(Kind::Safety, "Figure3.LogMatching", message)
+    let finding = Finding::of(Code::EntriesSentDiffer, second.by, second.at).peer(first.by).term(term).index(index);
+    finding.since(first.at).detail(format!(": {}; {}", describe(first), describe(second)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Kind;
+    use crate::watch::Watcher;
     use crate::watch::testing::wire;
     use raft::{AppendEntriesArgs, Entry, Index};
 

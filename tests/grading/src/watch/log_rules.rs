@@ -12,30 +12,32 @@ use std::time::Duration;
 use raft::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::held::item_after;
-use super::{Asked, Known, Open, ViewDiff, Watcher, at, of_term};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Known, Open, ViewDiff};
+use crate::check::{Code, Finding};
 
 /// See above.
 #[derive(Debug)]
 pub(super) struct LogRules;
 
 impl Watcher for LogRules {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         snapshot(known, diff, view, moment)?;
         removes(known, diff, view, moment)?;
         adds(known, diff, view, moment)?;
-        keeps(known, diff, view, moment)
+        keeps(known, diff, view, moment)?;
+        stale_snapshot(known, diff, view, moment)
     }
 }
 
 /// Entries were removed that no message allowed to remove.
-fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
     let (first, last) = (*first, *first + removed.len() as Index - 1);
     let open = || known.server(me).open.iter();
-    let (rule, why) = if role == RoleName::Leader && before.role != RoleName::Follower && term == before.term {
-        ("Figure3.LeaderAppendOnly", format!("it leads term {term}"))
+    let (code, why) = if role == RoleName::Leader && before.role != RoleName::Follower && term == before.term {
+        (Code::LeaderRemovesEntries, format!("it leads term {term}"))
     } else if !known.has_heard() || sent(known, me).any(|open| allows(open, term, first, removed)) {
         return Ok(());
     } else if base.index > diff.base_before.index {
@@ -44,10 +46,10 @@ fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Res
             matches!(open.asked, Asked::Install { last, .. } if last == base)
                 && open.had_last.is_some_and(|had| had < known.server(me).views)
         };
-        if base.index + 1 == first && !open().any(was_here) {
+        if base.index + 1 == first && diff.was_at_base != Some(base.term) && !open().any(was_here) {
             return Ok(());
         }
-        ("InstallSnapshot.6", format!("the log had entry {}, with which the snapshot ends", base.index))
+        (Code::SuffixDropped, format!("the log had entry {}, with which the snapshot ends", base.index))
     } else {
         let asked = open().rev().find_map(|open| match open.asked {
             Asked::Append { term, prev, .. } => Some((term, prev.index, open.terms.len())),
@@ -60,15 +62,19 @@ fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Res
             ),
             None => "it is answering no AppendEntries".to_owned(),
         };
-        ("AppendEntries.3", why)
+        (Code::EntriesRemoved, why)
     };
     let entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
-    let message = format!("{me} removes {entries} from its log at {}: {why}", at(moment));
-    Err(Broken::new(Kind::Safety, rule, message).since([moment]))
+    Err(Finding::of(code, me, moment)
+        .term(term)
+        .index(first)
+        .subject(entries)
+        .detail(format!(": {why}"))
+        .evidence([moment]))
 }
 
 /// An entry is new, no server has sent it, and this server had no right to add it.
-fn adds(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+fn adds(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     // If messages cannot be read, one of them may have brought the entry; but none can bring one of term 0.
     let can_judge = known.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
     let Some(before) = diff.before.filter(|_| !view.changed.is_empty() && can_judge) else { return Ok(()) };
@@ -86,20 +92,27 @@ fn adds(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result
     };
     // Only an AppendEntries has terms.
     let of_leader = |open: &&Open| open.asked.term() == term && !open.terms.is_empty();
-    let (rule, why) = match (role, known.server(me).open.iter().rfind(of_leader)) {
-        (RoleName::Leader, _) => ("Leaders.2", "it leads, and what a leader adds is of its own term".to_owned()),
+    let (code, why) = match (role, known.server(me).open.iter().rfind(of_leader)) {
+        (RoleName::Leader, _) => {
+            (Code::EntryNotOfLeader, "it leads, and what a leader adds is of its own term".to_owned())
+        }
         (_, Some(open)) => {
             let first = open.brought().next().map_or(0, |id| id.index);
             let last = first + open.terms.len() as Index - 1;
             let why = format!("the AppendEntries that it is answering brings {first} to {last}, and not that");
-            ("AppendEntries.4", why)
+            (Code::EntryNotSent, why)
         }
-        _ if entry.term == term => ("Leaders.2", "only the leader of the term adds what clients send".to_owned()),
-        _ => ("AppendEntries.4", "no AppendEntries that it is answering brings that".to_owned()),
+        _ if entry.term == term => {
+            (Code::EntryNotOfLeader, "only the leader of the term adds what clients send".to_owned())
+        }
+        _ => (Code::EntryNotSent, "no AppendEntries that it is answering brings that".to_owned()),
     };
-    let message =
-        format!("{me} has a new entry {index} of term {} at {}, in term {term}; {why}", entry.term, at(moment));
-    Err(Broken::new(Kind::Safety, rule, message).since([moment]))
+    Err(Finding::of(code, me, moment)
+        .term(term)
+        .index(index)
+        .actual(entry.term)
+        .detail(format!("; {why}"))
+        .evidence([moment]))
 }
 
 /// The requests that a server is answering, and those that it has refused lately and whose entries it may have kept.
@@ -108,9 +121,8 @@ fn sent(known: &Known, me: ServerId) -> impl Iterator<Item = &Open> {
     server.open.iter().chain(&server.refused)
 }
 
-/// A snapshot was installed although its leader's term is over. Or it ends with another entry than the log had there,
-/// and no server has sent that one.
-fn snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+/// A snapshot was installed although its leader's term is over.
+fn stale_snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let server = known.server(me);
     if diff.before.is_some_and(|before| before.commit_index.max(diff.base_before.index) < base.index) {
@@ -118,24 +130,26 @@ fn snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Re
         let newest = server.open.iter().filter(brings).max_by_key(|open| open.asked.term());
         // It was in a later term already when the newest of them came.
         if let Some(old) = newest.filter(|open| open.asked.term() < open.term_before) {
-            let (index, now, asked, own) = (base.index, at(moment), old.asked.term(), old.term_before);
-            let message = format!(
-                "{me} installs the snapshot up to entry {index} at {now}, which a leader of term {asked} has sent; its own \
-                 term is {own}"
-            );
-            return Err(Broken::new(Kind::Safety, "InstallSnapshot.1", message).since([old.since, moment]));
+            let finding = Finding::of(Code::StaleSnapshotInstalled, me, moment).term(view.term).index(base.index);
+            return Err(finding.actual(old.asked.term()).expected(old.term_before).evidence([old.since, moment]));
         }
     }
+    Ok(())
+}
+
+/// A snapshot ends with another entry than the log had there, and no server has sent that snapshot.
+fn snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    let View { server: me, base, .. } = *view;
+    let server = known.server(me);
     let Some(was) = conflict_at_base(diff, view) else { return Ok(()) };
     if !known.has_heard() || server.snapshots.contains(&base) {
         return Ok(());
     }
-    let (now, base) = (at(moment), of_term(base));
-    let message = format!(
-        "{me}'s snapshot ends with entry {base} at {now}; the entry there was of term {was}, and nobody has sent it that \
-         snapshot"
-    );
-    Err(Broken::new(Kind::Safety, "SnapshotMatches", message).since([moment]))
+    Err(Finding::of(Code::SnapshotHasOtherTerm, me, moment)
+        .term(view.term)
+        .seen_entry(base)
+        .expected(was)
+        .evidence([moment]))
 }
 
 /// The term that the log had at the end of a new snapshot, if the snapshot has another term there.
@@ -145,7 +159,7 @@ fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
 }
 
 /// Entries were kept although the snapshot has another entry in place of the one that they followed.
-fn keeps(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+fn keeps(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
     let Some(was) = conflict_at_base(diff, view).filter(|_| first <= last) else { return Ok(()) };
@@ -157,12 +171,8 @@ fn keeps(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Resul
     if known.server(me).open.iter().any(brings) {
         return Ok(());
     }
-    let (now, base) = (at(moment), of_term(base));
-    let message = format!(
-        "{me} keeps its entries {first} to {last} at {now}: its snapshot ends with entry {base}, and they followed one of \
-         term {was}"
-    );
-    Err(Broken::new(Kind::Safety, "InstallSnapshot.7", message).since([moment]))
+    let finding = Finding::of(Code::SuffixKept, me, moment).term(view.term).due_entry(base).actual(was);
+    Err(finding.subject(format!("{first} to {last}")).evidence([moment]))
 }
 
 /// True if `open` conflicts with an entry at `first` or before, so that all entries from `first` on
@@ -186,7 +196,7 @@ fn allows(open: &Open, term: Term, first: Index, removed: &[Shown]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, view};
+    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
     use crate::watch::wire::Said;
     use raft::EntryId;
 
@@ -196,7 +206,7 @@ mod tests {
         cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));
         cluster.ask(S0, S1, said);
         let diff = cluster.publish(after);
-        removes(&cluster.known, &diff, after, cluster.moment).err().and_then(|broken| broken.rule)
+        removes(&cluster.known, &diff, after, cluster.moment).err().and_then(rule_id)
     }
 
     #[test]
@@ -229,16 +239,16 @@ mod tests {
         {
             let after = view(S0, term, log).leads();
             let diff = cluster.publish(&after);
-            let broken = removes(&cluster.known, &diff, &after, cluster.moment).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule);
+            let finding = removes(&cluster.known, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule);
         }
         // Nor may its first log as leader be shorter than its log as a candidate.
         let mut cluster = Cluster::new(2);
         cluster.publish(&View { role: RoleName::Candidate, ..view(S0, 2, &[1, 1]) });
         let after = view(S0, 2, &[1]).leads();
         let diff = cluster.publish(&after);
-        let broken = removes(&cluster.known, &diff, &after, cluster.moment).unwrap_err();
-        assert_eq!(broken.rule, Some("Figure3.LeaderAppendOnly"));
+        let finding = removes(&cluster.known, &diff, &after, cluster.moment).unwrap_err();
+        assert_eq!(finding.code, Code::LeaderRemovesEntries);
     }
 
     #[test]
@@ -267,7 +277,7 @@ mod tests {
             }
             let after = before.with_snapshot(id(1, 2)).commits(2);
             let diff = cluster.publish(&after);
-            snapshot(&cluster.known, &diff, &after, cluster.moment).err().and_then(|broken| broken.rule)
+            stale_snapshot(&cluster.known, &diff, &after, cluster.moment).err().and_then(rule_id)
         };
         assert_eq!((takes(&[3], false), takes(&[2], true), takes(&[2, 3], false)), (None, None, None));
         assert_eq!(takes(&[2], false), Some("InstallSnapshot.1"));
@@ -300,10 +310,7 @@ mod tests {
             let after = view(S1, 5, log).with_snapshot(base);
             let diff = cluster.publish(&after);
             let judged = snapshot(&cluster.known, &diff, &after, cluster.moment);
-            judged
-                .and_then(|()| keeps(&cluster.known, &diff, &after, cluster.moment))
-                .err()
-                .and_then(|broken| broken.rule)
+            judged.and_then(|()| keeps(&cluster.known, &diff, &after, cluster.moment)).err().and_then(rule_id)
         };
         for (sent, base, log, rule) in rows {
             assert_eq!(judged(sent, base, base, log), rule, "{sent:?}, then {log:?} after {base:?}");
@@ -337,8 +344,8 @@ mod tests {
             let diff = cluster.publish(&after);
             // As servers publish it: without the entries that have not changed.
             let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
-            let broken = adds(&cluster.known, &diff, &after, cluster.moment).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{sent:?}, then {after:?} after {before:?}");
+            let finding = adds(&cluster.known, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule, "{sent:?}, then {after:?} after {before:?}");
         }
         // Entries that came too early, and were refused, may have been kept.
         for (term, rule) in [(3, None), (4, Some("AppendEntries.4"))] {
@@ -351,16 +358,16 @@ mod tests {
             let after = follows(term, &[1, 1, 3, 3]);
             let diff = cluster.publish(&after);
             let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
-            let broken = adds(&cluster.known, &diff, &after, cluster.moment).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule);
+            let finding = adds(&cluster.known, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule);
         }
         for (term, rule) in [(0, Some("Leaders.2")), (1, None)] {
             let mut cluster = Cluster::new(2);
             cluster.publish(&follows(term, &[]));
             let after = follows(term, &[term]);
             let diff = cluster.publish(&after);
-            let broken = adds(&cluster.known, &diff, &after, cluster.moment).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "it has sent and heard nothing");
+            let finding = adds(&cluster.known, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule, "it has sent and heard nothing");
         }
     }
 }

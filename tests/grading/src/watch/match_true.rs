@@ -15,67 +15,75 @@ use std::time::Duration;
 
 use raft::{PeerProgress, RoleName, View};
 
-use super::{Known, ViewDiff, Watcher, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, ViewDiff};
+use crate::check::{Code, Finding};
 
 /// See above.
 #[derive(Debug)]
 pub(super) struct MatchTrue;
 
 impl Watcher for MatchTrue {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || !known.has_heard() {
             return Ok(());
         }
         let server = known.server(me);
         let leads_on = diff.before.is_some_and(|before| before.leads(term));
+        // A match index that is too high comes first, whichever peer it is for.
+        let mut warning = None;
         for PeerProgress { server: peer, matched, .. } in view.progress.iter().copied() {
             if peer == me || (peer.0 as usize) >= known.count() {
                 continue;
             }
             let before = diff.progress_before.iter().find(|before| before.server == peer && leads_on);
-            if let Some(PeerProgress { matched: was, .. }) = before.filter(|before| matched < before.matched) {
-                let now = at(moment);
-                let message =
-                    format!("{me}'s match index for {peer} goes back from {was} to {matched} in term {term} at {now}");
-                return Err(Broken::new(Kind::Safety, "Monotone", message).since([moment]));
+            let finding = |code| Finding::of(code, me, moment).peer(peer).term(term).actual(matched).evidence([moment]);
+            if let Some(before) = before.filter(|before| matched < before.matched) {
+                warning = Some(finding(Code::MatchIndexFalls).expected(before.matched));
             }
             let confirmed = server.confirmed(term, peer);
             if matched <= confirmed || known.is_stored(me, peer, matched) {
+                continue;
+            }
+            if server.unstored.get(&(term, peer)).is_some_and(|unstored| matched <= *unstored) {
+                if before.is_none_or(|before| before.matched < matched) {
+                    warning = Some(finding(Code::UnstoredSnapshotCounted).expected(confirmed));
+                }
                 continue;
             }
             let has = if confirmed == 0 { "nothing".to_owned() } else { format!("only up to {confirmed}") };
             let elsewhere = server.confirmed_otherwise(term, peer).filter(|(_, index)| *index >= matched);
             let last_answer = server.answers.get(&peer).copied();
             let at_election = server.elected_with.iter().find(|elected| elected.server == peer);
-            let (rule, why) = match elsewhere {
-                _ if leads_on && at_election.is_some_and(|elected| elected.matched == matched) => {
-                    ("Leaders.3", "it was that when it was elected, and should have been 0 for every server".to_owned())
+            let (code, why) = match elsewhere {
+                _ if leads_on && at_election.is_some_and(|elected| elected.matched == matched) => (
+                    Code::MatchIndexTooHigh,
+                    "it was that when it was elected, and should have been 0 for every server".to_owned(),
+                ),
+                _ if !leads_on => {
+                    (Code::MatchIndexTooHigh, "it was elected just now, and match index begins at 0".to_owned())
                 }
-                _ if !leads_on => ("Leaders.3", "it was elected just now, and match index begins at 0".to_owned()),
                 Some((term, index)) if last_answer.is_some_and(|(asked, _)| asked == term) => (
-                    "StaleReply",
+                    Code::StaleMatchIndex,
                     format!("{peer} has confirmed {has} in this term; it confirmed up to {index} in term {term}"),
                 ),
                 _ => {
                     let refused =
                         if last_answer == Some((term, false)) { "; its last answer was a refusal" } else { "" };
-                    ("Leaders.3", format!("{peer} has confirmed {has} to it in this term{refused}"))
+                    (Code::MatchIndexTooHigh, format!("{peer} has confirmed {has} to it in this term{refused}"))
                 }
             };
-            let now = at(moment);
-            let message =
-                format!("{me} leads term {term}, and its match index for {peer} is {matched} at {now}; {why}");
-            return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+            return Err(finding(code).expected(confirmed).detail(format!("; {why}")));
         }
-        Ok(())
+        warning.map_or(Ok(()), Err)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view};
     use crate::watch::wire::Said;
 

@@ -12,6 +12,7 @@ use raft::{Entry, Index, ServerId, Shown};
 use raft_config::{Configuration, Servers};
 
 use super::Known;
+use crate::check::Rule;
 
 /// A configuration, and the index of its entry: 0 for the first one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -118,12 +119,12 @@ impl Known {
     }
 
     /// The rule that a server breaks if it acts by another configuration than its own, and words that say so.
-    pub(super) fn other_configuration(&self, server: ServerId) -> (&'static str, String) {
+    pub(super) fn other_configuration(&self, server: ServerId) -> (Rule, String) {
         let InForce { index, configuration } = self.in_force(server);
         if (1..=self.server(server).log.base.index).contains(index) {
-            ("Membership.7", format!("the configuration as of its snapshot is {configuration}"))
+            (Rule::Membership7, format!("the configuration as of its snapshot is {configuration}"))
         } else {
-            ("Membership.1", format!("the latest configuration in its log is {configuration}"))
+            (Rule::Membership1, format!("the latest configuration in its log is {configuration}"))
         }
     }
 
@@ -134,19 +135,19 @@ impl Known {
         me: ServerId,
         own: &InForce,
         agree: impl Fn(ServerId) -> bool,
-    ) -> Option<(&'static str, String)> {
+    ) -> Option<(Rule, String)> {
         let configuration = &*own.configuration;
         let count = configuration.members().filter(|(id, _)| agree(ServerId(*id))).count();
         let all = || self.members.by_digest.values().chain([&self.members.first.configuration]);
         let would_do =
             |other: &Arc<Configuration>| InForce { index: 0, configuration: Arc::clone(other) }.by_majority(&agree);
         let (rule, why) = match configuration {
-            Configuration::Joint { .. } => ("Membership.3", format!("{configuration} needs a majority of each set")),
+            Configuration::Joint { .. } => (Rule::Membership3, format!("{configuration} needs a majority of each set")),
             Configuration::CatchingUp { old, .. } if count > old.len() / 2 => {
-                ("Membership.2", format!("in {configuration} only the old servers count"))
+                (Rule::Membership2, format!("in {configuration} only the old servers count"))
             }
             Configuration::Stable(servers) if !own.is_voter(me) && count + 1 > servers.len() / 2 => {
-                ("Membership.5", format!("{me} is not in {configuration}, and does not count"))
+                (Rule::Membership5, format!("{me} is not in {configuration}, and does not count"))
             }
             _ if all().any(would_do) => self.other_configuration(me),
             _ => return None,

@@ -1,4 +1,4 @@
-//! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5.
+//! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5, Membership.7.
 //!
 //! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
 //! no member yet begins no election.
@@ -8,12 +8,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{EntryId, RoleName, ServerId, View};
+use raft::{EntryId, Index, RoleName, ServerId, View};
 use raft_config::Configuration;
 
 use super::members::InForce;
-use super::{Known, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, ViewDiff, Wire, at};
+use crate::check::{Code, Finding};
 
 /// A leader that is removed may stay this long, to tell the others of the commit.
 const FAREWELL: Duration = Duration::from_millis(250);
@@ -31,21 +32,24 @@ impl Watcher for Membership {
         self.removed.remove(&server);
     }
 
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Broken> {
+    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
         let is_late =
             |(_, since): &(_, &Duration)| known.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
-        let Some((me, since)) = self.removed.iter().find(is_late) else { return Ok(()) };
-        let (now, own, then) = (at(moment), &known.in_force(*me).configuration, at(*since));
-        let message = format!("{me} still leads at {now}; it is not in {own}, which it committed at {then}");
-        Err(Broken::new(Kind::Liveness, "Membership.5", message).since([*since]).by_omission())
+        let Some((&me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
+        self.removed.remove(&me);
+        let finding = Finding::of(Code::RemovedLeaderStays, me, moment).subject(&known.in_force(me).configuration);
+        Err(finding.since(since).place(known.server(me).sections.commit).evidence([since]).by_omission())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let (me, own) = (view.server, known.in_force(view.server));
         if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
             self.removed.entry(me).or_insert(moment);
         } else {
             self.removed.remove(&me);
+        }
+        if diff.before.is_none() || view.base != diff.base_before {
+            judge_snapshot(known, view, moment)?;
         }
         if view.role == RoleName::Candidate && diff.before.is_none_or(|before| before.term < view.term) {
             may_campaign(known, view, moment)?;
@@ -55,14 +59,14 @@ impl Watcher for Membership {
     }
 
     /// A configuration that no test has asked for is known only when it is sent.
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         self.judge_steps(known, wire.from, wire.at)
     }
 }
 
 impl Membership {
     /// Judges the configurations that a leader has appended since this was last called.
-    fn judge_steps(&mut self, known: &Known, me: ServerId, moment: Duration) -> Result<(), Broken> {
+    fn judge_steps(&mut self, known: &Known, me: ServerId, moment: Duration) -> Result<(), Finding> {
         let server = known.server(me);
         let Some(view) = server.last_view.filter(|view| known.has_changes() && view.role == RoleName::Leader) else {
             return Ok(());
@@ -74,58 +78,68 @@ impl Membership {
         let judged = self.judged.insert(me, id(known.in_force(me))).unwrap_or_default();
         let steps = known.configurations(me).take_while(|step| id(step).term == view.term && id(step) > judged);
         for (step, before) in steps.zip(known.configurations(me).skip(1)) {
-            if let Some((rule, why)) =
-                wrong_step(known, me, &before, &step.configuration, before.index <= view.commit_index)
-            {
-                let message = format!("{me} appends {} at {}; {why}", step.configuration, at(moment));
-                return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+            let finding =
+                |code| Finding::of(code, me, moment).term(view.term).subject(&step.configuration).evidence([moment]);
+            let is_committed = before.index <= server.highest_commit;
+            if let Some(why) = out_of_turn(&before, &step.configuration, is_committed) {
+                return Err(finding(Code::ChangeOutOfTurn).index(step.index).detail(format!("; {why}")));
+            }
+            if let Some(behind) = newcomer_behind(known, me, &before, &step.configuration) {
+                return Err(finding(Code::NewcomerBehind).peer(behind).index(before.index));
             }
         }
         Ok(())
     }
 }
 
-/// The rule that forbids `step` after `before`, and why.
-fn wrong_step(
-    known: &Known,
-    me: ServerId,
-    before: &InForce,
-    step: &Configuration,
-    is_committed: bool,
-) -> Option<(&'static str, String)> {
+/// Why `step` must not follow `before` now.
+fn out_of_turn(before: &InForce, step: &Configuration, is_committed: bool) -> Option<String> {
     let InForce { index, configuration: last } = before;
     match step {
         _ if *step == **last => None, // A new leader may repeat one, to have an entry of its term.
         Configuration::CatchingUp { old, .. } if last.voters().eq([old]) => None,
-        _ if last.next().as_ref() != Some(step) => {
-            Some(("Membership.4", format!("that is no step after {last}, the latest in its log")))
-        }
-        _ if !is_committed => Some(("Membership.4", format!("{last} at index {index} is not committed"))),
-        Configuration::Joint { old, new } => {
-            let term = known.server(me).log.term_at(*index);
-            let lacks = |added: &ServerId| {
-                let log = &known.server(*added).log;
-                term.map_or(log.last().index < *index, |term| !log.contains(EntryId { term, index: *index }))
-            };
-            let behind = new.keys().filter(|id| !old.contains_key(id)).map(|id| ServerId(*id)).find(lacks)?;
-            Some((
-                "Membership.2",
-                format!("{behind} has not caught up: it lacks entry {index}, which began the change"),
-            ))
-        }
+        _ if last.next().as_ref() != Some(step) => Some(format!("that is no step after {last}, the latest in its log")),
+        _ if !is_committed => Some(format!("{last} at index {index} is not committed")),
         _ => None,
     }
 }
 
+/// A server that gets a vote by `step`, and lacks the entry that began the change.
+fn newcomer_behind(known: &Known, me: ServerId, before: &InForce, step: &Configuration) -> Option<ServerId> {
+    let (Configuration::Joint { old, new }, index) = (step, before.index) else { return None };
+    let term = known.server(me).log.term_at(index);
+    let lacks = |added: &ServerId| {
+        let log = &known.server(*added).log;
+        *step != *before.configuration
+            && term.map_or(log.last().index < index, |term| !log.contains(EntryId { term, index }))
+    };
+    new.keys().filter(|id| !old.contains_key(id)).map(|id| ServerId(*id)).find(lacks)
+}
+
+/// A snapshot that a server has just started from, or installed, has the configuration as of its last entry.
+fn judge_snapshot(known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
+    let (me, base) = (view.server, view.base.index);
+    let is_judged = |(index, _): &&(Index, Configuration)| *index == base && base <= known.highest_commit();
+    let Some((_, read)) = known.server(me).base_configuration.as_ref().filter(is_judged) else { return Ok(()) };
+    let due = known.configurations(me).find(|step| step.index <= base).expect("there is a first configuration");
+    if !known.has_changes() || *read == *due.configuration {
+        return Ok(());
+    }
+    let finding = Finding::of(Code::SnapshotHasOtherConfiguration, me, moment).term(view.term).index(base);
+    let due = &due.configuration;
+    Err(finding
+        .detail(format!(": {me} reads {read} from it at {}, and the log has {due} there", at(moment)))
+        .evidence([moment]))
+}
+
 /// A candidate is a member, or was one: §6 expects removed servers to begin elections.
-fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
+fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, term, .. } = *view;
     if known.configurations(me).any(|step| step.configuration.is_member(me.0)) {
         return Ok(());
     }
     let (_, why) = known.other_configuration(me);
-    let message = format!("{me} becomes a candidate in term {term} at {}, and is no member; {why}", at(moment));
-    Err(Broken::new(Kind::Safety, "Membership.2", message).since([moment]))
+    Err(Finding::of(Code::NonMemberCampaigns, me, moment).term(term).detail(format!("; {why}")).evidence([moment]))
 }
 
 #[cfg(test)]

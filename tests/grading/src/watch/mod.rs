@@ -1,7 +1,7 @@
 //! Watchers, which see every state that a server publishes at the moment that it is published.
 //!
 //! A test that polls sees a few moments only. A watcher sees the end of each critical section, and
-//! stops the run at the first broken promise. So the report is about the cause, and not about a
+//! stops the run at the first violation of safety. So the report is about the cause, and not about a
 //! symptom seconds later.
 //!
 //! One promise, one file. A watcher is a table that each event updates, so that it can be tested
@@ -11,6 +11,7 @@
 //! |---|---|---|
 //! | `known.rs`, `held.rs`, `asked.rs` | | each server's views, the possible data on its disk, and its open requests |
 //! | `members.rs` | | the configuration by which each server has to count |
+//! | `sections.rs` | | the source lines that have changed each server's state |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
@@ -23,7 +24,7 @@
 //! | `persisted.rs`, `shadow.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
 //! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
 //! | `quorum.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
-//! | `membership.rs` | a step of a change of members comes out of turn | Membership.2, Membership.4, Membership.5 |
+//! | `membership.rs` | a step of a change of members comes out of turn, or a snapshot has a wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
 //! | `monotone.rs`, `terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
 //! | `refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
 //! | `figure4.rs` | a role changes in a way that is not allowed | Figure4 |
@@ -31,13 +32,14 @@
 //! | `timers.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
 //! | `heeded.rs` | a higher term in an answer changes nothing | AllServers.2, Candidates.1 |
 //! | `prompt.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
+//! | `batches.rs` | an AppendEntries has too many entries | Economy |
 //! | `campaigns.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `applies.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `panics.rs` | (asked when a server has panicked) | AllServers.1 |
 //! | `stuck.rs` | a service receives no commands | Stuck |
 //! | `liveness.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
 //!
-//! If several promises are broken, the report has the one that broke first; if they broke at the
+//! After a warning the run goes on (`finding_log.rs`). If several promises are broken, the report has the one that broke first; if they broke at the
 //! same moment, the one that explains the others.
 //!
 //! Some watchers need views, but most need only messages and disks. A server that publishes
@@ -46,11 +48,15 @@
 //! Boundary: knows published views, messages and disks. Does not know which test is
 //! running.
 
+#![expect(clippy::result_large_err, reason = "nearly every result is `Ok`, which writes none of those bytes")]
+
 mod applies;
 mod asked;
+mod batches;
 mod campaigns;
 mod claims;
 mod committed;
+mod compat;
 mod coverage;
 mod electable;
 mod election_safety;
@@ -74,6 +80,7 @@ mod persisted;
 mod prompt;
 mod quorum;
 mod refusals;
+mod sections;
 mod shadow;
 mod stuck;
 mod terms;
@@ -84,6 +91,7 @@ mod timers;
 mod watcher;
 mod wire;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -98,10 +106,12 @@ pub use self::applies::{Applies, show};
 pub use self::asked::{Asked, Open};
 pub use self::campaigns::Campaigns;
 pub use self::committed::Committed;
+#[expect(deprecated, reason = "programs may use them")]
+pub use self::compat::{Face, Sight, Sights, Step, Watcher};
 pub use self::coverage::{Coverage, Goal};
 pub use self::election_safety::ElectionSafety;
-pub(crate) use self::finding_log::end_run;
 pub use self::finding_log::{FindingLog, Strictness};
+pub(crate) use self::finding_log::{end_run, end_run_quietly};
 pub use self::heeded::Heeded;
 pub use self::held::{Log, OnDisk};
 pub use self::known::{Commit, Known, LastView, Server, ViewDiff};
@@ -115,28 +125,11 @@ pub use self::quorum::Quorum;
 pub use self::shadow::Shadows;
 pub use self::stuck::Applying;
 pub use self::terms::Terms;
-pub use self::watcher::Watcher;
 pub use self::wire::{Said, Wire};
 pub(crate) use crate::check::at;
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 use crate::events::{self, Recorder};
 use crate::student::student;
-
-/// The former name of [`Coverage`].
-#[deprecated = "it is called Coverage"]
-pub type Sights = Coverage;
-
-/// The former name of [`Goal`].
-#[deprecated = "it is called Goal"]
-pub type Sight = Goal;
-
-/// The former name of [`LastView`].
-#[deprecated = "it is called LastView"]
-pub type Face = LastView;
-
-/// The former name of [`ViewDiff`].
-#[deprecated = "it is called ViewDiff"]
-pub type Step = ViewDiff;
 
 /// All watchers of a run, and the knowledge that they judge by.
 #[derive(Debug)]
@@ -145,11 +138,17 @@ pub struct Watchers {
     known: Known,
     batch_entries: Index,
     /// In the order in which they are asked.
-    watchers: Vec<Box<dyn Watcher>>,
+    watchers: Vec<Box<dyn watcher::Watcher>>,
     /// Asked when a test has waited in vain.
     liveness: Liveness,
     /// Only while the run is recorded.
     recorder: Option<Recorder>,
+    /// Keeps the warnings. Without it, each of them ends the run.
+    log: Option<FindingLog>,
+    /// The calls of RequestVote whose sender was no candidate. They count as calls that are not in the paper.
+    pre_votes: BTreeSet<u64>,
+    /// How many AppendEntries of the greatest size have brought each server new entries.
+    full_batches: Vec<u32>,
 }
 
 impl Watchers {
@@ -177,6 +176,9 @@ impl Watchers {
             known,
             liveness: Liveness::default(),
             recorder: Recorder::new(servers),
+            log: FindingLog::installed(),
+            pre_votes: BTreeSet::new(),
+            full_batches: vec![0; servers],
         }
     }
 
@@ -198,6 +200,22 @@ impl Watchers {
     /// The latest configuration in a server's log, if it shows that.
     pub(crate) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
         self.known.server(server).last_view.map(|_| Configuration::clone(&self.known.in_force(server).configuration))
+    }
+
+    /// How many AppendEntries of the greatest size have brought each server new entries.
+    pub(crate) fn full_batches(&self) -> &[u32] {
+        &self.full_batches
+    }
+
+    /// The end of the snapshot with which a server has started, and its applied index now. None if it shows no views.
+    pub(crate) fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
+        let server = self.known.server(server);
+        Some((server.first_base, server.last_view?.last_applied))
+    }
+
+    /// Gives a finding about a server's service the line that has last changed the server's applied index.
+    pub(crate) fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
+        finding.place(self.known.server(server).sections.applied)
     }
 
     /// For a run without crashes: what is promised need not be on a disk.
@@ -243,11 +261,7 @@ impl Watchers {
     }
 
     /// A server publishes.
-    ///
-    /// # Errors
-    ///
-    /// If it breaks a promise.
-    pub fn observe(&mut self, moment: Duration, view: &View) -> Result<(), Broken> {
+    fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
         // A call of the test goes on after a crash, and its syncs are void.
         if self.known.server(view.server).is_down {
             return Ok(());
@@ -276,11 +290,24 @@ impl Watchers {
     }
 
     /// A message leaves or arrives.
-    ///
-    /// # Errors
-    ///
-    /// If it breaks a promise.
-    pub fn hear(&mut self, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn judge_message(&mut self, wire: &Wire<'_>) -> Result<(), Finding> {
+        if let Some(finding) = claims::without_candidacy(&self.known, wire).filter(|_| !self.watchers.is_empty()) {
+            admit(self.log.as_ref(), finding)?;
+            self.pre_votes.insert(wire.call);
+        }
+        if self.pre_votes.contains(&wire.call) {
+            self.note_other_call(if wire.leaves { wire.from } else { wire.to });
+            return Ok(());
+        }
+        if let Said::AppendEntries(args) = wire.said
+            && !wire.leaves
+            && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
+        {
+            let log = &self.known.server(wire.to).log;
+            let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
+            let fits = log.contains(args.prev) || self.known.server(wire.to).last_view.is_none();
+            self.full_batches[wire.to.0 as usize] += u32::from(is_new && fits);
+        }
         self.known.hear(wire);
         self.liveness.hear(&self.known, wire);
         self.ask(|watcher, known| watcher.hear(known, wire))?;
@@ -291,9 +318,18 @@ impl Watchers {
         Ok(())
     }
 
-    /// Asks one watcher after the other, until one finds a broken promise.
-    fn ask(&mut self, judge: impl Fn(&mut dyn Watcher, &Known) -> Result<(), Broken>) -> Result<(), Broken> {
-        self.watchers.iter_mut().try_for_each(|watcher| judge(&mut **watcher, &self.known))
+    /// Asks one watcher after the other, until a finding ends the run.
+    fn ask(&mut self, judge: impl Fn(&mut dyn watcher::Watcher, &Known) -> Result<(), Finding>) -> Result<(), Finding> {
+        let (known, log) = (&self.known, self.log.as_ref());
+        self.watchers
+            .iter_mut()
+            .try_for_each(|watcher| judge(&mut **watcher, known).or_else(|finding| admit(log, finding)))
+    }
+
+    /// A server takes part in a call with another server that is not in the paper.
+    fn note_other_call(&mut self, server: ServerId) {
+        let moment = labsim::elapsed();
+        self.watchers.iter_mut().for_each(|watcher| watcher.other_call(&self.known, server, moment));
     }
 
     /// What those servers have been doing since that moment instead of agreeing. `received` is the
@@ -308,20 +344,16 @@ impl Watchers {
         self.liveness.why_silent(ServerId(u32::try_from(server).ok()?), labsim::elapsed())
     }
 
-    /// The rule that `server` has broken, if it panicked with `message` because of that: such a
+    /// The rule that the node of this name has broken, if it panicked with `message` because of that: such a
     /// message is about some index, and names no rule.
-    pub fn why_panicked(&self, server: ServerId, message: &str) -> Option<Broken> {
+    pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
         // A test may have made further nodes of its own.
-        let (_, shown) = self.known.servers().find(|(id, _)| *id == server)?;
+        let (server, shown) = self.known.servers().find(|(id, _)| id.to_string() == node)?;
         panics::below_its_snapshot(shown, server, message)
     }
 
     /// A server gives its service a command, of `id`'s term according to the server.
-    ///
-    /// # Errors
-    ///
-    /// If that breaks a promise.
-    pub fn applies(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Broken> {
+    pub(crate) fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
         self.ask(|watcher, known| watcher.applies(known, server, id, moment))
     }
 
@@ -331,11 +363,7 @@ impl Watchers {
     }
 
     /// A server's disk was synced.
-    ///
-    /// # Errors
-    ///
-    /// If the data on it is inconsistent.
-    pub fn synced(&mut self, moment: Duration, server: ServerId) -> Result<(), Broken> {
+    fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
         self.known.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);
@@ -355,9 +383,15 @@ pub fn install(
 ) {
     let views = Arc::clone(watchers);
     student().subscribe(Box::new(move |seen, view| {
-        let judged = views.lock().observe(seen.at, view);
+        let judged = views.lock().judge_view(seen.at, view);
         end_if(judged);
     }));
+    let bases = Arc::clone(watchers);
+    labsim::watch::subscribe(move |seen, base: &raft_config::Base| {
+        if let Some(node) = seen.node {
+            bases.lock().known.note_base(ServerId(node.0), base.index, &base.configuration);
+        }
+    });
     let (disks, servers) = (Arc::clone(watchers), watchers.lock().known.count());
     disk::observe(move |written| {
         // A lab makes its servers before any other node.
@@ -368,7 +402,7 @@ pub fn install(
         match written.change {
             Change::File { before, after, .. } => disks.lock().written(server, after < before),
             Change::Synced => {
-                let judged = disks.lock().synced(labsim::elapsed(), server);
+                let judged = disks.lock().judge_sync(labsim::elapsed(), server);
                 end_if(judged);
             }
         }
@@ -382,38 +416,58 @@ pub fn install(
             end_if(made_by_its_own(passing));
         }
         if let Some(wire) = contents.as_ref().and_then(|contents| Wire::read(labsim::elapsed(), passing, contents)) {
-            let judged = messages.lock().hear(&wire);
+            let judged = messages.lock().judge_message(&wire);
             end_if(judged);
             then(&wire);
-        } else if passing.moment == Moment::RequestLeaves && (passing.caller.id().0 as usize) < servers {
-            let pair = (ServerId(passing.caller.id().0), ServerId(passing.server.id().0));
-            messages.lock().known.other_calls.insert(pair, labsim::elapsed());
+        } else if [passing.caller, passing.server].iter().all(|node| (node.id().0 as usize) < servers) {
+            let (from, to) = (ServerId(passing.from().id().0), ServerId(passing.to().id().0));
+            let mut watchers = messages.lock();
+            if passing.moment == Moment::RequestLeaves {
+                watchers.known.other_calls.insert((from, to), labsim::elapsed());
+            }
+            watchers.note_other_call(if passing.leaves() { from } else { to });
         }
     });
 }
 
-/// A call is made by a thread of the server that makes it. A thread that was spawned on another
-/// node, or by the test, outlives a crash, and would send messages for a server that has forgotten
-/// all of its promises.
-fn made_by_its_own(passing: &Passing<'_>) -> Result<(), Broken> {
+/// A call is made by a thread of the node that makes it. A thread of another node, or of the test, outlives a crash,
+/// and would send messages for a server that has forgotten all of its promises.
+fn made_by_its_own(passing: &Passing<'_>) -> Result<(), Finding> {
     if Node::current() == Some(passing.caller) {
         return Ok(());
     }
-    let by = Node::current().map_or("the test".to_owned(), |node| format!("S{}", node.id().0));
-    let message = format!(
-        "a call of S{} is made by a thread of {by}, where it was spawned: it would outlive a crash of S{0}. Let a thread \
-         that `Raft::new` has started make it",
-        passing.caller.id().0
-    );
-    Err(Broken::unnamed(Kind::Panic, message))
+    let (caller, owner) = (passing.caller.name(), Node::current().map_or("the test".into(), Node::name));
+    let finding = Finding::new(Code::CallFromOtherNode).figure(&caller).subject(owner).detail(format!(
+        ", where that thread was spawned: it would outlive a crash of {caller}. Spawn the thread in a constructor or a \
+         method of {caller}, and share no thread between nodes"
+    ));
+    Err(located(Finding { node: Some(passing.caller.id().0), ..finding }))
 }
 
-/// Ends the run at the first broken promise.
-fn end_if(judged: Result<(), Broken>) {
-    if let Err(broken) = judged {
-        events::violation(&broken);
-        labsim::fail(broken.message.clone(), broken);
+/// Gives a finding the calling thread and its last critical section, unless other code is to blame.
+fn located(finding: Finding) -> Finding {
+    if finding.is_omission || finding.place.is_some() {
+        return finding;
     }
+    let thread = Some(labsim::thread::current().name().to_owned());
+    Finding { thread, ..finding }.place(labsim::sync::last_section())
+}
+
+/// Keeps a warning in the log. Returns a finding that has to end the run.
+fn admit(log: Option<&FindingLog>, finding: Finding) -> Result<(), Finding> {
+    match log {
+        Some(log) => log.admit(located(finding)),
+        None => Err(located(finding)),
+    }
+}
+
+fn end_if(judged: Result<(), Finding>) {
+    judged.unwrap_or_else(end_run);
+}
+
+/// Whole milliseconds.
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// An entry by its index and term, as reports show it.
@@ -421,7 +475,7 @@ fn of_term(id: EntryId) -> String {
     format!("{} of term {}", id.index, id.term)
 }
 
-/// The same for an entry that may not exist.
+/// An entry by its index and term, or the beginning of the log.
 fn show_entry(id: EntryId) -> String {
-    if id.index == 0 { "none".to_owned() } else { of_term(id) }
+    if id.index == 0 { "0 (the beginning of the log)".to_owned() } else { of_term(id) }
 }

@@ -11,63 +11,65 @@ use std::time::Duration;
 
 use raft::{EntryId, ServerId, View};
 
-use super::{Asked, Known, ViewDiff, Watcher, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Known, ViewDiff};
+use crate::check::{Class, Code, Finding, Rule};
 
 /// See above.
 #[derive(Debug)]
 pub(super) struct Monotone;
 
 impl Watcher for Monotone {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let Some(before) = diff.before else { return Ok(()) };
         let View { server: me, commit_index, last_applied, base, .. } = *view;
+        let server = known.server(me);
+        // The violations of safety come first.
         let pairs = [
-            ("current term", before.term, view.term),
-            ("commit index", before.commit_index, commit_index),
-            ("last applied index", before.last_applied, last_applied),
-            ("snapshot's last index", diff.base_before.index, base.index),
+            (Code::TermFalls, "current term", before.term, view.term),
+            (Code::AppliedIndexFalls, "last applied index", before.last_applied, last_applied),
+            (Code::SnapshotIndexFalls, "snapshot's last index", diff.base_before.index, base.index),
+            (Code::CommitIndexFalls, "commit index", before.commit_index, commit_index),
         ];
-        if let Some((what, was, is)) = pairs.into_iter().find(|(_, was, is)| is < was) {
-            let message = format!("{me}'s {what} goes back from {was} to {is} at {}", at(moment));
+        let fall = pairs.into_iter().find(|(_, _, was, is)| is < was).map(|(code, what, was, is)| {
             let known_already = before.commit_index.max(before.last_applied);
-            let old = known.server(me).open.iter().filter_map(|open| match open.asked {
+            let old = server.open.iter().filter_map(|open| match open.asked {
                 Asked::Install { last, .. } if last.index <= known_already => Some(last.index),
                 _ => None,
             });
-            let (rule, why) = match old.max() {
-                Some(index) if what != "current term" => (
-                    "InstallSnapshot.5",
-                    format!(": it is installing a snapshot up to {index}, and knows {known_already} to be committed"),
-                ),
-                _ => ("Monotone", String::new()),
+            let finding = |code| Finding::of(code, me, moment).term(view.term).figure(what).expected(was).actual(is);
+            let Some(index) = old.max().filter(|_| code != Code::TermFalls) else {
+                return finding(code).evidence([before.at, moment]);
             };
-            return Err(Broken::new(Kind::Safety, rule, message + &why).since([before.at, moment]));
-        }
+            // A snapshot that the service has not reached yet takes nothing back but the commit index.
+            let is_harmless = code == Code::CommitIndexFalls && index >= before.last_applied;
+            let finding =
+                finding(if is_harmless { code } else { Code::OldSnapshotInstalled }).rule(Rule::InstallSnapshot5);
+            let why = format!(": it is installing a snapshot up to {index}, and knows {known_already} to be committed");
+            finding.index(index).detail(why).evidence([before.at, moment])
+        });
         // The entries in its snapshot were committed, even if its commit index starts lower.
-        if last_applied > commit_index.max(base.index) {
-            let message = format!("{me} has applied {last_applied} and committed {commit_index} at {}", at(moment));
-            return Err(Broken::new(Kind::Safety, "AllServers.1", message).since([moment]));
+        let committed = server.highest_commit.max(commit_index);
+        if last_applied > committed.max(base.index) && fall.as_ref().is_none_or(|fall| fall.class() == Class::Warning) {
+            let finding = Finding::of(Code::AppliedPastCommit, me, moment).term(view.term).index(last_applied);
+            return Err(finding.actual(last_applied).expected(committed).evidence([moment]));
         }
-        Ok(())
+        fall.map_or(Ok(()), Err)
     }
 
-    fn applies(&mut self, known: &Known, server: ServerId, id: EntryId, moment: Duration) -> Result<(), Broken> {
+    fn applies(&mut self, known: &Known, server: ServerId, id: EntryId, moment: Duration) -> Result<(), Finding> {
         let known = known.server(server);
         let own = known.last_view.and_then(|_| known.log.term_at(id.index)).filter(|own| *own != id.term);
         let Some(own) = own else { return Ok(()) };
-        let (now, EntryId { term, index }) = (at(moment), id);
-        let message = format!(
-            "{server}'s service receives at {now} the command at index {index} as one of term {term}; in its log it is of \
-             term {own}"
-        );
-        Err(Broken::new(Kind::Safety, "AllServers.1", message).since([moment]))
+        let finding = Finding::of(Code::AppliedWithOtherTerm, server, moment).seen_entry(id).expected(own);
+        Err(finding.place(known.sections.applied).evidence([moment]))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, id, install, view};
     use crate::watch::wire::Said;
 

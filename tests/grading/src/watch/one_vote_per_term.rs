@@ -10,15 +10,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{ServerId, Term, View};
+use raft::{RoleName, ServerId, Term, View};
 
-use super::{Known, LastView, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, LastView, ViewDiff, Wire};
+use crate::check::{Code, Finding};
 
 /// The candidate that each server voted for in each term.
 #[derive(Debug, Default)]
 pub struct OneVotePerTerm {
     votes: BTreeMap<(ServerId, Term), Vote>,
+    /// The last vote that each server has carried into a term in which it has not given it. It counts only if it is sent.
+    left_over: BTreeMap<ServerId, (Term, ServerId)>,
 }
 
 #[derive(Debug)]
@@ -36,17 +39,23 @@ impl Watcher for OneVotePerTerm {
         self.votes.retain(|(voter, _), vote| *voter != server || vote.was_sent);
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         match view.voted_for {
             Some(candidate) => {
-                self.votes_for(moment, view.server, (view.term, candidate), false)?;
-                left_over(moment, known, diff.before, view)
+                if let Err(finding) = left_over(moment, known, diff.before, view) {
+                    self.left_over.insert(view.server, (view.term, candidate));
+                    return Err(finding);
+                }
+                if self.left_over.get(&view.server) == Some(&(view.term, candidate)) {
+                    return Ok(());
+                }
+                self.votes_for(moment, view.server, (view.term, candidate), false)
             }
             None => self.takes_back(moment, diff.before, view),
         }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         match known.vote(wire) {
             Some(vote) if wire.leaves => self.votes_for(wire.at, wire.from, vote, true),
             _ => Ok(()),
@@ -56,19 +65,20 @@ impl Watcher for OneVotePerTerm {
 
 impl OneVotePerTerm {
     /// A server has no vote in a term in which an earlier view of it, `before`, had one.
-    fn takes_back(&self, moment: Duration, before: Option<LastView>, view: &View) -> Result<(), Broken> {
+    fn takes_back(&self, moment: Duration, before: Option<LastView>, view: &View) -> Result<(), Finding> {
         let View { server: voter, term, .. } = *view;
         let Some(before) = before.filter(|before| before.term == term) else { return Ok(()) };
-        let Some(candidate) = before.voted_for else { return Ok(()) };
+        let is_given = |candidate: &ServerId| self.left_over.get(&voter) != Some(&(term, *candidate));
+        let Some(candidate) = before.voted_for.filter(is_given) else { return Ok(()) };
         let since = self.votes.get(&(voter, term)).map_or(before.at, |vote| vote.since);
-        let (then, now) = (at(since), at(moment));
-        let message = format!(
-            "{voter} voted for {candidate} in term {term} at {then}, and has no vote in that term any more at {now}"
-        );
-        Err(Broken::new(Kind::Safety, "OneVotePerTerm", message).since([since, moment]))
+        Err(Finding::of(Code::VoteTakenBack, voter, moment)
+            .peer(candidate)
+            .term(term)
+            .since(since)
+            .evidence([since, moment]))
     }
 
-    fn votes_for(&mut self, now: Duration, me: ServerId, vote: (Term, ServerId), is_sent: bool) -> Result<(), Broken> {
+    fn votes_for(&mut self, now: Duration, me: ServerId, vote: (Term, ServerId), is_sent: bool) -> Result<(), Finding> {
         let (term, candidate) = vote;
         let new = Vote { candidate, since: now, was_sent: false };
         let Vote { candidate: first, since, was_sent } = self.votes.entry((me, term)).or_insert(new);
@@ -76,9 +86,8 @@ impl OneVotePerTerm {
             *was_sent |= is_sent;
             return Ok(());
         }
-        let times = format!("at {} and {}", at(*since), at(now));
-        let message = format!("{me} voted for {first} and then for {candidate} in term {term}, {times}");
-        Err(Broken::new(Kind::Safety, "OneVotePerTerm", message).since([*since, now]))
+        let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).subject(*first).since(*since);
+        Err(finding.actual(candidate.0.into()).expected(first.0.into()).evidence([*since, now]))
     }
 }
 
@@ -87,28 +96,26 @@ impl OneVotePerTerm {
 ///
 /// # Errors
 ///
-/// If it is the vote that the server showed `before`, in another term. A vote for itself may be
-/// new: a server that votes first, and becomes a candidate in its next critical section, shows the
-/// same.
-fn left_over(moment: Duration, known: &Known, before: Option<LastView>, view: &View) -> Result<(), Broken> {
+/// If it is the vote that the server showed `before`, in another term. A vote for itself in the very next term may be
+/// new: a server that votes first, and becomes a candidate in its next critical section, shows the same.
+fn left_over(moment: Duration, known: &Known, before: Option<LastView>, view: &View) -> Result<(), Finding> {
     let View { server: voter, term, voted_for, .. } = *view;
     let is_kept = |before: &LastView| before.term < term && before.voted_for == voted_for;
     let (Some(before), Some(candidate)) = (before.filter(is_kept), voted_for) else { return Ok(()) };
-    if candidate == voter || known.has_asked_for_votes(candidate, term) {
+    let may_be_new = candidate == voter && (term == before.term + 1 || view.role != RoleName::Follower);
+    if may_be_new || known.has_asked_for_votes(candidate, term) {
         return Ok(());
     }
-    let (now, earlier) = (at(moment), before.term);
-    let message = format!(
-        "{voter} is in term {term} at {now}, and still has the vote for {candidate} that it gave in term {earlier}: \
-         {candidate} has not asked for one in term {term}, and a new term begins with no vote"
-    );
-    Err(Broken::new(Kind::Safety, "OneVotePerTerm", message).since([before.at, moment]))
+    let finding = Finding::of(Code::VoteLeftOver, voter, moment).peer(candidate).term(term).actual(before.term);
+    let why = format!(": {candidate} has not asked for one in term {term}, and a new term begins with no vote");
+    Err(finding.detail(why).evidence([before.at, moment]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::watch::Said;
+    use crate::watch::Watcher;
     use crate::watch::testing::view_of;
     use crate::watch::testing::wire;
     use crate::watch::testing::{Cluster, see};
@@ -207,7 +214,7 @@ mod tests {
                 cluster.known.hear(&wire(1, 0, true, Said::RequestVote(&asked)));
             }
             let before = cluster.known.server(ServerId(0)).last_view;
-            left_over(Duration::ZERO, &cluster.known, before, &then).err().and_then(|broken| broken.rule)
+            left_over(Duration::ZERO, &cluster.known, before, &then).err().and_then(crate::watch::testing::rule_id)
         };
         assert_eq!(enters(false, view(0, 4, Some(1))), Some("OneVotePerTerm"));
         assert_eq!(enters(true, view(0, 4, Some(1))), None);

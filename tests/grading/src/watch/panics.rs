@@ -5,7 +5,7 @@
 use raft::ServerId;
 
 use super::known::Server;
-use crate::check::{Broken, Kind};
+use crate::check::{Code, Finding};
 
 /// Parts of std's messages about an impossible index, range or difference.
 const ABOUT_AN_INDEX: [&str; 4] = ["with overflow", "out of bounds", "out of range", "slice index starts at"];
@@ -13,7 +13,7 @@ const ABOUT_AN_INDEX: [&str; 4] = ["with overflow", "out of bounds", "out of ran
 /// The rule behind a panic of `server` with `message`, if the commit index or last applied index in
 /// its last view is below the end of its snapshot. Figure 2 starts these indexes at 0, and that is
 /// legal until the server uses them to read its log.
-pub(super) fn below_its_snapshot(shown: &Server, server: ServerId, message: &str) -> Option<Broken> {
+pub(super) fn below_its_snapshot(shown: &Server, server: ServerId, message: &str) -> Option<Finding> {
     let last_view = shown.last_view?;
     let base = shown.log.base.index;
     let indexes = [("commit index", last_view.commit_index), ("last applied index", last_view.last_applied)];
@@ -21,8 +21,11 @@ pub(super) fn below_its_snapshot(shown: &Server, server: ServerId, message: &str
     let is_about_one = ABOUT_AN_INDEX.iter().any(|words| message.to_lowercase().contains(words));
     is_about_one.then(|| {
         let said = message.trim_start_matches("panicked: ");
-        let message = format!("{server} panicked: {said}, with {name} {index} and a snapshot of entries 1 to {base}");
-        Broken::new(Kind::Panic, "AllServers.1", message)
+        Finding::of(Code::PanicBelowSnapshot, server, last_view.at)
+            .subject(said)
+            .figure(name)
+            .actual(index)
+            .expected(base)
     })
 }
 
@@ -37,7 +40,7 @@ mod tests {
             let mut cluster = Cluster::new(2);
             cluster.publish(&view(S1, 5, &[1, 1, 1, 1]).with_snapshot(id(1, 3)).commits(commit).applied(applied));
             below_its_snapshot(cluster.known.server(S1), S1, message)
-                .map(|broken| (broken.rule.unwrap(), broken.message))
+                .map(|finding| (finding.rule.unwrap().id(), finding.message()))
         };
         let overflow = "panicked: attempt to subtract with overflow";
         let found = |text: &str| Some(("AllServers.1", format!("S1 {overflow}, with {text}")));

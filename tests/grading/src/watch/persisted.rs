@@ -6,7 +6,7 @@
 //! | any message, in a term | that term |
 //! | a request for votes, a vote | that vote |
 //! | an AppendEntries that is accepted | the entries up to its last one |
-//! | an answer to an InstallSnapshot | the snapshot |
+//! | an answer to an InstallSnapshot, if the server has synced since it installed the snapshot | the snapshot |
 //!
 //! There are three checks. When a message leaves: if the server has changed since its disk was last synced, the promise
 //! cannot be on disk, unless the server has synced in a critical section that is not over. At a restart: each promise
@@ -21,8 +21,9 @@ use std::time::Duration;
 
 use raft::{EntryId, Index, ServerId, Shown, Term, View};
 
-use super::{Asked, Known, Log, OnDisk, Said, Server, ViewDiff, Watcher, Wire, at, of_term};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Known, Log, OnDisk, Said, Server, ViewDiff, Wire, of_term};
+use crate::check::{Code, Finding};
 
 /// The promises of every server, restarts included.
 #[derive(Debug, Default)]
@@ -60,23 +61,13 @@ pub enum Promise {
 impl Promise {
     /// The promises of a message.
     pub fn of(known: &Known, wire: &Wire<'_>) -> Vec<Self> {
-        let confirmed = known.asked(wire.call).and_then(|asked| asked.confirmed_by(&wire.said));
+        let confirmed = known.confirmed_by(wire);
         let more = match (wire.said, confirmed) {
             (Said::Installed(_), Some(last)) => Some(Self::Snapshot(last)),
             (_, Some(last)) => Some(Self::Entry(last)),
             _ => known.vote(wire).map(|(term, candidate)| Self::Vote(term, candidate)),
         };
         std::iter::once(Self::Term(wire.term())).chain(more).collect()
-    }
-
-    /// What it promises, for a report.
-    fn words(self) -> String {
-        match self {
-            Self::Term(term) => format!("that its term is {term}"),
-            Self::Vote(term, candidate) => format!("its vote of term {term} to {candidate}"),
-            Self::Entry(id) => format!("that it has entry {}", of_term(id)),
-            Self::Snapshot(id) => format!("that it has the snapshot up to entry {}", of_term(id)),
-        }
     }
 }
 
@@ -107,7 +98,7 @@ impl Watcher for Persisted {
 
     /// Its first view comes at the end of its first critical section. That section may have
     /// answered a leader, and removed entries.
-    fn begins(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn begins(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
         let notes = self.notes.entry(view.server).or_default();
         let server = known.server(view.server);
         let knows = OnDisk::read_in(view);
@@ -136,7 +127,7 @@ impl Watcher for Persisted {
         Ok(())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, _moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, _moment: Duration) -> Result<(), Finding> {
         if let Some((first, _)) = diff.removed {
             // A snapshot may have replaced the whole log, and is not promised yet.
             let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
@@ -145,7 +136,7 @@ impl Watcher for Persisted {
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         if !wire.leaves || known.is_volatile {
             return Ok(());
         }
@@ -194,9 +185,10 @@ impl Persisted {
     }
 }
 
-/// The server is handling a request from a leader, which may have data stored or entries removed.
+/// The server is handling a request from a leader, or has a snapshot to install: it may store data or remove entries.
 pub(super) fn is_asked_to_store(server: &Server) -> bool {
     server.open.iter().any(|open| !matches!(open.asked, Asked::Vote { .. }))
+        || server.snapshots.last().is_some_and(|last| !server.log.contains(*last))
 }
 
 /// The last entry, up to `id`, that a server's disk shares with its log before the restart.
@@ -224,21 +216,32 @@ pub(super) fn is_excused(known: &Known, wire: &Wire<'_>, promise: Promise) -> bo
     }
 }
 
-pub(super) fn would_know(wire: &Wire<'_>, promise: Promise, knows: &str, why: &str) -> Broken {
-    let (from, to, promised, now) = (wire.from, wire.to, promise.words(), at(wire.at));
-    let message = format!("{from} tells {to} {promised} at {now}; after a crash it would know {knows} ({why})");
-    Broken::new(Kind::PromisedBeforePersisted, "PersistedBeforePromised", message).since([wire.at])
+pub(super) fn would_know(wire: &Wire<'_>, promise: Promise, knows: &str, why: &str) -> Finding {
+    let finding = |code| Finding::of(code, wire.from, wire.at).peer(wire.to);
+    let finding = match promise {
+        Promise::Term(term) => finding(Code::TermNotSaved).term(term),
+        Promise::Vote(term, candidate) => finding(Code::VoteNotSaved).term(term).figure(candidate),
+        Promise::Entry(id) => finding(Code::EntryNotSaved).term(wire.term()).due_entry(id),
+        Promise::Snapshot(id) => finding(Code::SnapshotNotSaved).term(wire.term()).due_entry(id),
+    };
+    finding.subject(knows).detail(format!(" ({why})")).evidence([wire.at])
 }
 
-fn forgotten(server: ServerId, moment: Duration, promise: Promise, since: Duration, knows: &str) -> Broken {
-    let message =
-        format!("{server} said {} at {}; it restarts at {} and knows {knows}", promise.words(), at(since), at(moment));
-    Broken::new(Kind::PromisedBeforePersisted, "PersistedBeforePromised", message).since([since, moment])
+fn forgotten(server: ServerId, moment: Duration, promise: Promise, since: Duration, knows: &str) -> Finding {
+    let finding = |code| Finding::of(code, server, moment);
+    let finding = match promise {
+        Promise::Term(term) => finding(Code::TermForgotten).term(term),
+        Promise::Vote(term, candidate) => finding(Code::VoteForgotten).term(term).peer(candidate),
+        Promise::Entry(id) | Promise::Snapshot(id) => finding(Code::EntryForgotten).due_entry(id),
+    };
+    finding.subject(knows).since(since).evidence([since, moment])
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::{
         Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, view, vote, yes,
     };

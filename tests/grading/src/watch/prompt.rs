@@ -10,10 +10,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use labsim::sync::last_section;
 use raft::{Index, RoleName, ServerId, Term, View};
 
-use super::{Known, Said, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::sections::Section;
+use super::watcher::Watcher;
+use super::{Known, Said, ViewDiff, Wire, at};
+use crate::check::{Code, Finding};
 
 /// News may take this long to pass through a leader's threads: half of the heartbeat interval that
 /// the course asks for.
@@ -42,6 +45,8 @@ struct News {
     grown: Duration,
     /// The first new entry. None: the news is that it leads.
     entry: Option<Index>,
+    /// The critical section that has made the news.
+    section: Section,
 }
 
 /// The messages of a leader to a peer.
@@ -58,6 +63,10 @@ struct Sent {
     heard: Duration,
     /// That answer was to a snapshot, and not to entries.
     is_of_snapshot: bool,
+    /// The last AppendEntries with entries, until its reply comes: its call, its first entry, and when it left.
+    unanswered: Option<(u64, Index, Duration)>,
+    /// The critical section that made the last of them.
+    section: Section,
 }
 
 impl Watcher for Prompt {
@@ -69,7 +78,7 @@ impl Watcher for Prompt {
     }
 
     /// Leaders must have sent the news that was due before this event.
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Broken> {
+    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
         let allowed = PROMPT + known.slack();
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
@@ -94,19 +103,19 @@ impl Watcher for Prompt {
         Ok(())
     }
 
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if known.in_force(view.server).index != known.in_force_before(view.server).index {
             self.due.retain(|news| news.leader != view.server); // It was news for other peers.
         }
-        self.check_due(known, moment)?;
+        let late = self.check_due(known, moment);
         self.note_view(view, known.server(view.server).is_down, moment);
-        Ok(())
+        late
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
-        self.check_due(known, wire.at)?;
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
+        let late = self.check_due(known, wire.at);
         self.note_message(wire);
-        Ok(())
+        late
     }
 }
 
@@ -118,7 +127,7 @@ impl Prompt {
             return;
         }
         let before = self.ends.insert(leader, (term, last.index)).filter(|(before, _)| *before == term);
-        let news = |entry| News { leader, term, since: moment, grown: moment, entry };
+        let news = |entry| News { leader, term, since: moment, grown: moment, entry, section: last_section() };
         match (before, self.due.iter_mut().find(|news| news.leader == leader)) {
             (None, _) => self.due.push(news(None)),
             (Some((_, end)), known) if last.index > end => match known {
@@ -137,6 +146,7 @@ impl Prompt {
             Said::Appended(_) | Said::Installed(_) if !wire.leaves => {
                 if let Some(sent) = self.sent.get_mut(&(wire.to, wire.from)) {
                     sent.open.retain(|(call, _)| *call != wire.call);
+                    sent.unanswered.take_if(|(call, ..)| *call == wire.call);
                     sent.heard = wire.at;
                     sent.is_of_snapshot = matches!(wire.said, Said::Installed(_));
                 }
@@ -147,48 +157,58 @@ impl Prompt {
         if wire.leaves {
             let sent = self.sent.entry((wire.from, wire.to)).or_default();
             let last = if sent.term == wire.term() { last.max(sent.last) } else { last };
-            (sent.term, sent.at, sent.last) = (wire.term(), wire.at, last);
+            match wire.said {
+                Said::AppendEntries(args) if !args.entries.is_empty() => {
+                    sent.unanswered = Some((wire.call, args.prev.index + 1, wire.at));
+                }
+                Said::AppendEntries(_) if sent.term == wire.term() => {}
+                _ => sent.unanswered = None,
+            }
+            (sent.term, sent.at, sent.last, sent.section) = (wire.term(), wire.at, last, last_section());
             sent.open.retain(|(_, since)| *since + CALL > wire.at);
             sent.open.push((wire.call, wire.at));
         }
     }
 
-    fn breach(&self, known: &Known, news: &News, peer: ServerId, moment: Duration) -> Broken {
-        let News { leader, term, since, entry, .. } = *news;
-        let (since_shown, now) = (at(since), at(moment));
+    fn breach(&self, known: &Known, news: &News, peer: ServerId, moment: Duration) -> Finding {
+        let News { leader, term, since, entry, section, .. } = *news;
         let sent = self.sent.get(&(leader, peer)).cloned().unwrap_or_default();
+        let finding = |code, since| {
+            Finding::of(code, leader, moment).peer(peer).term(term).since(since).evidence([since]).by_omission()
+        };
         let Some(entry) = entry else {
-            let waits = sent.open.last().map_or(String::new(), |(_, when)| {
-                format!("; it asked {peer} something at {}, and has no answer: is it waiting for that?", at(*when))
+            // An open call explains the silence only if the leader has sent its heartbeat to another peer.
+            let has_begun = self.sent.iter().any(|((from, _), sent)| *from == leader && sent.term == term);
+            let open = sent.open.last().filter(|_| has_begun).map_or(String::new(), |(_, when)| {
+                format!(
+                    "; it has sent others their heartbeat, and its call of {peer} at {} has no reply yet",
+                    at(*when)
+                )
             });
-            let message = format!(
-                "{leader} leads term {term} since {since_shown}, and up to {now} it has sent {peer} nothing: a new \
-                 leader sends heartbeats at once{waits}"
-            );
-            return Broken::new(Kind::Liveness, "Leaders.1", message).since([since]).by_omission();
+            let finding = finding(Code::FirstHeartbeatLate, since).place(section);
+            return finding.detail(format!(": a new leader sends heartbeats at once{open}"));
         };
         // An answer to a snapshot is no refusal, even if a request was refused before.
         if !sent.is_of_snapshot && known.server(leader).answers.get(&peer) == Some(&(term, false)) {
-            let message = format!(
-                "{peer} refused an AppendEntries of {leader} at {}, and up to {now} {leader} has sent it nothing: it must \
-                 try an earlier entry at once, not with the next heartbeat",
-                at(sent.heard)
-            );
-            return Broken::new(Kind::Limit, "Economy", message).since([sent.heard]).by_omission();
+            let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
+            return finding.detail(": it must try an earlier entry at once, not with the next heartbeat");
         }
-        let came = if sent.heard.is_zero() { String::new() } else { format!(", which came at {}", at(sent.heard)) };
-        let message = format!(
-            "{leader} has had entry {entry} since {since_shown}, and up to {now} it has sent {peer} nothing, although \
-             {peer} had answered all that it was asked: a leader must send a command at once, not with the next \
-             heartbeat. Is the thread that sends notified, or does it still wait for {peer}'s answer{came}?"
-        );
-        Broken::new(Kind::Limit, "Economy", message).since([since]).by_omission()
+        let confirmed = known.server(leader).confirmed(term, peer);
+        if let Some((_, first, left)) = sent.unanswered.filter(|(_, first, _)| sent.term == term && *first > confirmed)
+        {
+            return finding(Code::LostRequestNotResent, left).index(first).place(sent.section);
+        }
+        finding(Code::CommandSentLate, since).index(entry).place(section).detail(format!(
+            ", although none of its calls of {peer} is open: a leader must send a command at once, not with the next heartbeat"
+        ))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, installed, no, view, yes};
 
     /// S0 becomes the leader of term 3 of three servers, and does these things at given milliseconds.

@@ -15,8 +15,9 @@ use std::time::Duration;
 
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Known, LastView, Said, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, LastView, Said, ViewDiff, Wire, at};
+use crate::check::{Code, Finding};
 
 /// Votes that came this late do not count: a candidate may count its votes only from time to time.
 const LATELY: Duration = Duration::from_millis(200);
@@ -31,20 +32,20 @@ pub struct Quorum {
     /// For each server, the last term in which it was a candidate, and the servers whose votes of
     /// another term have arrived since.
     late: BTreeMap<ServerId, (Term, BTreeSet<ServerId>)>,
-    /// The terms whose leader was checked.
-    judged: BTreeSet<Term>,
+    /// The leaders that were checked, with their terms.
+    leaders: BTreeSet<(Term, ServerId)>,
 }
 
 impl Watcher for Quorum {
     /// A new leader may not have sent anything yet.
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
             self.judge(known, view.term, view.server, moment)?;
         }
         if known.slack.is_some() { self.campaigns_again(known, diff, view, moment) } else { Ok(()) }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         if !wire.leaves {
             self.arrives(known, wire);
             return Ok(());
@@ -62,8 +63,8 @@ impl Watcher for Quorum {
 }
 
 impl Quorum {
-    fn judge(&mut self, known: &Known, term: Term, leader: ServerId, moment: Duration) -> Result<(), Broken> {
-        if !self.judged.insert(term) {
+    fn judge(&mut self, known: &Known, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
+        if !self.leaders.insert((term, leader)) {
             return Ok(());
         }
         // It may have given its own vote, and not sent it to any server yet.
@@ -75,30 +76,33 @@ impl Quorum {
         if is_hidden || own.by_majority(|server| voters.contains(&server)) {
             return Ok(());
         }
+        let finding = |code| Finding::of(code, leader, moment).term(term).actual(votes as u64).evidence([moment]);
         if let Some((rule, how)) = known.miscount(leader, own, |server| voters.contains(&server)) {
-            let message = format!("{leader} wins term {term} at {} {how}", at(moment));
-            return Err(Broken::new(Kind::Safety, rule, message).since([moment]));
+            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("wins term {term} {how}")));
         }
         if let Some((_, late)) = self.late.get(&leader).filter(|(election, _)| *election == term) {
             voters.extend(late);
         }
-        let (rule, why) = if own.by_majority(|server| voters.contains(&server)) {
-            ("StaleReply", "; with votes of another term, which came while it was a candidate, it would be a majority")
+        let count = own.configuration.members().count();
+        let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count);
+        Err(if own.by_majority(|server| voters.contains(&server)) {
+            finding(Code::StaleVotesCounted)
+                .detail("; with votes of another term, which came while it was a candidate, it would be a majority")
         } else {
-            ("Candidates.2", "")
-        };
-        let (now, count) = (at(moment), own.configuration.members().count());
-        let message = format!(
-            "{leader} leads term {term} at {now}, and was given {votes} of {count} votes in it, its own included{why}"
-        );
-        Err(Broken::new(Kind::Safety, rule, message).since([moment]))
+            finding(Code::TooFewVotes)
+        })
     }
 
-    /// A candidate starts another election, although it had received enough votes.
-    fn campaigns_again(&self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    /// A candidate starts another election although it had received enough votes, or shows that role before its new term.
+    fn campaigns_again(&self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term: next, .. } = *view;
         let Some(LastView { role: before, term, .. }) = diff.before else { return Ok(()) };
-        if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 {
+        let is_its_own = |vote: Option<ServerId>| vote == Some(me) && !self.leaders.contains(&(next, me));
+        if (before, role, next) == (RoleName::Follower, RoleName::Candidate, term) && !is_its_own(view.voted_for) {
+            return Err(Finding::of(Code::CandidateInOldTerm, me, moment).term(term).evidence([moment]));
+        }
+        let has_led = self.leaders.contains(&(term, me));
+        if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 || has_led {
             return Ok(());
         }
         let mut in_time = self.received.get(&(term, me)).cloned().unwrap_or_default();
@@ -108,16 +112,14 @@ impl Quorum {
         let Some(last) = in_time.into_values().max().filter(|_| has_won) else { return Ok(()) };
         if known.has_changes() {
             let (rule, why) = known.other_configuration(me);
-            let message =
-                format!("{me} begins another election at {}, and had a majority in term {term}; {why}", at(moment));
-            return Err(Broken::new(Kind::Liveness, rule, message).since([last, moment]));
+            let finding = Finding::of(Code::MemberNeglected, me, moment).rule(rule).term(next).evidence([last, moment]);
+            let subject = format!("begins another election, and had a majority in term {term}");
+            return Err(finding.subject(subject).detail(format!("; {why}")));
         }
-        let (now, then, servers) = (at(moment), at(last), known.count());
-        let message = format!(
-            "{me} became a candidate in term {next} at {now}, and was given {count} of {servers} votes in term {term}, its own \
-             included, the last at {then}: a candidate with a majority becomes the leader"
-        );
-        Err(Broken::new(Kind::Liveness, "Candidates.2", message).since([last, moment]))
+        let subject = format!("{count} of {} votes in term {term}, its own included", known.count());
+        let finding = Finding::of(Code::MajorityNotUsed, me, moment).term(next).actual(count as u64).subject(subject);
+        let why = format!(", the last at {}: a candidate with a majority becomes the leader", at(last));
+        Err(finding.since(last).detail(why).evidence([last, moment]))
     }
 
     /// A vote arrives. Was it given in another term?
@@ -139,6 +141,8 @@ impl Quorum {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::wire;
     use crate::watch::testing::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
     use raft::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
@@ -179,9 +183,9 @@ mod tests {
         cluster.publish(then);
         cluster.moment = begun + Duration::from_secs(1);
         let diff = cluster.publish(last);
-        let broken = watcher.campaigns_again(&cluster.known, &diff, last, cluster.moment).err()?;
-        assert_eq!(broken.rule, Some("Candidates.2"));
-        Some(broken.message)
+        let finding = watcher.campaigns_again(&cluster.known, &diff, last, cluster.moment).err()?;
+        assert_eq!(finding.code, Code::MajorityNotUsed);
+        Some(finding.message())
     }
 
     fn campaigns(term: Term) -> View {

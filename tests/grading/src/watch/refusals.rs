@@ -19,8 +19,9 @@ use std::time::Duration;
 
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Asked, Known, Open, Said, ViewDiff, Watcher, Wire, at, show_entry};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Known, Open, Said, ViewDiff, Wire, show_entry};
+use crate::check::{Code, Finding};
 use crate::student::student;
 
 /// This number of wrong refusals of AppendEntries in a row is reported.
@@ -66,7 +67,7 @@ impl Streak {
 }
 
 impl Refuses {
-    fn refuses_entries(&mut self, known: &Known, wire: &Wire<'_>, open: &Open) -> Result<(), Broken> {
+    fn refuses_entries(&mut self, known: &Known, wire: &Wire<'_>, open: &Open) -> Result<(), Finding> {
         let (Asked::Append { term, prev, .. }, Some(sent)) = (open.asked, known.asked_at(wire.call)) else {
             return Ok(());
         };
@@ -79,16 +80,13 @@ impl Refuses {
             return Ok(());
         }
         let in_snapshot = if prev.index > 0 && prev == server.log.base { ", the last one in its snapshot" } else { "" };
-        let first = self.appends.first;
-        let (now, since, prev) = (at(wire.at), at(first), show_entry(prev));
-        let message = format!(
-            "{me} refuses an AppendEntries of {leader} at {now}, the {APPENDS_MAX}rd in a row since {since}; the entry before \
-             the new ones is {prev}, and its log has that{in_snapshot}"
-        );
-        Err(Broken::new(Kind::Liveness, "AppendEntries.2", message).since([first, wire.at]))
+        let first = std::mem::take(&mut self.appends).first;
+        let finding =
+            Finding::of(Code::AppendRefused, me, wire.at).peer(leader).term(term).due_entry(prev).since(first);
+        Err(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, wire.at]))
     }
 
-    fn refuses_vote(&mut self, known: &Known, wire: &Wire<'_>, open: &Open) -> Result<(), Broken> {
+    fn refuses_vote(&mut self, known: &Known, wire: &Wire<'_>, open: &Open) -> Result<(), Finding> {
         let Asked::Vote { term, last, .. } = open.asked else { return Ok(()) };
         let (me, candidate, server) = (wire.from, wire.to, known.server(wire.from));
         let is_free = server.last_view.is_some_and(|last_view| last_view.term == term && last_view.voted_for.is_none());
@@ -102,13 +100,14 @@ impl Refuses {
             self.votes.first = wire.at;
             return Ok(());
         }
-        let first = self.votes.first;
-        let (now, then, last, own) = (at(wire.at), at(first), show_entry(last), show_entry(server.log.last()));
-        let message = format!(
-            "{me} refuses {candidate} its vote in term {term} at {now}, and refused one at {then} already; it has voted for \
-             nobody in this term, and the candidate's last entry is {last}, its own {own}"
+        let first = std::mem::take(&mut self.votes).first;
+        let logs = format!(
+            ", and the candidate's last entry is {}, its own {}",
+            show_entry(last),
+            show_entry(server.log.last())
         );
-        Err(Broken::new(Kind::Liveness, "RequestVote.2", message).since([first, wire.at]))
+        let finding = Finding::of(Code::VoteRefused, me, wire.at).peer(candidate).term(term).since(first);
+        Err(finding.detail(logs).evidence([first, wire.at]))
     }
 }
 
@@ -117,14 +116,14 @@ impl Watcher for Refusals {
         self.servers.insert(server, Refuses { heard: moment, ..Refuses::default() });
     }
 
-    fn observe(&mut self, _known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, _known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader || diff.before.is_some_and(|before| before.role == RoleName::Leader) {
             self.servers.entry(view.server).or_default().heard = moment;
         }
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         if !wire.leaves {
             if wire.is_a_leaders() {
                 self.servers.entry(wire.to).or_default().heard = wire.at;
@@ -147,6 +146,7 @@ impl Watcher for Refusals {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, install, no, request_vote, view, vote, yes};
     use raft::{RequestVoteReply, RoleName};
 

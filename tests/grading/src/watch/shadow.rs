@@ -24,8 +24,9 @@ use parking_lot::Mutex;
 use raft::{ServerId, Settings};
 
 use super::persisted::{is_asked_to_store, is_excused, lacks, would_know};
-use super::{Known, Log, OnDisk, Promise, Said, Server, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, Log, OnDisk, Promise, Said, Server, Wire};
+use crate::check::{Code, Finding};
 use crate::student::{Start, student};
 
 /// One in this number of promises of the chosen server is checked.
@@ -83,7 +84,7 @@ impl Watcher for Shadows {
         self.is_thorough = true;
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         if !wire.leaves || known.is_volatile || !labsim::is_simulated() || !self.is_drawn(wire) {
             return Ok(());
         }
@@ -105,14 +106,14 @@ impl Watcher for Shadows {
         for promise in new {
             let can_check = knows.is_shown || matches!(promise, Promise::Term(_));
             if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
-                return Err(would_know(wire, promise, &lacks, "one was started from a copy of its disk, and asked"));
+                return Err(would_know(wire, promise, &lacks, "checked by starting a server from a copy of its disk"));
             }
         }
         Ok(())
     }
 
     /// The data on the disk must be consistent now.
-    fn synced(&mut self, known: &Known, server: ServerId, moment: Duration) -> Result<(), Broken> {
+    fn synced(&mut self, known: &Known, server: ServerId, moment: Duration) -> Result<(), Finding> {
         if known.is_volatile || !labsim::is_simulated() || !self.is_sync_drawn(known.server(server)) {
             return Ok(());
         }
@@ -122,13 +123,9 @@ impl Watcher for Shadows {
         }
         for (index, entry) in live.log.entries() {
             let Some(stored) = knows.disk.at(index).filter(|stored| *stored != entry) else { continue };
-            let (now, base) = (at(moment), knows.disk.base.index);
-            let message = format!(
-                "{server} has synced its disk at {now}: a restart would have an entry of term {} at index {index}, and a \
-                 snapshot up to {base}; the entry there was always another one, of term {}",
-                stored.term, entry.term
-            );
-            return Err(Broken::new(Kind::PromisedBeforePersisted, "Persistent", message).since([moment]));
+            let finding =
+                Finding::of(Code::DiskInconsistent, server, moment).index(index).subject(knows.disk.base.index);
+            return Err(finding.actual(stored.term).expected(entry.term).evidence([moment]));
         }
         Ok(())
     }
@@ -199,7 +196,7 @@ impl Shadows {
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
     }
 
-    fn ask(&mut self, known: &Known, server: ServerId, moment: Duration) -> Result<Arc<Knows>, Broken> {
+    fn ask(&mut self, known: &Known, server: ServerId, moment: Duration) -> Result<Arc<Knows>, Finding> {
         let node = NodeId(server.0);
         let version = disk::version_of(node);
         if let Some((known, knows)) = self.cache.get(&server)
@@ -210,8 +207,7 @@ impl Shadows {
         let image = disk::image_of(node);
         self.cost += 1 + image.files().map(|(_, bytes)| bytes.len() as u64).sum::<u64>() / BYTES_A_START;
         let knows = start(self.servers, known.members.first_count(), server, self.settings, image).map_err(|why| {
-            let message = format!("{server} could not restart from its disk as it is at {}: {why}", at(moment));
-            Broken::new(Kind::PromisedBeforePersisted, "Persistent", message).since([moment])
+            Finding::of(Code::RestartFails, server, moment).detail(format!(": {why}")).evidence([moment])
         })?;
         let knows = Arc::new(knows);
         self.cache.insert(server, (version, Arc::clone(&knows)));
@@ -236,6 +232,7 @@ fn start(
     let first = Arc::clone(&shown);
     let limits = Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) };
     let outcome = simulate(limits.time_limit(PATIENCE), move || {
+        labsim::watch::tolerate(|_| true); // The run itself gives these warnings.
         let nodes: Vec<Node> = (0..servers).map(|server| Node::new(format!("S{server}"))).collect();
         let (network, node) = (Network::new(), nodes[me.0 as usize]);
         let disk = node.disk();

@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use raft::{Index, ServerId, View};
 
-use super::{Known, ViewDiff, Watcher, at, threads};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Known, ViewDiff, threads};
+use crate::check::{Code, Finding};
 
 /// How long a service may be kept waiting. Handing over takes microseconds, and waits only for the
 /// state's lock, and so perhaps for a disk.
@@ -42,17 +43,17 @@ impl Watcher for Applying {
         self.servers.remove(&server);
     }
 
-    fn repeats(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn repeats(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.last_applied < view.commit_index { self.judge(known, view, moment) } else { Ok(()) }
     }
 
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         self.judge(known, view, moment)
     }
 }
 
 impl Applying {
-    fn judge(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn judge(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, commit_index, last_applied, .. } = *view;
         let handed = self.servers.entry(me).or_default();
         if last_applied > handed.last {
@@ -70,19 +71,19 @@ impl Applying {
         if moment < since + PATIENCE + 10 * known.slack() + AN_ENTRY * handed.entries {
             return Ok(());
         }
-        let (now, then, waiting) = (at(moment), at(since), threads::listed(me));
-        let message = format!(
-            "{me} has known since {then} that index {commit_index} is committed, and by {now} its service was given nothing \
-             after index {last_applied}: the thread that applies entries has ended, was not notified, or waits for another \
-             condition{waiting}"
-        );
-        Err(Broken::new(Kind::Stuck, "Stuck", message).since([since, moment]).by_omission())
+        handed.waits = None;
+        let finding =
+            Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(commit_index);
+        let finding = finding.since(since).place(known.server(me).sections.commit).evidence([since, moment]);
+        Err(Finding { notes: threads::notes(me), ..finding }.by_omission())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::{S1, ViewExt, view};
 
     fn known() -> Known {
@@ -96,7 +97,7 @@ mod tests {
         let mut applying = Applying::default();
         steps.iter().try_for_each(|(millis, commit, applied)| {
             let view = view(S1, 1, &[1; 9]).commits(*commit).applied(*applied);
-            applying.judge(&known(), &view, Duration::from_millis(*millis))
+            applying.judge(&known(), &view, Duration::from_millis(*millis)).map_err(Broken::from)
         })
     }
 

@@ -21,8 +21,9 @@ use std::time::Duration;
 
 use raft::{RoleName, ServerId, Term, View};
 
-use super::{Asked, Known, LastView, Said, ViewDiff, Watcher, Wire, at};
-use crate::check::{Broken, Kind};
+use super::watcher::Watcher;
+use super::{Asked, Known, LastView, Said, ViewDiff, Wire};
+use crate::check::{Code, Finding};
 use crate::student::student;
 
 /// How long a message may wait in its sender's threads, if no thread is late.
@@ -42,6 +43,8 @@ struct ServerTerms {
     leader: Option<Duration>,
     /// The terms that candidates have sent it lately, and that it may still ignore.
     candidates: Vec<(Term, Duration)>,
+    /// The last reply that has brought it a higher term than all messages before: the term, the sender, and the RPC.
+    reply: Option<(Term, ServerId, &'static str)>,
 }
 
 /// The highest term of some kind, and since when; and the highest before that.
@@ -101,14 +104,14 @@ impl Watcher for Terms {
     }
 
     /// A new leader may not have sent anything yet.
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
             self.servers.entry(view.server).or_default().has_leader(moment, late(known));
         }
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         let (term, moment, late) = (wire.term(), wire.at, late(known));
         let me = if wire.leaves { wire.from } else { wire.to };
         let shows = known.server(me).last_view;
@@ -130,36 +133,78 @@ impl Watcher for Terms {
                 Said::RequestVote(_) if has_a_leader => {}
                 Said::RequestVote(_) => terms.candidates.push((term, moment)),
                 Said::Vote(_) if shows.is_some_and(|last_view| !has_asked(last_view)) => {}
-                _ => terms.received.note(term, moment, late),
+                _ => {
+                    if term > terms.received.highest.0 && Asked::read(&wire.said).is_none() {
+                        terms.reply = Some((term, wire.from, request_of(wire)));
+                    }
+                    terms.received.note(term, moment, late);
+                }
             }
             return Ok(());
         }
-        if Asked::read(&wire.said).is_some() && shows.is_some_and(|last_view| last_view.term > term) {
+        let own = shows.map(|last_view| last_view.term);
+        let is_reply = Asked::read(&wire.said).is_none();
+        if !is_reply && own.is_some_and(|own| own > term) {
             return Ok(()); // It was made when that was its term.
-        }
-        let breach = |rule, did, (higher, since)| {
-            let (now, since) = (at(moment), at(since));
-            let message = format!("{me} sends a message in term {term} at {now}, and {did} term {higher} at {since}");
-            Err(Broken::new(Kind::Safety, rule, message))
-        };
-        if let Some(asked) = asked.filter(|asked| wire.answers_a_leader() && *asked > term) {
-            return breach("AllServers.2", "answers a request of", (asked, moment));
         }
         let (sent, received) = (terms.sent.settled(moment, late), terms.received.settled(moment, late));
         terms.sent.note(term, moment, late);
+        let finding = |code, (higher, since)| {
+            Finding::of(code, me, moment)
+                .peer(wire.to)
+                .term(own.unwrap_or(term))
+                .actual(term)
+                .expected(higher)
+                .since(since)
+        };
+        let accepts = matches!(wire.said, Said::Vote(reply) if reply.granted)
+            || matches!(wire.said, Said::Appended(reply) if reply.success);
+        if let Some(asked) = asked.filter(|_| is_reply) {
+            // Of a server that publishes views, `claims.rs` knows that more exactly.
+            if accepts && asked < sent.0 && own.is_none() {
+                return Err(finding(Code::AcceptsInPastTerm, sent).actual(asked));
+            }
+            let must_adopt = asked > term && (accepts || wire.answers_a_leader());
+            if must_adopt && own.is_some_and(|own| own < asked) {
+                let code = if accepts { Code::AppendAcceptedInLowerTerm } else { Code::HigherTermNotAdopted };
+                return Err(finding(code, (asked, moment)).evidence([moment]));
+            }
+            let before = known.open(me, wire.call).map_or(0, |open| open.term_before);
+            if must_adopt || term < before || term < sent.0.max(received.0) && own.is_some_and(|own| own > term) {
+                let finding = finding(Code::ReplyTermStale, (own.unwrap_or(asked), moment));
+                return Err(finding.subject(request_of(wire)).evidence([moment]));
+            }
+        }
         if term < sent.0 {
-            return breach("Monotone", "sent one in", sent);
+            return Err(finding(Code::MessageOfPastTerm, sent));
         }
         if term < received.0 {
-            return breach("AllServers.2", "received one in", received);
+            let finding = finding(Code::HigherTermNotAdopted, received);
+            // The thread that sends now is not the one that has ignored the reply.
+            let Some((_, peer, request)) = terms.reply.filter(|(brought, ..)| *brought == received.0) else {
+                return Err(finding);
+            };
+            let finding =
+                finding.peer(peer).detail(format!(", in the reply of {peer} to {request}")).evidence([received.1]);
+            return Err(finding.place(known.server(me).sections.higher_reply).by_omission());
         }
         Ok(())
+    }
+}
+
+/// The request that a message is, or replies to.
+fn request_of(wire: &Wire<'_>) -> &'static str {
+    match wire.said {
+        Said::RequestVote(_) | Said::Vote(_) => "a RequestVote",
+        Said::AppendEntries(_) | Said::Appended(_) => "an AppendEntries",
+        Said::InstallSnapshot(_) | Said::Installed(_) => "an InstallSnapshot",
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::Watcher;
     use crate::watch::testing::view_of;
     use crate::watch::testing::wire;
     use crate::watch::testing::{Cluster, S0, S1, append, id, request_vote, see, view, vote};

@@ -10,11 +10,16 @@ use raft::{
 };
 
 use super::{Known, Said, ViewDiff, Watcher, Wire};
-use crate::check::Broken;
+use crate::check::{Broken, Finding, Rule};
 
 pub(super) const S0: ServerId = ServerId(0);
 pub(super) const S1: ServerId = ServerId(1);
 pub(super) const S2: ServerId = ServerId(2);
+
+/// The id of the rule that a finding names.
+pub(super) fn rule_id(finding: Finding) -> Option<&'static str> {
+    finding.rule.map(Rule::id)
+}
 
 /// An entry's term and index.
 pub(super) fn id(term: Term, index: Index) -> EntryId {

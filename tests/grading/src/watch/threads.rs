@@ -3,6 +3,7 @@
 //! Boundary: names of threads. The callers explain why one should have been woken.
 
 use labsim::node::NodeId;
+use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
 use raft::ServerId;
 
 /// The thread that hands committed entries to the service.
@@ -12,16 +13,28 @@ pub const SERVICE: &str = "service";
 /// that still waits belongs to a request that came late.
 const NOT_RAFTS: [&str; 4] = [SERVICE, "RequestVote", "AppendEntries", "InstallSnapshot"];
 
-/// A line for each thread of that server's Raft that waits for anything except the time.
-pub fn waiting(server: ServerId) -> Vec<String> {
-    let is_its_own = |thread: &String| !NOT_RAFTS.iter().any(|name| thread.starts_with(&format!("`{name}` of ")));
-    labsim::watch::waiting_threads(NodeId(server.0)).into_iter().filter(is_its_own).collect()
+/// The threads of a server's Raft that wait for anything except the time.
+pub(crate) fn of_raft(server: ServerId) -> impl Iterator<Item = WaitingThread> {
+    waiting_thread_infos(NodeId(server.0)).into_iter().filter(|thread| !NOT_RAFTS.contains(&&*thread.name))
 }
 
-/// Those threads, as lines to put below a message; without those that wait for a lock, which will
-/// be released.
+/// A line for each thread of a server's Raft that waits for anything except the time.
+pub fn waiting(server: ServerId) -> Vec<String> {
+    of_raft(server).map(|thread| thread.to_string()).collect()
+}
+
+/// The waiting threads of a server's Raft as notes of a finding; without those that wait for a lock, which will be
+/// released.
+pub(crate) fn notes(server: ServerId) -> Vec<String> {
+    let mut lines = of_raft(server)
+        .filter(|thread| thread.reason != WaitReason::Lock)
+        .map(|thread| format!("  {thread}"))
+        .peekable();
+    let heading = lines.peek().map(|_| "its threads that wait:".to_owned());
+    heading.into_iter().chain(lines).collect()
+}
+
+/// The waiting threads of a server's Raft as text to put below a message.
 pub fn listed(server: ServerId) -> String {
-    let mut waiting = waiting(server);
-    waiting.retain(|thread| !thread.contains(" for a lock that "));
-    if waiting.is_empty() { String::new() } else { format!("\nits threads that wait:\n  {}", waiting.join("\n  ")) }
+    notes(server).iter().flat_map(|line| ["\n", line]).collect()
 }

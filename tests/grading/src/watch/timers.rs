@@ -11,13 +11,16 @@
 //! Boundary: servers that publish their role. Judges by time, so only in simulations.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use labsim::time::Instant;
 use raft::{RoleName, ServerId, View};
 
-use super::{Known, LastView, Said, ViewDiff, Watcher, Wire, at, threads};
-use crate::check::{Broken, Kind};
+use super::sections::Sections;
+use super::watcher::Watcher;
+use super::{Known, LastView, Said, ViewDiff, Wire, at, millis, threads};
+use crate::check::{Code, Finding};
 use crate::student::student;
 
 /// A timer may fire this much too late: a thread waits for its turn, or for a lock.
@@ -42,29 +45,33 @@ fn limit(known: &Known) -> Duration {
     student().election_timeout().end + LATE + 3 * known.slack()
 }
 
-fn is_off(known: &Known, me: ServerId, last_view: LastView, since: Duration, why: &str, now: Duration) -> Broken {
-    if known.has_changes() && known.server(me).timer != Some(None) {
+fn overdue(known: &Known, me: ServerId, last_view: LastView, since: Duration, why: &str, now: Duration) -> Finding {
+    let server = known.server(me);
+    let finding = |code| Finding::of(code, me, now).term(last_view.term).since(since).evidence([since]).by_omission();
+    if known.has_changes() && server.timer != Some(None) {
         let (rule, own) = known.other_configuration(me);
-        let message = format!("{me} is a voter, and has begun no election since {why} at {}; {own}", at(since));
-        return Broken::new(Kind::Liveness, rule, message).since([since]).by_omission();
+        let finding = finding(Code::MemberNeglected).rule(rule).subject("is a voter, and has begun no election");
+        return finding.detail(format!(" since {why} at {}; {own}", at(since)));
     }
-    let (role, rule, must) = match last_view.role {
-        RoleName::Candidate => ("a candidate", "Candidates.4", "started another election"),
-        _ => ("a follower", "Followers.2", "become a candidate"),
-    };
-    let timer = match known.server(me).timer.flatten().and_then(Instant::since_start) {
-        Some(due) => format!("it shows an election deadline at {}: does a thread wait for that?", at(due)),
-        None => "it shows no election deadline: is its election timer off?".to_owned(),
-    };
-    let (term, now, then, threads) = (last_view.term, at(now), at(since), threads::listed(me));
-    let timeout = student().election_timeout();
-    let message = format!(
-        "{me} is {role} in term {term}; {why} at {then}, and has had no reason to wait since then; at {now} it has not \
-         {must}, and raft::ELECTION_TIMEOUT is {} to {} ms; {timer}{threads}",
-        timeout.start.as_millis(),
-        timeout.end.as_millis()
-    );
-    Broken::new(Kind::Liveness, rule, message).since([since]).by_omission()
+    let code = if last_view.role == RoleName::Candidate { Code::NoNewElection } else { Code::NoElection };
+    let Range { start, end } = student().election_timeout();
+    let range = format!(", and raft::ELECTION_TIMEOUT is {} to {} ms", start.as_millis(), end.as_millis());
+    let finding = finding(code).subject(why).actual(millis(now - since)).expected(millis(end)).detail(range);
+    let Sections { role, timer, timer_set_at, .. } = server.sections;
+    let with_threads = |finding| Finding { notes: threads::notes(me), ..finding };
+    match server.timer.map(|due| due.and_then(Instant::since_start)) {
+        None => with_threads(finding.place(role)),
+        Some(None) => finding.place(role).detail("; its election timer is off"),
+        Some(Some(_)) if timer_set_at > since + LATE / 10 + known.slack() => {
+            let again = format!("; it set its timer again at {}, which is no reason to wait", at(timer_set_at));
+            finding.place(timer).detail(again).evidence([since, timer_set_at])
+        }
+        Some(Some(due)) if due > now => finding.place(timer).detail(format!("; it has set its timer to {}", at(due))),
+        Some(Some(due)) => {
+            let passed = format!("; its timer was to ring at {}, and no thread has acted on that", at(due));
+            with_threads(finding.place(timer).detail(passed))
+        }
+    }
 }
 
 impl Watcher for Timers {
@@ -72,7 +79,12 @@ impl Watcher for Timers {
         self.waits(known, server, moment, "it started");
     }
 
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Broken> {
+    /// A server that asks for pre-votes becomes a candidate only when it has them.
+    fn other_call(&mut self, known: &Known, server: ServerId, moment: Duration) {
+        self.waits(known, server, moment, "it took part in a call of its own kind");
+    }
+
+    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
         if moment < self.due {
             return Ok(()); // Nearly always.
         }
@@ -87,14 +99,17 @@ impl Watcher for Timers {
             // It is handling a request of a leader, or of a candidate that may get its vote.
             let is_asked = server.open.iter().any(|open| open.since > *since && open.asked.term() >= last_view.term);
             if !is_asked && moment >= *since + limit {
-                return Err(is_off(known, *me, last_view, *since, why, moment));
+                let (me, finding) = (*me, overdue(known, *me, last_view, *since, why, moment));
+                self.waits.remove(&me);
+                self.due = moment;
+                return Err(finding);
             }
             self.due = self.due.min((*since + limit).max(moment + LATE));
         }
         Ok(())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         let before = diff.before.map(|before| (before.role, before.term));
         let why = match role {
@@ -115,8 +130,8 @@ impl Watcher for Timers {
         self.check_due(known, moment)
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Broken> {
-        let is_of_its_term = || known.asked(wire.call).is_some_and(|asked| asked.term() == wire.term());
+    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
+        let is_of_its_term = || known.asked(wire.call).is_some_and(|asked| asked.term() >= wire.term());
         let why = match wire.said {
             Said::RequestVote(_) => Some("it asked for votes"),
             Said::Vote(reply) if reply.granted => Some("it gave a vote"),
@@ -133,6 +148,8 @@ impl Watcher for Timers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Broken;
+    use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view, vote};
     use raft::RequestVoteReply;
 

@@ -14,16 +14,19 @@ use raft::{EntryId, ServerId, Settings, View};
 
 use super::{
     Applying, Campaigns, Committed, ElectionSafety, Heeded, Known, LogMatching, OneVotePerTerm, Persisted, Prompt,
-    Quorum, Shadows, Terms, ViewDiff, Wire, claims, electable, figure4, heartbeats, leader_completeness, log_rules,
-    match_true, membership, monotone, refusals, timers,
+    Quorum, Shadows, Terms, ViewDiff, Wire, batches, claims, electable, figure4, heartbeats, leader_completeness,
+    log_rules, match_true, membership, monotone, refusals, timers,
 };
-use crate::check::Broken;
+use crate::check::Finding;
 
-/// Judges a run by its events. Each method may end the run with a broken promise.
+/// Judges a run by its events. Each method may return a finding.
+///
+/// The run goes on after a warning. So a watcher brings its tables up to date before it returns one, and returns a
+/// finding of another class first if the event has both.
 ///
 /// `known` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
-pub trait Watcher: Debug + Send {
+pub(crate) trait Watcher: Debug + Send {
     /// From now on, every promise is compared with the state that a restart would find on disk.
     fn thorough(&mut self) {}
 
@@ -35,38 +38,41 @@ pub trait Watcher: Debug + Send {
 
     /// A server publishes its first view after a start. `known` does not have that view yet, but
     /// the log from before the restart.
-    fn begins(&mut self, _known: &Known, _view: &View, _moment: Duration) -> Result<(), Broken> {
+    fn begins(&mut self, _known: &Known, _view: &View, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// Time has passed: what was due before `moment` must have happened.
-    fn check_due(&mut self, _known: &Known, _moment: Duration) -> Result<(), Broken> {
+    fn check_due(&mut self, _known: &Known, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A server publishes the same view as before, as most critical sections do. Only its election
     /// deadline may have changed.
-    fn repeats(&mut self, known: &Known, _view: &View, moment: Duration) -> Result<(), Broken> {
+    fn repeats(&mut self, known: &Known, _view: &View, moment: Duration) -> Result<(), Finding> {
         self.check_due(known, moment)
     }
 
     /// A server publishes a view that differs from its last one.
-    fn observe(&mut self, _known: &Known, _diff: &ViewDiff, _view: &View, _moment: Duration) -> Result<(), Broken> {
+    fn observe(&mut self, _known: &Known, _diff: &ViewDiff, _view: &View, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A message leaves or arrives.
-    fn hear(&mut self, _known: &Known, _wire: &Wire<'_>) -> Result<(), Broken> {
+    fn hear(&mut self, _known: &Known, _wire: &Wire<'_>) -> Result<(), Finding> {
         Ok(())
     }
 
+    /// A server makes a call that is not in the paper, or receives such a request or its reply.
+    fn other_call(&mut self, _known: &Known, _server: ServerId, _moment: Duration) {}
+
     /// A server's disk was synced.
-    fn synced(&mut self, _known: &Known, _server: ServerId, _moment: Duration) -> Result<(), Broken> {
+    fn synced(&mut self, _known: &Known, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A server gives its service a command, of that term according to the server.
-    fn applies(&mut self, _known: &Known, _server: ServerId, _id: EntryId, _moment: Duration) -> Result<(), Broken> {
+    fn applies(&mut self, _known: &Known, _server: ServerId, _id: EntryId, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 }
@@ -103,5 +109,6 @@ pub(super) fn all(known: &Known, settings: Settings) -> Vec<Box<dyn Watcher>> {
         all.push(Box::new(timers::Timers::default()));
         all.push(Box::new(Applying::default()));
     }
+    all.push(Box::new(batches::BatchLimit(settings.batch_entries)));
     all
 }
