@@ -29,6 +29,10 @@ impl Student for Own {
         raft::ELECTION_TIMEOUT
     }
 
+    fn heartbeat_interval(&self) -> Duration {
+        raft::HEARTBEAT_INTERVAL
+    }
+
     fn raft(&self, start: Start, is_buffered: bool) -> (Unstarted, Applied) {
         let (apply_tx, apply_rx) = if is_buffered { channel::unbounded() } else { channel::bounded(0) };
         let Start { ends, me, disk, settings } = start;

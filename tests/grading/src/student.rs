@@ -31,6 +31,9 @@ pub trait Student: Sync {
     /// `ELECTION_TIMEOUT`.
     fn election_timeout(&self) -> Range<Duration>;
 
+    /// `HEARTBEAT_INTERVAL`.
+    fn heartbeat_interval(&self) -> Duration;
+
     /// A server of Raft, and the commands for its service. The channel between them has a buffer, or none.
     fn raft(&self, start: Start, is_buffered: bool) -> (Unstarted, Applied);
 

@@ -27,7 +27,7 @@ use super::plan::Client;
 use super::scenario::Down;
 use super::triggers::{Armed, Deed, Trigger};
 use crate::check::{Code, Finding};
-use crate::harness::{Lab, Service, command, listed};
+use crate::harness::{Lab, Service, command, for_declared_timeouts, listed};
 
 /// How long the first leader may take, and the first of each episode, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
@@ -169,7 +169,7 @@ impl<'a> Director<'a> {
 
     /// As [`leader_after`](Self::leader_after), but not that server.
     pub(super) fn leader_but(&mut self, but: Option<usize>, after: Term, limit_ms: u64) -> Option<Leader> {
-        self.wait(limit_ms, |director| {
+        self.wait(for_declared_timeouts(limit_ms), |director| {
             let leader = {
                 let state = director.injector.state.lock();
                 state.leader.filter(|leader| !state.apart[leader.server])

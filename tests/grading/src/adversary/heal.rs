@@ -3,12 +3,12 @@
 //! A bare majority comes first, by itself. It reveals bugs that the full cluster hides: a quorum
 //! that is counted wrongly, a follower that never catches up. Then come all servers. The limits
 //! count from the moment when all faults were repaired, never from a fault, and are six and four of
-//! the longest election timeouts. Nothing before that was judged by time.
+//! the longest election timeouts that the program declares. They grow while followers catch up in full batches.
 //!
 //! If only elections are tested, a bare majority must also keep its leader while calls to all other
 //! servers hang: a leader that calls its peers one after another loses its role.
 //!
-//! Finally all servers are killed, and must leave no thread that waits for ever.
+//! Finally all servers are killed, and should leave no thread that waits for ever.
 //!
 //! Boundary: judges liveness. The watchers judge safety throughout the run.
 
@@ -19,9 +19,9 @@ use raft::{Bytes, Index, Term};
 
 use super::director::Director;
 use super::recipes::Allowed;
-use crate::harness::{Lab, listed};
+use crate::harness::{BatchAllowance, Lab, for_declared_timeouts, listed};
 
-/// The time in which a bare majority must elect and commit, in milliseconds.
+/// The time in which a bare majority must elect and commit, in milliseconds, with the usual election timeouts.
 const CORE_LIMIT_MS: u64 = 3000;
 /// The time that all servers have after that.
 const ALL_LIMIT_MS: u64 = 2000;
@@ -78,19 +78,29 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
     let lab = director.lab;
     let all: Vec<usize> = (0..lab.count()).collect();
     let begun = labsim::elapsed();
+    let (limit, batches) = (limit(CORE_LIMIT_MS), BatchAllowance::begin(lab));
     let applied = |director: &Director<'_>| all.iter().map(|server| director.lab.applied(*server)).collect::<Vec<_>>();
-    let caught_up = director.wait(CORE_LIMIT_MS, |director| {
+    let has_caught_up = |director: &Director<'_>| {
         let statuses = statuses_of(director, &all);
+        // A service that is not given its snapshot after a restart is warned of that, and not of being behind.
+        if labsim::elapsed() > begun + limit / 2 {
+            lab.restore_snapshots();
+        }
         let [(leader, _)] = leaders(&statuses)[..] else { return None };
         let applied = applied(director);
         (one_leads(&statuses) && applied.iter().all(|index| *index >= applied[leader])).then_some(())
-    });
+    };
+    let left = || (begun + limit + batches.gained(lab)).saturating_sub(labsim::elapsed());
+    let mut caught_up = None;
+    while caught_up.is_none() && !left().is_zero() {
+        caught_up = director.wait(left().as_micros().div_ceil(1000).max(1) as u64, has_caught_up);
+    }
     if caught_up.is_none() {
         let message = format!(
             "all faults were repaired at {:.3}s, and {} s later the services have applied up to {:?}: a follower must get \
              the entries that it lacks even if there is no new command",
             begun.as_secs_f64(),
-            seconds(CORE_LIMIT_MS),
+            seconds(labsim::elapsed() - begun),
             applied(director)
         );
         lab.fail_waiting("NoProgress", begun, &all, &message)
@@ -112,11 +122,11 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
     let lab = director.lab;
     let begun = labsim::elapsed();
     let (mut since, mut before, mut changes) = (begun, Vec::new(), 0);
-    while labsim::elapsed() < begun + Duration::from_millis(CORE_LIMIT_MS) {
+    while labsim::elapsed() < begun + limit(CORE_LIMIT_MS) {
         let statuses = statuses_of(director, group);
         if statuses != before {
             (since, before, changes) = (labsim::elapsed(), statuses, changes + 1);
-        } else if labsim::elapsed() >= since + Duration::from_millis(STAY_MS) && one_leads(&statuses) {
+        } else if labsim::elapsed() >= since + limit(STAY_MS) && one_leads(&statuses) {
             return;
         }
         director.sleep(5);
@@ -126,8 +136,8 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
          roles changed {changes} times",
         names(group),
         begun.as_secs_f64(),
-        seconds(CORE_LIMIT_MS),
-        seconds(STAY_MS)
+        seconds(limit(CORE_LIMIT_MS)),
+        seconds(limit(STAY_MS))
     );
     lab.fail_waiting("NoLeader", begun, group, &message)
 }
@@ -156,8 +166,13 @@ fn names(group: &[usize]) -> String {
     group.iter().map(|server| format!("S{server}")).collect::<Vec<_>>().join(", ")
 }
 
-fn seconds(ms: u64) -> f64 {
-    ms as f64 / 1000.0
+fn limit(usual_ms: u64) -> Duration {
+    Duration::from_millis(for_declared_timeouts(usual_ms))
+}
+
+/// To a tenth.
+fn seconds(duration: Duration) -> f64 {
+    (duration.as_millis() / 100) as f64 / 10.0
 }
 
 /// A command that was offered: its index, when, and the server.
@@ -175,7 +190,8 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
     let mut offers: Vec<Offer> = Vec::new();
     let mut led = BTreeSet::new();
     let begun = labsim::elapsed();
-    while labsim::elapsed() < begun + Duration::from_millis(limit_ms) {
+    let batches = BatchAllowance::begin(lab);
+    while labsim::elapsed() < begun + limit(limit_ms) + batches.gained(lab) {
         let statuses = statuses_of(director, group);
         let leaders = leaders(&statuses);
         led.extend(leaders.iter().copied());
@@ -209,14 +225,15 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
 
     let rule = if led.is_empty() || !allowed.commands { "NoLeader" } else { "NoProgress" };
     let leaders = if led.len() == 1 { "1 leader".to_owned() } else { format!("{} leaders", led.len()) };
+    let missing = match offers.len() {
+        0 => "they have no leader in whose term they all are".to_owned(),
+        count => format!("none of {count} commands is committed on all of them"),
+    };
     let message = format!(
-        "the servers of {name} ({}) have reached each other since {:.3}s; {} s later, after {}, none of {} commands is \
-         committed on all of them",
+        "the servers of {name} ({}) have reached each other since {:.3}s; {} s later, after {leaders}, {missing}",
         names(group),
         begun.as_secs_f64(),
-        seconds(limit_ms),
-        leaders,
-        offers.len()
+        seconds(labsim::elapsed() - begun),
     );
     lab.fail_waiting(rule, begun, group, &message)
 }

@@ -13,6 +13,9 @@ use crate::harness::{Lab, Service};
 /// The index of the stream of an episode's client, among its triggers.
 const CLIENT_STREAM: u64 = 1 << 32;
 
+/// No scenario begins after this time: with long election timeouts, the heal test needs the rest of a run's time.
+const LAST_SCENARIO: std::time::Duration = std::time::Duration::from_secs(55);
+
 /// The round by which the faults of the heal test are named, above the number of any scenario.
 const HEAL_ROUND: u64 = 0xfe;
 
@@ -35,6 +38,9 @@ pub fn run(lab: &Lab, recipe: &Recipe) {
         if !lab.plays(episode.number, || format!("the test plays scenario {}, {}", episode.number, episode.kind.name()))
         {
             continue;
+        }
+        if labsim::elapsed() > LAST_SCENARIO {
+            break;
         }
         lab.note_fault(format!("{:.3}s {episode}", labsim::elapsed().as_secs_f64()));
         // None if the scenario ended too soon.

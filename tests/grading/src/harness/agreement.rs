@@ -5,7 +5,7 @@
 use labsim::time::{Duration, Instant};
 use raft::{Bytes, Index, ServerId, Term};
 
-use super::Lab;
+use super::{BatchAllowance, Lab};
 use crate::check::{Code, Finding};
 use crate::events;
 use crate::watch::show;
@@ -80,7 +80,7 @@ impl Lab {
     /// servers have applied it. Returns its index.
     ///
     /// Fails after 10 seconds, or without retry if the command was not applied 2 seconds after it
-    /// was accepted.
+    /// was accepted. Both times grow while followers catch up in full batches.
     pub fn one(&self, command: impl Into<Bytes>, expected: usize, retry: Retry) -> Index {
         self.one_within(ONE_BUDGET, command, expected, retry)
     }
@@ -90,7 +90,8 @@ impl Lab {
         let command = command.into();
         let (begun, since) = (Instant::now(), labsim::elapsed());
         let (mut first, mut promised) = (0, 0);
-        while begun.elapsed() < budget {
+        let batches = BatchAllowance::begin(self);
+        while begun.elapsed() < budget + batches.gained(self) {
             // Every server is asked in turn: the last one may lead by now.
             let mut taken = None;
             for _ in 0..self.count() {
@@ -107,7 +108,7 @@ impl Lab {
                 continue;
             };
             promised = index;
-            if self.is_applied_soon(index, &command, expected) {
+            if self.is_applied_soon(index, &command, expected, retry) {
                 events::checks(|| format!("{expected} servers have applied index {index}"));
                 return index;
             }
@@ -125,9 +126,10 @@ impl Lab {
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
 
-    fn is_applied_soon(&self, index: Index, command: &Bytes, expected: usize) -> bool {
-        let taken = Instant::now();
-        while taken.elapsed() < COMMIT_BUDGET {
+    fn is_applied_soon(&self, index: Index, command: &Bytes, expected: usize, retry: Retry) -> bool {
+        let (taken, batches) = (Instant::now(), BatchAllowance::begin(self));
+        let gained = || if retry == Retry::No { batches.gained(self) } else { Duration::ZERO };
+        while taken.elapsed() < COMMIT_BUDGET + gained() {
             let is_done = match self.shared.applies.lock().at(index) {
                 (count, Some(applied)) => count >= expected && applied == command,
                 (_, None) => false,

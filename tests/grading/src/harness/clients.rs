@@ -96,9 +96,10 @@ impl Lab {
         }
         let ends = (0..self.count()).map(|server| self.network().end(node, self.node(server))).collect();
         let (lab, draws) = (self.clone(), self.stream());
-        let mut client = Client { lab, number, clerk: student().clerk(ends), draws };
         let (done_tx, done_rx) = channel::bounded(1);
         node.spawn("client", move || {
+            // On this node, so that the threads of the clerk belong to it.
+            let mut client = Client { lab, number, clerk: student().clerk(ends), draws };
             let _ = done_tx.send(body(&mut client)); // The test may not wait for it.
         });
         Working { number, done: done_rx }

@@ -35,6 +35,7 @@ use self::observer::Observer;
 
 mod agreement;
 mod clients;
+mod deadlines;
 mod decisions;
 mod leaders;
 mod members;
@@ -48,6 +49,7 @@ mod ways;
 
 pub use self::agreement::Retry;
 pub use self::clients::{Client, Working};
+pub(crate) use self::deadlines::{BatchAllowance, for_declared_timeouts};
 pub(crate) use self::decisions::{Timetable, listed};
 pub use self::observer::{Events, Happening, Reports, WeakLab};
 pub use self::setup::{Service, Setup, Watching};

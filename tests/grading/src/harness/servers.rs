@@ -143,9 +143,15 @@ impl Lab {
         }
     }
 
+    /// Lets each service read its snapshot by itself whose server has restarted, and counts it as applied without having
+    /// sent it.
+    pub(crate) fn restore_snapshots(&self) {
+        (0..self.count()).for_each(|server| self.restore_snapshot(server_id(server), None));
+    }
+
     /// Lets a service read its snapshot by itself, with a warning, if its server has restarted and goes on behind that
     /// snapshot without sending it. `before` is the index before a command that the service receives now.
-    pub(super) fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
+    fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
         if self.snapshot_every().is_none() || self.shared.applies.lock().last(me) > 0 {
             return; // Nearly always.
         }

@@ -86,6 +86,8 @@ mod stuck;
 mod terms;
 #[cfg(test)]
 mod testing;
+#[cfg(test)]
+mod tests;
 pub mod threads;
 mod timers;
 mod watcher;

@@ -9,7 +9,7 @@ use raft::{
     PeerProgress, RequestVoteArgs, RequestVoteReply, RoleName, ServerId, Shown, Term, View,
 };
 
-use super::{Known, Said, ViewDiff, Watcher, Wire};
+use super::{Known, Said, Server, ViewDiff, Watcher, Wire};
 use crate::check::{Broken, Finding, Rule};
 
 pub(super) const S0: ServerId = ServerId(0);
@@ -99,6 +99,16 @@ impl ViewExt for View {
     }
 }
 
+/// A view with the whole log as `server` publishes it: without the entries that are known already.
+pub(super) fn with_changes_only(server: &Server, view: &View) -> View {
+    let is_new =
+        |(index, entry): &(Index, &Shown)| server.last_view.is_none() || server.log.at(*index) != Some(**entry);
+    let first = view.base.index + 1;
+    let new = (first..).zip(&view.changed).find(is_new).map_or(view.last.index + 1, |(index, _)| index);
+    let changed = view.changed[usize::try_from(new - first).unwrap()..].to_vec();
+    View { changed_from: new, changed, ..view.clone() }
+}
+
 /// A cluster whose servers do what a test prescribes: what is known of them, and the time.
 pub(super) struct Cluster {
     pub(super) known: Known,
@@ -120,13 +130,7 @@ impl Cluster {
     /// entries that are already known are removed from it.
     pub(super) fn publish(&mut self, view: &View) -> ViewDiff {
         self.moment += Duration::from_millis(1);
-        let server = self.known.server(view.server);
-        let is_new =
-            |(index, entry): &(Index, &Shown)| server.last_view.is_none() || server.log.at(*index) != Some(**entry);
-        let first = view.base.index + 1;
-        let new = (first..).zip(&view.changed).find(is_new).map_or(view.last.index + 1, |(index, _)| index);
-        let changed = view.changed[usize::try_from(new - first).unwrap()..].to_vec();
-        self.known.take(self.moment, &View { changed_from: new, changed, ..view.clone() })
+        self.known.take(self.moment, &with_changes_only(self.known.server(view.server), view))
     }
 
     /// A server writes something to its disk, and syncs it.

@@ -189,7 +189,11 @@ mod tests {
         let broken = judged(&[leads, follows], None, end + 1).expect("its timer is off");
         assert_eq!(broken.rule, Some("Followers.2"));
         assert!(broken.message.contains("; it stopped leading at "), "{}", broken.message);
-        assert!(broken.message.ends_with("it shows no election deadline: is its election timer off?"));
+        assert!(
+            broken.message.ends_with(" ms"),
+            "nothing is known of a timer that was never shown: {}",
+            broken.message
+        );
         assert_eq!(rule(&[campaigns(2)], end - 1), None);
         assert_eq!(rule(&[campaigns(2)], end + 1), Some("Candidates.4"));
         assert_eq!(rule(&[campaigns(2), campaigns(3)], end - 1), None);

@@ -1,0 +1,290 @@
+//! All watchers together: which findings are warnings, and that the watchers stay right after one.
+//!
+//! Boundary: tests. Each plays the views and messages of a few servers.
+
+use labsim::{Config, simulate};
+use raft::{RequestVoteReply, RoleName};
+
+use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
+use super::*;
+use crate::check::Class;
+
+/// Three servers whose steps a test prescribes, in a world in which no time passes but by [`Play::pass`].
+struct Play {
+    watchers: Watchers,
+    log: FindingLog,
+    calls: u64,
+}
+
+/// Plays `steps`, and returns the codes of the warnings, and of the finding that has ended the run.
+fn play(steps: impl FnOnce(&mut Play) -> Result<(), Finding> + Send + 'static) -> (Vec<Code>, Option<Code>) {
+    let (warnings, end) = findings(Strictness::Lenient, steps);
+    (warnings.iter().map(|warning| warning.code).collect(), end.map(|end| end.code))
+}
+
+fn findings(
+    strictness: Strictness,
+    steps: impl FnOnce(&mut Play) -> Result<(), Finding> + Send + 'static,
+) -> (Vec<Finding>, Option<Finding>) {
+    let outcome = simulate(Config::seed(0), move || {
+        let log = FindingLog::new(strictness);
+        log.install();
+        let watchers = Watchers::new(3, Some(Duration::ZERO), Settings { batch_entries: 4 }, Arc::default());
+        let mut play = Play { watchers: watchers.without_disks(), log, calls: 0 };
+        for server in [S0, S1, S2] {
+            play.watchers.begin_life(Duration::ZERO, server);
+            play.show(view(server, 0, &[])).unwrap();
+        }
+        let end = steps(&mut play).err();
+        (play.log.warnings(), end)
+    });
+    outcome.result.unwrap()
+}
+
+impl Play {
+    fn pass(&self, millis: u64) {
+        labsim::thread::sleep(Duration::from_millis(millis));
+    }
+
+    /// The view has the whole log.
+    fn show(&mut self, view: View) -> Result<(), Finding> {
+        let view = testing::with_changes_only(self.watchers.known.server(view.server), &view);
+        self.watchers.judge_view(labsim::elapsed(), &view)
+    }
+
+    fn travel(&mut self, call: u64, from: ServerId, to: ServerId, said: Said<'_>) -> Result<(), Finding> {
+        let wire = |leaves| Wire { at: labsim::elapsed(), call, from, to, leaves, said, own: &() };
+        self.watchers.judge_message(&wire(true))?;
+        self.watchers.judge_message(&wire(false))
+    }
+
+    /// A whole call, during which the server shows `then`.
+    fn call(&mut self, from: ServerId, request: Said<'_>, then: View, reply: Said<'_>) -> Result<(), Finding> {
+        self.calls += 1;
+        let to = then.server;
+        self.travel(self.calls, from, to, request)?;
+        self.show(then)?;
+        self.travel(self.calls, to, from, reply)
+    }
+
+    /// S0 wins term 1 with the vote of S1, which replies with `reply`.
+    fn elect(&mut self, reply: RequestVoteReply) -> Result<(), Finding> {
+        self.pass(300);
+        self.show(candidate(S0, 1))?;
+        self.call(
+            S0,
+            Said::RequestVote(&request_vote(1, S0, id(0, 0))),
+            view(S1, 1, &[]).votes_for(S0),
+            Said::Vote(&reply),
+        )?;
+        self.show(leader(&[]))
+    }
+
+    /// S0 leads term 1, and S1 has confirmed its two entries.
+    fn replicate(&mut self) -> Result<(), Finding> {
+        self.elect(vote(1))?;
+        self.show(leader(&[1, 1]))?;
+        let request = append(1, S0, id(0, 0), &[1, 1]);
+        self.call(S0, Said::AppendEntries(&request), view(S1, 1, &[1, 1]).votes_for(S0), Said::Appended(&yes(1)))?;
+        self.show(leader(&[1, 1]).believes(&[(S1, 2), (S2, 0)]).commits(2))
+    }
+}
+
+fn candidate(server: ServerId, term: u64) -> View {
+    View { role: RoleName::Candidate, ..view(server, term, &[]).votes_for(server) }
+}
+
+fn leader(log: &[u64]) -> View {
+    view(S0, 1, log).votes_for(S0).leads()
+}
+
+#[test]
+fn a_falling_match_index_is_a_warning_and_hides_no_violation() {
+    let falls = |other| {
+        play(move |play| {
+            play.replicate()?;
+            play.show(leader(&[1, 1]).believes(&[(S1, 1), (S2, other)]).commits(2))
+        })
+    };
+    assert_eq!(falls(0), (vec![Code::MatchIndexFalls], None));
+    assert_eq!(falls(2).1, Some(Code::MatchIndexTooHigh));
+}
+
+#[test]
+fn a_falling_term_breaks_safety_and_a_falling_commit_index_does_not() {
+    let then = |last: View| {
+        play(move |play| {
+            play.replicate()?;
+            play.show(view(S1, 1, &[1, 1]).votes_for(S0).commits(2).applied(2))?;
+            play.show(view(S1, 1, &[1, 1]).votes_for(S0).commits(1).applied(2))?;
+            play.show(last)
+        })
+    };
+    let same = view(S1, 1, &[1, 1]).votes_for(S0).commits(2);
+    assert_eq!(then(same.clone().applied(2)), (vec![Code::CommitIndexFalls], None));
+    assert_eq!(then(same.clone().applied(1)).1, Some(Code::AppliedIndexFalls));
+    assert_eq!(then(same.applied(2).in_term(0)).1, Some(Code::TermFalls));
+    assert_eq!((Code::TermFalls.class(), Code::TermFalls.rule()), (Class::Safety, Code::MatchIndexFalls.rule()));
+}
+
+#[test]
+fn a_strict_run_ends_at_the_warnings_that_it_denies() {
+    for (strictness, end) in [
+        (Strictness::Strict, Some(Code::ReplyTermStale)),
+        (Strictness::Only(Code::ReplyTermStale), Some(Code::ReplyTermStale)),
+        (Strictness::Only(Code::Thrift), None),
+    ] {
+        let (_, found) = findings(strictness, |play| play.elect(vote(0)));
+        assert_eq!(found.map(|finding| finding.code), end, "{strictness:?}");
+    }
+}
+
+#[test]
+fn a_vote_with_a_stale_term_is_named_and_is_a_reason_to_wait() {
+    let (warnings, end) = findings(Strictness::Lenient, |play| {
+        play.elect(vote(0))?;
+        [S0, S2].into_iter().for_each(|server| play.watchers.crashes(server));
+        play.pass(450);
+        play.show(candidate(S1, 2))?;
+        play.travel(9, S1, S2, Said::RequestVote(&request_vote(2, S1, id(0, 0))))
+    });
+    let headlines: Vec<_> = warnings.iter().map(Finding::headline).collect();
+    assert_eq!(
+        (headlines, end),
+        (vec!["S1 replies to a RequestVote of S0 with term 0, and its term is 1".to_owned()], None)
+    );
+}
+
+#[test]
+fn a_step_down_with_the_old_vote_is_no_candidacy() {
+    let found = play(|play| {
+        [S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
+        play.pass(300);
+        play.show(candidate(S0, 1))?;
+        play.travel(1, S0, S1, Said::RequestVote(&request_vote(1, S0, id(0, 0))))?;
+        play.pass(200);
+        play.travel(1, S1, S0, Said::Vote(&RequestVoteReply { term: 2, granted: false }))?;
+        play.show(view(S0, 2, &[]).votes_for(S0))?;
+        play.pass(100);
+        play.show(candidate(S0, 3))?;
+        play.travel(2, S0, S1, Said::RequestVote(&request_vote(3, S0, id(0, 0))))
+    });
+    assert_eq!(found, (vec![], None));
+}
+
+#[test]
+fn a_role_that_is_shown_before_its_term_is_named_as_that() {
+    let found = play(|play| {
+        play.elect(vote(1))?;
+        [S0, S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
+        play.watchers.begin_life(labsim::elapsed(), S0);
+        play.show(view(S0, 1, &[]).votes_for(S0))?;
+        play.pass(300);
+        play.show(candidate(S0, 1))?;
+        play.show(candidate(S0, 2))
+    });
+    assert_eq!(found, (vec![Code::CandidateInOldTerm], None));
+}
+
+#[test]
+fn a_vote_request_without_a_candidacy_is_named_and_is_no_vote() {
+    let found = play(|play| {
+        play.pass(300);
+        for asks in [S0, S2] {
+            play.call(
+                asks,
+                Said::RequestVote(&request_vote(1, asks, id(0, 0))),
+                view(S1, 0, &[]),
+                Said::Vote(&vote(0)),
+            )?;
+        }
+        play.show(candidate(S0, 1))?;
+        play.show(leader(&[]))
+    });
+    assert_eq!(found, (vec![Code::VoteRequestWithoutCandidacy], Some(Code::TooFewVotes)));
+}
+
+#[test]
+fn a_snapshot_may_be_declined_or_deferred_if_the_leader_does_not_count_it() {
+    let with_match = |matched| {
+        play(move |play| {
+            play.replicate()?;
+            let leads =
+                |matched| leader(&[1, 1]).believes(&[(S1, 2), (S2, matched)]).commits(2).with_snapshot(id(1, 2));
+            play.show(leads(0))?;
+            play.call(
+                S0,
+                Said::InstallSnapshot(&install(1, S0, id(1, 2))),
+                view(S2, 1, &[]),
+                Said::Installed(&installed(1)),
+            )?;
+            play.show(leads(matched))?;
+            play.show(view(S2, 1, &[1, 1]).commits(2).with_snapshot(id(1, 2)))
+        })
+    };
+    assert_eq!(with_match(0), (vec![], None));
+    assert_eq!(with_match(2), (vec![Code::UnstoredSnapshotCounted], None));
+    assert_eq!(with_match(3).1, Some(Code::MatchIndexTooHigh));
+}
+
+#[test]
+fn a_long_batch_is_a_warning_and_a_full_one_with_new_entries_is_counted() {
+    let found = play(|play| {
+        play.elect(vote(1))?;
+        play.show(leader(&[1; 9]))?;
+        for (prev, count, has) in [(0, 4, 4), (0, 4, 4), (4, 5, 9)] {
+            let request = append(1, S0, id(u64::from(prev > 0), prev), &vec![1; count]);
+            play.call(
+                S0,
+                Said::AppendEntries(&request),
+                view(S1, 1, &vec![1; has]).votes_for(S0),
+                Said::Appended(&yes(1)),
+            )?;
+        }
+        assert_eq!(play.watchers.full_batches(), [0, 1, 0]);
+        Ok(())
+    });
+    assert_eq!(found, (vec![Code::BatchTooLong], None));
+}
+
+#[test]
+fn a_lost_request_that_is_not_sent_again_is_named() {
+    let (warnings, _) = findings(Strictness::Lenient, |play| {
+        play.replicate()?;
+        play.watchers.crashes(S2);
+        play.show(leader(&[1, 1, 1]).believes(&[(S1, 2), (S2, 0)]).commits(2))?;
+        let lost = append(1, S0, id(1, 2), &[1]);
+        let (at, said) = (labsim::elapsed(), Said::AppendEntries(&lost));
+        play.watchers.judge_message(&Wire { at, call: 500, from: S0, to: S1, leaves: true, said, own: &() })?;
+        for _ in 0..90 {
+            play.pass(100);
+            let heartbeat = append(1, S0, id(1, 2), &[]);
+            play.call(
+                S0,
+                Said::AppendEntries(&heartbeat),
+                view(S1, 1, &[1, 1]).votes_for(S0),
+                Said::Appended(&yes(1)),
+            )?;
+        }
+        play.pass(10);
+        play.show(leader(&[1; 4]).believes(&[(S1, 2), (S2, 0)]).commits(2))?;
+        play.pass(60);
+        play.show(leader(&[1; 4]).believes(&[(S1, 2), (S2, 0)]).commits(2))
+    });
+    let lost = warnings.iter().find(|warning| warning.code == Code::LostRequestNotResent).expect("it is named");
+    assert_eq!((lost.peer, lost.index, lost.since), (Some(1), Some(3), Some(Duration::from_millis(300))));
+}
+
+#[test]
+fn a_snapshot_has_the_configuration_of_its_last_entry() {
+    let reads = |members: usize| {
+        play(move |play| {
+            let later = Configuration::CatchingUp { old: servers_of(0..3), new: servers_of(0..2) };
+            play.watchers.offers(&later.to_command());
+            play.replicate()?;
+            play.watchers.known.note_base(S1, 2, &Configuration::Stable(servers_of(0..members)));
+            play.show(view(S1, 1, &[1, 1]).votes_for(S0).commits(2).with_snapshot(id(1, 2)))
+        })
+    };
+    assert_eq!((reads(3).1, reads(2).1), (None, Some(Code::SnapshotHasOtherConfiguration)));
+}
