@@ -11,17 +11,21 @@
 use std::fmt;
 use std::sync::Arc;
 
+use labsim::decision::Kind::Operation;
 use labsim::links::Link;
-use labsim::sync::atomic::{AtomicBool, Ordering};
+use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use labsim::time::Duration;
 
 use super::dice::Dice;
 use super::director::Director;
 use super::heal::{leave_core, repair_all};
-use crate::harness::{Client, Lab, Working};
+use crate::harness::{Client, ELECTION_TIME, Lab, Service, Working};
 
 /// Clients write and read each other's keys. This is the number of keys.
 const KEYS: u64 = 2;
+
+/// How long a client writes at most to cause a snapshot, in milliseconds. A call to a crashed server may take 7 seconds.
+const WRITING_LIMIT_MS: u64 = 10_000;
 
 /// The number of clients, and the faults of their requests.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -84,14 +88,52 @@ impl Callers {
         self.is_over.store(true, Ordering::Relaxed);
         repair_all(director);
         lab.change_client_requests(|link| *link = Link::PERFECT);
-        self.working.into_iter().for_each(|client| lab.finish(client));
+        self.working.into_iter().chain(director.writers.drain(..)).for_each(|client| lab.finish(client));
 
         leave_core(lab);
         lab.with_client(|client| client.append("0", "core,"));
         lab.heal();
         lab.with_client(|client| (0..KEYS).for_each(|key| _ = client.get(&key.to_string())));
         lab.judge_history();
+        if makes_snapshots(lab) {
+            lab.run_for(ELECTION_TIME);
+            lab.check_sizes();
+        }
     }
+}
+
+impl Director<'_> {
+    /// Lets one more client write without a pause, until the server `away` needs a snapshot to catch up. The other
+    /// clients write too little for that. Does nothing unless the service is a key-value service with snapshots.
+    pub(super) fn write_until_snapshot(&mut self, away: usize) {
+        let lab = self.lab;
+        if !makes_snapshots(lab)
+            || !lab.keeps(Operation, 0, || format!("a client writes until S{away} needs a snapshot"))
+        {
+            return;
+        }
+        let (written, is_over) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+        let all: Vec<usize> = (0..lab.count()).collect();
+        let (its_written, its_end) = (Arc::clone(&written), Arc::clone(&is_over));
+        self.writers.push(lab.client(&all, move |client| {
+            for count in (0..).take_while(|_| !its_end.load(Ordering::Relaxed)) {
+                // Short values: long commands would cause more snapshots per command than thrift allows.
+                let value = format!("{}.{count:010}", client.number());
+                client.put("filler", &value);
+                its_written.fetch_add(value.len(), Ordering::Relaxed);
+            }
+        }));
+        self.wait(WRITING_LIMIT_MS, |_| {
+            let written = written.load(Ordering::Relaxed);
+            let mut others = all.iter().filter(|server| **server != away);
+            others.all(|server| lab.has_dropped(*server, written)).then_some(())
+        });
+        is_over.store(true, Ordering::Relaxed);
+    }
+}
+
+fn makes_snapshots(lab: &Lab) -> bool {
+    matches!(lab.service(), Service::KeyValue { max_raft_state: Some(_) })
 }
 
 /// The work of one client until `is_over`.

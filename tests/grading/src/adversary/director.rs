@@ -27,7 +27,7 @@ use super::plan::Client;
 use super::scenario::Down;
 use super::triggers::{Armed, Deed, Trigger};
 use crate::check::{Code, Finding};
-use crate::harness::{Lab, Service, command, for_declared_timeouts, listed};
+use crate::harness::{Lab, Service, Working, command, for_declared_timeouts, listed};
 
 /// How long the first leader may take, and the first of each episode, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
@@ -52,6 +52,8 @@ pub(super) struct Director<'a> {
     /// The triggers that were drawn for the present episode, and its number. They wait for
     /// [`arm_drawn`](Self::arm_drawn).
     pub(super) drawn: (Vec<Trigger>, u64),
+    /// The clients that were to cause a snapshot. Each may still wait for the answer to its last call.
+    pub(super) writers: Vec<Working<()>>,
 }
 
 impl<'a> Director<'a> {
@@ -67,7 +69,7 @@ impl<'a> Director<'a> {
         let injector = Arc::new(Injector { lab: lab.downgrade(), state: Mutex::new(state) });
         let observer = Arc::clone(&injector);
         lab.on_event(move |happening| observer.observe(happening));
-        Self { lab, injector, commands: 0, client: None, drawn: (Vec::new(), 0) }
+        Self { lab, injector, commands: 0, client: None, drawn: (Vec::new(), 0), writers: Vec::new() }
     }
 
     /// Arms an episode's triggers in place of any others.

@@ -347,6 +347,10 @@ codes! {
         "{actual} appends of one client take {subject} ms, in which {expected} have to be done";
     SnapshotNotAskedFor = "snapshot-not-asked-for", Some(Rule::Economy), Failure, Limit,
         "there is a snapshot of {actual} bytes|, and |none was asked for";
+    NoSnapshotMade = "no-snapshot-made", Some(Rule::Economy), Failure, Limit,
+        "no snapshot was made on {node}[ up to {at}]|, and |its log takes {actual} bytes, where {expected} are allowed";
+    SnapshotNotInstalled = "snapshot-not-installed", Some(Rule::Economy), Failure, Limit,
+        "{node} lacked entries that the other servers have dropped from their disks|, and |{subject}";
     MessageStorm = "message-storm", Some(Rule::Economy), Failure, Limit,
         "message storm: {actual} calls|, and |{expected} are plenty for a run";
     SoftLimitExceeded = "soft-limit-exceeded", Some(Rule::Economy), Warning, Limit,

@@ -35,6 +35,7 @@ use self::observer::Observer;
 
 mod agreement;
 mod clients;
+mod compaction;
 mod deadlines;
 mod decisions;
 mod leaders;
@@ -122,6 +123,7 @@ struct Shared {
     /// The key-value service answers reads without an entry in the log, if it can.
     reads_by_index: bool,
     clients: Clients,
+    snapshot_receivers: compaction::Receivers,
     watchers: Arc<Mutex<Watchers>>,
     findings: FindingLog,
     applies: Mutex<Applies>,
@@ -210,6 +212,7 @@ impl Lab {
                 clients: Clients::default(),
                 draws: Mutex::new(Stream::new(seed, "harness", 0, 0)),
                 memory: Memory::default(),
+                snapshot_receivers: Arc::default(),
                 streams: AtomicU64::new(0),
                 is_reliable: setup.reliable,
                 is_disturbed: AtomicBool::new(false),
@@ -218,6 +221,7 @@ impl Lab {
         };
         if !is_recorded {
             lab.note_methods();
+            lab.note_snapshots();
         }
         (0..setup.servers).for_each(|server| lab.start_server(server));
         lab

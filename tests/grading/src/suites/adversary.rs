@@ -31,7 +31,7 @@ pub(super) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::LeaderDeposed]),
     test(PART_3B, "adversary_3b", 4, drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run(lab, &RECIPE_3B))
         .shows("clients against that adversary, and servers that make snapshots")
-        .must_see(&[Goal::LeaderDeposed]),
+        .must_see(&[Goal::LeaderDeposed, Goal::SnapshotInstalled]),
 ];
 
 /// The recipe of each of them.

@@ -5,7 +5,7 @@
 
 use super::part_3a::speed;
 use super::workload::With::Crashes;
-use super::workload::{check_sizes, crashes_and_partitions, shared_keys, workload};
+use super::workload::{crashes_and_partitions, shared_keys, text, workload};
 use super::{LabTest, PART_3B, Setup, test};
 use crate::harness::{Client, ELECTION_TIME, Lab};
 
@@ -25,7 +25,7 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_3B, "snapshot_rpc_3b", 4, THREE, snapshot_rpc)
         .shows("a server that was cut off receives a snapshot, and serves clients"),
     test(PART_3B, "snapshot_size_3b", 4, THREE, snapshot_size).shows("snapshots are as small as the store"),
-    test(PART_3B, "speed_3b", 4, THREE, speed).shows("snapshots do not keep a client waiting"),
+    test(PART_3B, "speed_3b", 4, THREE, speed_with_snapshots).shows("snapshots do not keep a client waiting"),
     test(PART_3B, "snapshot_recover_3b", 4, RELIABLE, |lab| workload(lab, 1, &[Crashes]))
         .shows("all crash, and go on from their snapshots"),
     test(PART_3B, "snapshot_recover_many_clients_3b", 4, RELIABLE, |lab| workload(lab, 20, &[Crashes]))
@@ -40,45 +40,71 @@ pub(super) const TESTS: &[LabTest] = &[
         .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
 ];
 
-/// One server misses more entries than the others' logs still have. Later it forms a majority with
-/// one of them, and must have everything then.
+/// One server misses entries that the others have only in their snapshots. It gets a snapshot, and later it is the only
+/// server that can lead: then clients read the store that it has made of that snapshot.
 fn snapshot_rpc(lab: &Lab) {
-    const PUTS: u64 = 50;
+    /// The first puts have a key each. No later entry tells a server their values.
+    const KEYS: u64 = 50;
+    let value = |number| text(0, 0, number);
 
     lab.with_client(|client| {
         client.put("a", "A");
         client.expect("a", "A");
     });
+    lab.run_for(ELECTION_TIME); // S2 applies these calls: its snapshot will replace a store that is in use.
 
     lab.split(&[0, 1]);
-    let puts = lab.client(&[0, 1], |client| {
-        for number in 0..PUTS {
-            client.put(&number.to_string(), &number.to_string());
+    let puts = lab.client(&[0, 1], move |client| {
+        let (lab, mut numbers, mut written) = (client.lab().clone(), 0.., 0);
+        // This ends: at the latest, `check_sizes` finds a log that is too long.
+        while ![0, 1].into_iter().all(|server| lab.has_dropped(server, written)) {
+            for number in numbers.by_ref().take(KEYS as usize) {
+                client.put(&number.min(KEYS).to_string(), &value(number));
+                written += value(number).len();
+            }
+            lab.run_for(ELECTION_TIME);
+            lab.check_sizes();
         }
-        client.lab().run_for(ELECTION_TIME);
         client.put("b", "B");
     });
     lab.finish(puts);
-    check_sizes(lab);
 
+    // These puts commit only when S2 has caught up.
     lab.split(&[0, 2]);
-    let reads = lab.client(&[0, 2], |client| {
+    let puts = lab.client(&[0, 2], |client| {
         client.put("c", "C");
         client.put("d", "D");
-        for (key, value) in [("a", "A"), ("b", "B"), ("1", "1"), ("49", "49")] {
+    });
+    lab.finish(puts);
+    lab.check_snapshot_installed(2);
+
+    // S1 lacks those puts, so S2 leads.
+    lab.split(&[1, 2]);
+    let reads = lab.client(&[1, 2], move |client| {
+        for number in [1, KEYS - 1] {
+            client.expect(&number.to_string(), &value(number));
+        }
+        for (key, value) in [("a", "A"), ("b", "B"), ("d", "D")] {
             client.expect(key, value);
         }
     });
     lab.finish(reads);
 
     lab.connect_all();
-    lab.with_client(|client| {
+    lab.with_client(move |client| {
         client.put("e", "E");
-        for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
+        for (key, value) in [("c", "C"), ("e", "E"), ("1", &value(1))] {
             client.expect(key, value);
         }
     });
     lab.judge_history();
+}
+
+/// The appends of part 3A's test are too many for a log without snapshots.
+fn speed_with_snapshots(lab: &Lab) {
+    speed(lab);
+    lab.run_for(ELECTION_TIME);
+    lab.check_sizes();
 }
 
 /// One key is written again and again. The snapshot has its present value, and not the earlier ones.
@@ -93,7 +119,7 @@ fn snapshot_size(lab: &Lab) {
             }
         }
     });
-    check_sizes(lab);
+    lab.check_sizes();
     let snapshot = (0..lab.count()).map(|server| lab.snapshot_bytes(server)).max().unwrap_or(0);
     lab.economy(snapshot as u64, SMALL_SNAPSHOT, "bytes in a snapshot of one key");
     lab.judge_history();

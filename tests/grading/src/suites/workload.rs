@@ -10,8 +10,7 @@ use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::thread;
 use labsim::time::Duration;
 
-use crate::check::{Code, Finding};
-use crate::harness::{Client, ELECTION_TIME, Lab, Service, Timetable};
+use crate::harness::{Client, ELECTION_TIME, Lab, Timetable};
 
 /// How long the clients work in each round.
 const ROUND: Duration = Duration::from_secs(5);
@@ -75,7 +74,7 @@ pub(super) fn workload(lab: &Lab, clients: u64, with: &[With]) {
                 }
             });
         }
-        check_sizes(lab);
+        lab.check_sizes();
     }
     lab.judge_history();
 }
@@ -154,24 +153,6 @@ fn split_again_and_again(lab: &Lab, is_over: &AtomicBool) {
         let until = labsim::elapsed() + Duration::from_millis(PERIOD_MS + lab.below(PERIOD_MORE_MS));
         while labsim::elapsed() < until && !is_over.load(Ordering::Relaxed) {
             lab.run_for(Duration::from_millis(100));
-        }
-    }
-}
-
-/// The log stays short if there are snapshots; if not, there must be none.
-pub(super) fn check_sizes(lab: &Lab) {
-    /// The log may reach this many times the requested size between two snapshots.
-    const SLACK: usize = 8;
-
-    let Service::KeyValue { max_raft_state } = lab.service() else { return };
-    let log = (0..lab.count()).map(|server| lab.state_bytes(server)).max().unwrap_or(0);
-    match max_raft_state {
-        Some(max) => lab.economy(log as u64, (SLACK * max) as u64, "bytes on a disk in other files than `snapshot`"),
-        None => {
-            let snapshot = (0..lab.count()).map(|server| lab.snapshot_bytes(server)).max().unwrap_or(0);
-            if snapshot > 0 {
-                lab.end(Finding::new(Code::SnapshotNotAskedFor).actual(snapshot as u64).expected(0));
-            }
         }
     }
 }

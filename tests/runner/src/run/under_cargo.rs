@@ -45,7 +45,9 @@ pub fn cargo_test_of(test: &'static LabTest) {
     if let Some(missed) = &*MISSED {
         panic!("{}", missed.refusal_of_tests());
     }
-    let is_named = |word: String| test.name.contains(&word) && word.ends_with(test.part.name);
+    // A filter that finds only tests of the bonus asks for them.
+    let finds_others = |word: &str| suites::all().any(|other| other.is_expected() && other.name.contains(word));
+    let is_named = |word: String| test.name.contains(&word) && !finds_others(&word);
     if !test.is_expected() && !std::env::args().any(is_named) {
         let (name, part) = (test.name, test.part.name);
         return report::to_stderr(&format!(

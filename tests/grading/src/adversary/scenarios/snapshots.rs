@@ -64,6 +64,7 @@ pub(super) fn snapshot(dice: &mut Dice, ground: &Ground) -> Scenario {
             lab.crash(away);
         }
         let leader = go_on_without(director, away, &rounds)?;
+        director.write_until_snapshot(away);
 
         director.pass(late);
         if held_after {

@@ -1,0 +1,74 @@
+//! The snapshots of a key-value service, as far as disks and messages show them.
+//!
+//! A service encodes its commands as it likes, and estimates the size of its log. So no number of calls is sure to
+//! cause a snapshot. A test writes until the log on a disk is shorter than the values that it has written: then some of
+//! those entries are only in a snapshot.
+//!
+//! Boundary: sizes of files, and their limits. Does not look into a snapshot.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use labrpc::Moment;
+use parking_lot::Mutex;
+
+use super::servers::server_id;
+use super::{Lab, Service};
+use crate::check::{Code, Finding};
+use crate::watch::Goal;
+
+/// The log may reach this many times the requested size between two snapshots.
+const SLACK: usize = 8;
+
+/// The servers that have answered an InstallSnapshot.
+pub(super) type Receivers = Arc<Mutex<BTreeSet<usize>>>;
+
+impl Lab {
+    /// Records which servers get a snapshot from a leader.
+    pub(super) fn note_snapshots(&self) {
+        let (receivers, sights) = (Arc::clone(&self.shared.snapshot_receivers), Arc::clone(&self.shared.trail.sights));
+        self.network().observe(move |passing| {
+            if passing.moment == Moment::ReplyLeaves && passing.method == "InstallSnapshot" {
+                receivers.lock().insert(passing.server.id().0 as usize);
+                sights.lock().see(Goal::SnapshotInstalled);
+            }
+        });
+    }
+
+    /// True if the log of a running server is too short to hold values of this many bytes.
+    pub(crate) fn has_dropped(&self, server: usize, value_bytes: usize) -> bool {
+        self.is_up(server) && self.state_bytes(server) < value_bytes
+    }
+
+    /// Ends the run unless the server has got a snapshot from a leader, and has a snapshot on its disk. The test has
+    /// seen that the other servers have dropped entries which it lacked.
+    pub(crate) fn check_snapshot_installed(&self, server: usize) {
+        let has_received = self.shared.snapshot_receivers.lock().contains(&server);
+        if !has_received || self.snapshot_bytes(server) == 0 {
+            let seen =
+                if has_received { "its disk has no file `snapshot`" } else { "it has answered no InstallSnapshot" };
+            let finding = Finding::of(Code::SnapshotNotInstalled, server_id(server), labsim::elapsed());
+            self.end(finding.subject(seen).by_omission());
+        }
+    }
+
+    /// Ends the run unless the logs are short. If the service is to make no snapshots, there must be none instead.
+    pub(crate) fn check_sizes(&self) {
+        let Service::KeyValue { max_raft_state } = self.service() else { return };
+        let Some(max) = max_raft_state else {
+            let snapshot = (0..self.count()).map(|server| self.snapshot_bytes(server)).max().unwrap_or(0);
+            if snapshot > 0 {
+                self.end(Finding::new(Code::SnapshotNotAskedFor).actual(snapshot as u64).expected(0));
+            }
+            return;
+        };
+        let logs = (0..self.count()).map(|server| (self.state_bytes(server) as u64, server));
+        let ((bytes, server), allowed) = (logs.max().unwrap_or_default(), (SLACK * max) as u64);
+        if bytes > allowed && self.snapshot_bytes(server) == 0 {
+            let mut finding = Finding::of(Code::NoSnapshotMade, server_id(server), labsim::elapsed());
+            finding.notes.push(format!("its disk has no file `snapshot`, and `max_raft_state` is {max}"));
+            self.end(finding.actual(bytes).expected(allowed).by_omission());
+        }
+        self.economy(bytes, allowed, "bytes on a disk in other files than `snapshot`");
+    }
+}
