@@ -31,6 +31,7 @@ mod determinism;
 mod directory;
 mod disk;
 mod dying;
+mod hazards;
 mod image;
 mod links;
 mod locks;

@@ -272,7 +272,7 @@ fn a_lost_request_that_is_not_sent_again_is_named() {
         play.show(leader(&[1; 4]).believes(&[(S1, 2), (S2, 0)]).commits(2))
     });
     let lost = warnings.iter().find(|warning| warning.code == Code::LostRequestNotResent).expect("it is named");
-    assert_eq!((lost.peer, lost.index, lost.since), (Some(1), Some(3), Some(Duration::from_millis(300))));
+    assert_eq!((lost.peer, lost.index, lost.since.map(millis)), (Some(1), Some(3), Some(300)));
 }
 
 #[test]
