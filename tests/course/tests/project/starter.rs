@@ -67,6 +67,7 @@ const EXCEPTIONS: &[&str] = &[
     "let outcome = simulate(Config::seed(1), || {",
     "max_raft_state: Option<usize>,",
     "nodes[0].restart();",
+    "outcome.result.unwrap()",
     "outcome.result.unwrap();",
     "pub fn count(&self) -> usize {",
     "pub fn raft(&self) -> &Arc<Raft> {",
