@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`run`] | a test under a seed, and many runs at once, in worker processes |
 //! | [`report`] | results as text and JSON |
+//! | `compat` | the functions that take and return a [`RunResult`](run::RunResult), as views of a [`Run`](run::Run) |
 //! | [`cli`] | the `lab` command |
 //!
 //! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry: the first one
@@ -14,6 +15,7 @@
 //! Boundary: knows tests by their registry, and no rule of Raft.
 
 pub mod cli;
+mod compat;
 pub mod report;
 pub mod run;
 

@@ -395,6 +395,8 @@ codes! {
         "the test is not done when its time is over";
     MachineLimit = "machine-limit", None, Failure, Limit,
         "{subject}";
+    NotTried = "not-tried", None, Failure, Limit,
+        "{subject}";
     NotDeterministic = "not-deterministic", None, Failure, NotDeterministic,
         "one seed gives two different runs";
     ExpectationMissed = "expectation-missed", None, Failure, Safety,

@@ -65,7 +65,7 @@ pub(crate) mod words;
 pub use self::complete::complete;
 pub use self::fold::{Fold, Life, node_of};
 pub use self::logs::{LogFormat, write_log};
-pub use self::ndjson::{Header, VERSION, write_ndjson};
+pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub use self::read::{Recorded, read_ndjson};
 pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,

@@ -104,12 +104,21 @@ impl Header {
 pub fn write_ndjson(header: &Header, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     serde_json::to_writer(&mut *to, header)?;
     to.write_all(b"\n")?;
+    write_events(&header.evidence, record, to)
+}
+
+/// Writes the lines that follow a header with this [evidence](Header::evidence).
+///
+/// # Errors
+///
+/// The errors of `to`.
+pub fn write_events(evidence: &[u64], record: &Record, to: &mut dyn Write) -> io::Result<()> {
     for event in &record.events {
         let mut event = Cow::Borrowed(event);
         if event.kind == "violation" {
             // It ends the run, and has the numbers of its evidence.
             let Event { number, causes, .. } = event.to_mut();
-            causes.extend(header.evidence.iter().filter(|cause| **cause < *number));
+            causes.extend(evidence.iter().filter(|cause| **cause < *number));
             causes.sort_unstable();
             causes.dedup();
         }

@@ -18,7 +18,7 @@ mod part_3a;
 mod part_3b;
 mod workload;
 
-pub use self::handout::demands_thrift;
+pub use self::handout::{Scoring, Weights, demands_thrift};
 use crate::harness::{Lab, Trail};
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;

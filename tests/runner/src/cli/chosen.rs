@@ -10,11 +10,13 @@ use clap::Args;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
+use super::flags::StrictFlag;
 use super::select::{only, select};
 use crate::run::sources::digest;
-use crate::run::{Job, Limits, Pool, RunResult, Saved, Setting, parse_seed, run_alone, run_recorded};
+use crate::run::{Job, Limits, Pool, Run, Saved, Setting, parse_seed, parse_strictness};
 use grading::events::read_ndjson;
 use grading::suites::{LabTest, Registry};
+use grading::watch::Strictness;
 
 /// The arguments that name a run.
 #[derive(Args)]
@@ -28,12 +30,15 @@ pub(super) struct Named {
     /// Of an adversary's scenarios this one alone; a file has it
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     pub(super) only: Option<u64>,
+    #[command(flatten)]
+    pub(super) strict: StrictFlag,
 }
 
 /// A run that can be made.
 pub(super) struct Chosen {
     pub(super) job: Job,
     pub(super) saved: Option<Saved>,
+    pub(super) strictness: Strictness,
 }
 
 impl Named {
@@ -49,7 +54,7 @@ impl Named {
         if !path.is_file() && !is_run {
             let test = one(registry, &self.what, self.only)?;
             let seed = self.seed.ok_or("which run? say --seed S, as the report of a failure does")?;
-            return Ok(Chosen { job: Job { test, seed }, saved: None });
+            return Ok(Chosen { job: Job { test, seed }, saved: None, strictness: self.strict.strictness()? });
         }
         if self.seed.is_some() || self.only.is_some() {
             let what = if is_run { "run" } else { "record" };
@@ -57,7 +62,7 @@ impl Named {
         }
         if is_run {
             let saved = Saved::read(shown)?;
-            return Ok(Chosen { job: saved.job(registry)?, saved: Some(saved) });
+            return Ok(Chosen { job: saved.job(registry)?, saved: Some(saved), strictness: self.strict.strictness()? });
         }
         let mut first = String::new();
         let read = File::open(path).and_then(|file| BufReader::new(file).read_line(&mut first));
@@ -71,25 +76,30 @@ impl Named {
         let file = Some(text("run")).filter(|run| !run.is_empty()).map(str::parse).transpose();
         let file = file.map_err(|error| format!("{shown}, line 1: in its `run`, {error}"))?;
         let saved = file.map(|file| Saved { path: shown.clone(), file });
-        Ok(Chosen { job: Job { test: one(registry, text("test"), None)?, seed }, saved })
+        let recorded = parse_strictness(text("strict")).map_err(|error| format!("{shown}, line 1: {error}"))?;
+        let strictness = self.strict.or_recorded(recorded)?;
+        Ok(Chosen { job: Job { test: one(registry, text("test"), None)?, seed }, saved, strictness })
     }
 }
 
 impl Chosen {
     /// The run, with its record; without one if it did not end by itself. A run that ends its process loses its record,
     /// and one that hangs has none. So it is first made in a process of its own, and here only if it finished there.
-    pub(super) fn recorded(&self) -> (RunResult, Option<Record>) {
-        let Job { test, seed } = self.job;
+    pub(super) fn recorded(&self) -> (Run, Option<Record>) {
+        let Self { job, strictness, .. } = *self;
         let alone = match &self.saved {
-            Some(saved) => Pool::new(&Setting::of(1)).run_saved(self.job, saved),
-            None => run_alone(self.job, Limits::default(), None),
+            Some(saved) => Pool::new(&Setting::of(1)).replay(job, strictness, saved),
+            None => Run::alone(job, strictness, Limits::default(), None),
         };
         match alone {
-            Some(result) if !result.has_record() => (result, None),
+            Some(run) if !run.has_record() => (run, None),
             alone => {
-                let (result, record) =
-                    self.saved.as_ref().map_or_else(|| run_recorded(test, seed), |saved| saved.run(test));
-                (RunResult { page: alone.and_then(|run| run.page), ..result }, Some(record))
+                let (mut run, record) = self
+                    .saved
+                    .as_ref()
+                    .map_or_else(|| Run::recorded(job, strictness), |saved| saved.replay(job.test, strictness));
+                run.page = alone.and_then(|alone| alone.result.page);
+                (run, Some(record))
             }
         }
     }

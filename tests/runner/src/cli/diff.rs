@@ -12,6 +12,7 @@ use labsim::record::Record;
 use labsim::shrink::RunFile;
 
 use super::chosen::{Chosen, Named};
+use super::flags::StrictFlag;
 use super::print;
 use crate::run::parse_seed;
 use grading::check::Broken;
@@ -29,6 +30,8 @@ pub(super) struct Diff {
     /// the other run. One .run file alone is compared with its neighbour that passes
     #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
     words: Vec<String>,
+    #[command(flatten)]
+    strict: StrictFlag,
 }
 
 /// One of the two runs.
@@ -43,9 +46,9 @@ struct Side {
 
 impl Diff {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let side = |word, test| Side::named(word, test, registry);
+        let side = |word, test| Side::named(word, test, self.strict, registry);
         let [mut a, mut b] = match &self.words[..] {
-            [file] => with_neighbour(file, registry)?,
+            [file] => with_neighbour(file, self.strict, registry)?,
             [a, b] if parse_seed(a).is_ok() => {
                 let b = side(b, None)?;
                 [side(a, Some(b.test.clone()))?, b]
@@ -81,11 +84,11 @@ impl Diff {
     }
 }
 
-fn with_neighbour(file: &str, registry: &Registry) -> Result<[Side; 2], String> {
+fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result<[Side; 2], String> {
     if !RunFile::is_at(Path::new(file)) {
         return Err(USAGE.to_owned());
     }
-    let own = Named { what: file.to_owned(), seed: None, only: None }.choose(registry)?;
+    let own = Named { what: file.to_owned(), seed: None, only: None, strict }.choose(registry)?;
     let found = own
         .saved
         .as_ref()
@@ -93,18 +96,19 @@ fn with_neighbour(file: &str, registry: &Registry) -> Result<[Side; 2], String> 
     let (neighbour, decision) =
         found.ok_or_else(|| format!("{file} has no decision without which it passes; {USAGE}"))?;
     let without = format!(" without \"{}\"", decision.text);
-    Ok([Side::made(&own, "")?, Side::made(&Chosen { job: own.job, saved: Some(neighbour) }, &without)?])
+    Ok([Side::made(&own, "")?, Side::made(&Chosen { saved: Some(neighbour), ..own }, &without)?])
 }
 
 impl Side {
-    fn named(word: &str, test: Option<String>, registry: &Registry) -> Result<Self, String> {
+    fn named(word: &str, test: Option<String>, strict: StrictFlag, registry: &Registry) -> Result<Self, String> {
         let run = match parse_seed(word) {
             Ok(seed) => Named {
                 what: test.ok_or(format!("of which test are these seeds? {USAGE}"))?,
                 seed: Some(seed),
                 only: None,
+                strict,
             },
-            Err(_) => Named { what: word.to_owned(), seed: None, only: None },
+            Err(_) => Named { what: word.to_owned(), seed: None, only: None, strict },
         };
         if run.seed.is_some() || RunFile::is_at(Path::new(word)) {
             return Self::made(&run.choose(registry)?, "");
@@ -131,6 +135,8 @@ impl Side {
             .ok_or_else(|| format!("{name} does not end by itself, so it has no record; see `cargo lab run {name}`"))?;
         let title = if result.has_no_verdict() {
             format!("{name}{remark} has no verdict")
+        } else if let (None, Some(warning)) = (&result.finding, result.warnings.first()) {
+            format!("{name}{remark} passes with warnings; --strict={} ends it at the first", warning.code)
         } else {
             title(&(name + remark), result.broken.as_ref())
         };

@@ -1,4 +1,4 @@
-//! `lab explain`: prints a rule from the page that lists them.
+//! `lab explain`: prints a rule or a code from the page that lists them.
 //!
 //! Boundary: finds and prints sections of that page.
 
@@ -7,13 +7,13 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::select::suggestion;
-use grading::check::sections;
+use grading::check::{Code, Rule, sections};
 
-/// Explain a rule that a report names, as Leaders.4
+/// Explain a rule or a code that a report names, as Leaders.4 or heartbeat-late
 #[derive(Args)]
 pub(super) struct Explain {
-    /// Rules, by any part of their names; none: list all
-    #[arg(value_name = "RULE")]
+    /// Codes, or rules by any part of their names; none: list all rules
+    #[arg(value_name = "RULE or CODE")]
     rules: Vec<String>,
 }
 
@@ -32,23 +32,42 @@ fn list() -> String {
 }
 
 fn explained(words: &[String]) -> Result<String, String> {
-    let mut found: Vec<(&str, &str)> = Vec::new();
+    let mut found: Vec<String> = Vec::new();
     for word in words {
         let lower = word.to_lowercase();
-        let is_meant = |rule: &str| !lower.is_empty() && rule.to_lowercase().contains(&lower);
-        let matching: Vec<_> = sections().filter(|(rule, _)| is_meant(rule)).collect();
-        if matching.is_empty() {
-            return Err(unknown(word));
+        let is_meant = |name: &str| !lower.is_empty() && name.to_lowercase().contains(&lower);
+        let rules = Vec::from_iter(Rule::ALL.iter().copied().filter(|rule| is_meant(rule.id())).map(rule_text));
+        let codes = Vec::from_iter(Code::ALL.iter().copied().filter(|code| is_meant(code.name())).map(code_text));
+        // `deadlock` is a code, and `Deadlock` a rule.
+        match Code::from_name(word) {
+            Some(code) => found.push(code_text(code)),
+            None if !rules.is_empty() => found.extend(rules),
+            None if !codes.is_empty() => found.extend(codes),
+            None => return Err(unknown(word)),
         }
-        found.extend(matching);
     }
     found.dedup();
-    Ok(found.iter().map(|(rule, text)| format!("{rule}\n\n{text}\n")).collect::<Vec<_>>().join("\n"))
+    Ok(found.join("\n"))
+}
+
+/// A rule's section of the page, and its codes.
+fn rule_text(rule: Rule) -> String {
+    let text = sections().find(|(id, _)| *id == rule.id()).map_or("", |(_, text)| text);
+    let codes = Code::ALL.iter().filter(|code| code.rule() == Some(rule));
+    let codes: String = codes.map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
+    format!("{rule}\n\n{text}\n{}{codes}", if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" })
+}
+
+/// A code's class with the reason for it, and its rule.
+fn code_text(code: Code) -> String {
+    let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
+    format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
 }
 
 fn unknown(word: &str) -> String {
-    let hint = suggestion(&word.to_lowercase(), sections().map(|(rule, _)| (rule.to_lowercase(), rule)));
-    format!("no rule is called `{word}`; {hint}`cargo lab explain` lists them")
+    let names = Rule::ALL.iter().map(|rule| rule.id()).chain(Code::ALL.iter().map(|code| code.name()));
+    let hint = suggestion(&word.to_lowercase(), names.map(|name| (name.to_lowercase(), name)));
+    format!("no rule or code is called `{word}`; {hint}`cargo lab explain` lists the rules")
 }
 
 #[cfg(test)]
@@ -83,10 +102,25 @@ mod tests {
     }
 
     #[test]
+    fn a_code_has_its_class_and_a_rule_its_codes() {
+        let code = explain("match-index-falls").expect("there is one");
+        assert!(
+            code.starts_with("match-index-falls (warning)") && code.contains(Code::MatchIndexFalls.reason()),
+            "{code}"
+        );
+        let rule = explain("Monotone").expect("there is one");
+        assert!(rule.contains("safety   term-falls\n") && rule.contains("warning  match-index-falls\n"), "{rule}");
+        assert!(code.ends_with(&rule), "{code}");
+    }
+
+    #[test]
     fn an_unknown_rule_is_answered_with_the_nearest() {
         let nearest = explain("Leader.44").expect_err("there is none");
         assert!(nearest.contains("did you mean Leaders.4?"), "{nearest}");
-        assert_eq!(explain("qqq").expect_err("none"), "no rule is called `qqq`; `cargo lab explain` lists them");
+        assert_eq!(
+            explain("qqq").expect_err("none"),
+            "no rule or code is called `qqq`; `cargo lab explain` lists the rules"
+        );
         assert!(explain("").is_err());
     }
 }

@@ -7,6 +7,7 @@ mod course;
 mod delegate;
 mod diff;
 mod explain;
+mod flags;
 mod history;
 mod list;
 mod record;
@@ -150,7 +151,7 @@ pub fn progress_bar(count: u64) -> ProgressBar {
         return ProgressBar::hidden();
     }
     let bar = ProgressBar::with_draw_target(Some(count), ProgressDrawTarget::stderr_with_hz(10));
-    let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {eta}  {msg}");
+    let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {eta}  {prefix}{wide_msg}");
     bar.set_style(style.expect("the template is right").progress_chars("=> "));
     bar
 }

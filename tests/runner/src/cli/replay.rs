@@ -15,8 +15,8 @@ use labsim::shrink::RunFile;
 
 use super::chosen::Named;
 use super::{exit_code, record, workspace};
-use crate::report;
-use crate::run::RunResult;
+use crate::report::{self, Style};
+use crate::run::Run;
 use grading::events::{LogFormat, read_ndjson, why, write_log};
 use grading::suites::Registry;
 
@@ -37,6 +37,9 @@ pub(super) struct Replay {
     /// Print the record, and the report on standard error
     #[arg(long, value_enum)]
     log: Option<Log>,
+    /// The long report
+    #[arg(short, long)]
+    verbose: bool,
 }
 
 /// A format of log.
@@ -163,23 +166,22 @@ impl Replay {
         let (result, record) = chosen.recorded();
         let Some(record) = record else {
             [ndjson, html].into_iter().flatten().for_each(Output::forget);
-            return Ok(without_record(&result));
+            return Ok(without_record(&result, self.verbose));
         };
         let written = [
-            ndjson.map(|file| file.write(|to| report::write_record(&result, &record, to))),
-            html.map(|file| file.write(|to| report::write_page(&result, &record, to))),
+            ndjson.map(|file| file.write(|to| report::write_run_record(&result, &record, to))),
+            html.map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
         ];
-        let report = told(&result, &record);
         // If the record goes to standard output, the report goes to standard error.
         if prints_ndjson || self.log.is_some() {
             let done = match self.log {
-                None => print(|out| report::write_record(&result, &record, out)),
+                None => print(|out| report::write_run_record(&result, &record, out)),
                 Some(log) => log.print(&record),
             };
-            eprint!("{report}");
+            eprint!("{}", told(&result, &record, Style::for_stderr(self.verbose)));
             done?;
         } else {
-            record::print(&report);
+            record::print(&told(&result, &record, Style::for_stdout(self.verbose)));
         }
         say_dropped(&record);
         written.into_iter().flatten().collect::<Result<(), _>>()?;
@@ -219,7 +221,7 @@ impl Replay {
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let (result, record) = self.run.choose(registry)?.recorded();
-        let Some(record) = record else { return Ok(without_record(&result)) };
+        let Some(record) = record else { return Ok(without_record(&result, false)) };
         let servers = result.servers;
         if self.server >= servers {
             return Err(match servers {
@@ -238,8 +240,8 @@ impl Why {
     }
 }
 
-fn without_record(result: &RunResult) -> ExitCode {
-    record::print(&report::failure(result));
+fn without_record(result: &Run, is_verbose: bool) -> ExitCode {
+    record::print(&report::whole(result, Style::for_stdout(is_verbose)));
     eprintln!("note: there is no record: the run did not come to an end of its own");
     exit(result)
 }
@@ -256,22 +258,21 @@ fn say_dropped(record: &Record) {
     }
 }
 
-fn exit(result: &RunResult) -> ExitCode {
+fn exit(result: &Run) -> ExitCode {
     exit_code(result.broken.as_ref().map(|broken| broken.kind))
 }
 
-/// The report of a failed run, or a line about one that passed.
-fn told(result: &RunResult, record: &Record) -> String {
-    let count = record.events.last().map_or(0, |event| event.number);
-    match &result.broken {
-        Some(_) => report::failure(result),
-        None if result.saved.is_some() => report::passed(result),
-        None => {
-            let (test, seed) = (result.test.name, result.seed);
-            format!(
-                "passed {test} --seed {seed}: {count} events in {:.3}s of virtual time\n",
-                result.elapsed.as_secs_f64()
-            )
-        }
+/// The report of a failed run, or the warnings and a line about a run that passed.
+fn told(run: &Run, record: &Record, style: Style) -> String {
+    if run.finding.is_some() {
+        return report::whole(run, style);
     }
+    let count = record.events.last().map_or(0, |event| event.number);
+    let verdict = match run.saved {
+        Some(_) => report::file_verdict(run),
+        None => {
+            format!("passed {}: {count} events in {:.3}s of virtual time\n", run.arguments(), run.elapsed.as_secs_f64())
+        }
+    };
+    report::warnings(run, style, |_| true) + &verdict
 }

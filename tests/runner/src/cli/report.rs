@@ -9,8 +9,8 @@ use clap::Args;
 
 use super::exit_code;
 use super::record::{self, Found, Made, Runs, Shelf};
-use crate::report::summary_line;
-use grading::suites::Registry;
+use crate::report::{Style, sweep_summary};
+use grading::suites::{Registry, Scoring};
 
 /// Make one report card of the records of several sweeps.
 #[derive(Args)]
@@ -21,10 +21,14 @@ pub(super) struct Report {
     /// The summary as a JSON object
     #[arg(long)]
     json: bool,
+    /// The card with times, traffic and figures
+    #[arg(short, long)]
+    verbose: bool,
 }
 
 impl Report {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        let scoring = Scoring::of_workspace()?;
         let mut made = Made::default();
         let mut asked = Runs::default();
         let mut first: Option<(&str, Found)> = None;
@@ -66,10 +70,12 @@ impl Report {
             eprintln!("note: {missing} runs were to be made, and are not there: the sweep was stopped, or still runs");
         }
         record::print(&if self.json {
-            let sources = first.and_then(|(_, found)| found.sources);
-            summary_line(&made.card, registry, sources.as_deref()) + "\n"
+            let found = first.map(|(_, found)| found).unwrap_or_default();
+            sweep_summary(&made.card, registry, scoring, found.strictness, found.sources.as_deref()) + "\n"
+        } else if self.verbose {
+            made.card.long(registry, scoring, made.wall)
         } else {
-            made.card.render(registry, made.wall)
+            made.card.short(registry, scoring, made.wall) + &made.mistakes.render(None, Style::for_stdout(false))
         });
         Ok(exit_code(made.card.worst()))
     }

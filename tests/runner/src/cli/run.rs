@@ -9,13 +9,16 @@ use std::time::Duration;
 use clap::Args;
 use labsim::shrink::RunFile;
 
+use super::flags::StrictFlag;
 use super::record::{self, Asked, Found, Made, Runs, Shelf, Writer};
 use super::saved::{Verdicts, run_files, run_saved};
 use super::select::{only, select};
-use super::sweep::{Sweep, Way};
+use super::sweep::{Sweep, SweepOptions};
 use super::{processors, workspace};
+use crate::report::{Mistakes, Style};
 use crate::run::{Limits, Mode, SeedRange, Setting, note_signals, parse_seed, sources};
-use grading::suites::{self, LabTest, Registry};
+use grading::suites::{self, LabTest, Registry, Scoring};
+use grading::watch::Strictness;
 
 /// The seeds of a run on OS threads, which cannot be reproduced by a seed.
 const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
@@ -44,7 +47,12 @@ pub(super) struct Run {
     /// Run each seed twice, in two processes, and fail it if the two differ
     #[arg(long)]
     check_determinism: bool,
-    /// Report the first failed run of each test as it is, and not a smaller one
+    #[command(flatten)]
+    strict: StrictFlag,
+    /// The long report of each test that fails, and a card with times, traffic and figures
+    #[arg(short, long)]
+    verbose: bool,
+    /// Report a failed run as it is, and not a smaller one
     #[arg(long)]
     no_shrink: bool,
     /// One JSON object a line for each run, and a summary at the end
@@ -52,7 +60,7 @@ pub(super) struct Run {
     json: bool,
     /// Make the rest of the last sweep, which was stopped, or of the one with this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
-        conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed"])]
+        conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict"])]
     resume: Option<String>,
     /// Run again what failed in the last sweep, or in the one with this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
@@ -83,19 +91,25 @@ impl Run {
             eprintln!("note: Ctrl-C will end this at once, without a card: {error}");
         }
         let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
+        let style = Style::for_stdout(self.verbose);
         if self.has_files()? {
             let setting = Setting { shows_output: self.words.len() == 1, ..of_files };
-            return run_files(&self.words, registry, &setting, self.json);
+            return run_files(&self.words, registry, &setting, self.strict, self.json, style);
         }
+        let scoring = Scoring::of_workspace()?;
         let mut saved = Verdicts::default();
         let sweep = if let Some(word) = &self.resume {
             self.rest(word, registry)?
         } else if let Some(word) = &self.failed {
-            let asked = failed(word, registry)?;
-            saved = run_saved(&registry.tests, registry, &of_files, self.json); // No record says which of them failed.
+            let asked = failed(word, self.strict, registry)?;
+            saved = run_saved(&registry.tests, registry, &of_files, asked.strictness, self.json, style); // No record says which of them failed.
             if asked.runs.jobs(registry).is_empty() {
                 if let Some(code) = saved.code() {
                     eprint!("{}", saved.reminder());
+                    let mut mistakes = Mistakes::default();
+                    saved.unreported.into_iter().for_each(|run| mistakes.add(run));
+                    let worst = mistakes.take_worst_run();
+                    record::print(&mistakes.render(worst.as_ref(), style));
                     return Ok(ExitCode::from(code));
                 }
                 record::print("nothing failed in the last run\n");
@@ -104,16 +118,17 @@ impl Run {
             begin(asked, registry)
         } else {
             let tests = only(select(registry, &self.words)?, self.only)?;
+            let strictness = self.strict.strictness()?;
             if self.seed.is_none() && !self.real {
-                saved = run_saved(&tests, registry, &of_files, self.json);
+                saved = run_saved(&tests, registry, &of_files, strictness, self.json, style);
             }
-            self.sweep(&tests, registry)
+            self.sweep(&tests, strictness, registry)
         };
         // On OS threads two clusters at once would disturb each other's timers.
         let alone = sweep.asked.mode == Mode::Real;
         let workers = self.jobs.map_or_else(|| if alone { 1 } else { processors() }, usize::from);
-        let way = Way { workers, limits: self.limits(), json: self.json, debug: self.debug, shrinks: !self.no_shrink };
-        Ok(sweep.carry_out(registry, way, &saved))
+        let (limits, json, debug, shrinks) = (self.limits(), self.json, self.debug, !self.no_shrink);
+        Ok(sweep.carry_out(registry, SweepOptions { workers, limits, json, debug, shrinks, style, scoring }, saved))
     }
 
     /// True if the words are files. No name of a test has a dot or a slash.
@@ -132,7 +147,7 @@ impl Run {
     }
 
     /// The sweep that the arguments describe.
-    fn sweep(&self, tests: &[&'static LabTest], registry: &Registry) -> Sweep {
+    fn sweep(&self, tests: &[&'static LabTest], strictness: Strictness, registry: &Registry) -> Sweep {
         let mode = match (self.real, self.check_determinism) {
             (true, _) => Mode::Real,
             (_, true) => Mode::Twice,
@@ -143,7 +158,7 @@ impl Run {
         for test in tests {
             runs.add(test.name, seeds.unwrap_or(SeedRange { first: 0, end: test.seeds() }));
         }
-        begin(Asked::new(&digest(registry), mode, runs), registry)
+        begin(Asked::new(&digest(registry), mode, strictness, runs), registry)
     }
 
     /// The rest of a sweep that was stopped.
@@ -188,11 +203,12 @@ impl Run {
 }
 
 /// The failed runs of a sweep. If that was itself a sweep of failed runs, the runs that it did not make are included.
-fn failed(word: &str, registry: &Registry) -> Result<Asked, String> {
+fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<Asked, String> {
     let path = chosen(word, registry, |_, made| made.failed.is_empty())?;
     let mut made = Made::default();
     let found = record::read(&path, registry, &mut made)?;
     let (mut mode, mut runs) = (Mode::Simulated, made.failed);
+    let strictness = strict.or_recorded(found.strictness)?;
     if let Some(asked) = found.asked {
         mode = asked.mode;
         let left = asked.runs.without(&made.runs);
@@ -206,7 +222,7 @@ fn failed(word: &str, registry: &Registry) -> Result<Asked, String> {
     for test in runs.unknown(registry) {
         eprintln!("note: there is no test {test} any more, so it is left out");
     }
-    let mut asked = Asked::new(&digest(registry), mode, runs);
+    let mut asked = Asked::new(&digest(registry), mode, strictness, runs);
     asked.have_failed = true;
     Ok(asked)
 }

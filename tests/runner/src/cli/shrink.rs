@@ -13,8 +13,8 @@ use serde_json::json;
 
 use super::chosen::{Chosen, Named};
 use super::{exit_code, print, processors, progress_bar};
-use crate::report::{self, seconds};
-use crate::run::{Effort, Pool, Setting, Shrinker, Smaller, has_ended, interrupted, note_signals, sources};
+use crate::report::{self, Style, seconds};
+use crate::run::{Effort, Pool, Search, Setting, ShrunkRun, has_ended, interrupted, note_signals, sources};
 use grading::suites::Registry;
 
 /// More workers do not help: most of their trials would come after one that succeeds.
@@ -43,7 +43,7 @@ pub(super) struct Shrink {
 
 impl Shrink {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let Chosen { job, saved } = self.run.choose(registry)?;
+        let Chosen { job, saved, strictness } = self.run.choose(registry)?;
         let (name, path) = match &self.output {
             Some(name) => (name.clone(), PathBuf::from(name)),
             None => {
@@ -58,18 +58,25 @@ impl Shrink {
         }
         let setting = Setting::of(self.jobs.map_or(processors().min(WORKERS_MAX), usize::from));
         let (pool, effort) = (&mut Pool::new(&setting), Effort { steps: self.steps, cpu: Duration::MAX });
-        let Some(shrinker) = Shrinker::begin(pool, job, saved.map_or_else(Kept::all, |saved| saved.file.kept), effort)
+        let Some(search) =
+            Search::begin(pool, job, strictness, saved.map_or_else(Kept::all, |saved| saved.file.kept), effort)
         else {
             return stopped_or("the machine does not let this run finish; try again when it is less busy");
         };
-        if shrinker.first.broken.is_none() {
+        if let (None, Some(warning)) = (&search.first.finding, search.first.warnings.first()) {
+            return Err(format!(
+                "this run has only warnings; to shrink it for the first of them, add --strict={}",
+                warning.code
+            ));
+        }
+        if search.first.finding.is_none() {
             return Err(format!(
                 "this run does not fail, so there is nothing to shrink; `cargo lab run {}` looks for one that fails",
                 job.test.name
             ));
         }
-        if !has_ended(&shrinker.first) {
-            eprint!("{}", report::failure(&shrinker.first));
+        if !has_ended(&search.first) {
+            eprint!("{}", report::whole(&search.first, Style::for_stderr(false)));
             return Err("a run that has to be ended by force cannot be made smaller; begin with what its report says"
                 .to_owned());
         }
@@ -78,10 +85,9 @@ impl Shrink {
             bar.set_position((spent / (self.steps / 100).max(1)).min(100));
             bar.set_message(format!("of the budget; so far {}, in {}", best.taken, seconds(best.elapsed)));
         };
-        let smaller = shrinker.watched(&watcher).finish(&name);
+        let smaller = search.watched(&watcher).finish(&name);
         bar.finish_and_clear();
-        let Some((smaller, saved)) =
-            smaller.as_ref().and_then(|smaller| Some((smaller, smaller.result.saved.as_ref()?)))
+        let Some((smaller, saved)) = smaller.as_ref().and_then(|smaller| Some((smaller, smaller.run.saved.as_ref()?)))
         else {
             return stopped_or(&format!(
                 "the same run ends in two ways; find out why: cargo lab run {} --check-determinism",
@@ -93,23 +99,23 @@ impl Shrink {
             return Err(format!("{name} cannot be written: {error}; its text is above"));
         }
         print(&if self.json { line(smaller, &name) } else { self.text(smaller, &saved.file) });
-        Ok(smaller.signal.map_or(exit_code(smaller.result.broken.as_ref().map(|broken| broken.kind)), ExitCode::from))
+        Ok(smaller.signal.map_or(exit_code(smaller.run.broken.as_ref().map(|broken| broken.kind)), ExitCode::from))
     }
 
-    fn text(&self, Smaller { result, trials, is_minimal, signal, .. }: &Smaller, file: &RunFile) -> String {
-        let name = result.arguments();
+    fn text(&self, ShrunkRun { run: result, trials, is_minimal, signal, .. }: &ShrunkRun, file: &RunFile) -> String {
+        let (name, again) = (result.arguments(), result.command_arguments());
         let end = match (signal, is_minimal) {
             (Some(_), _) => {
-                format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {name} -o {name}")
+                format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {again} -o {name}")
             }
             (None, true) => "each line is needed".to_owned(),
             (None, false) => format!(
-                "the budget is spent; to go on: cargo lab shrink {name} -o {name} --steps {}",
+                "the budget is spent; to go on: cargo lab shrink {again} -o {name} --steps {}",
                 self.steps.max(Effort::REPORT.steps).saturating_mul(10)
             ),
         };
         format!(
-            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {name}\n",
+            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {again}\n",
             if file.story.len() <= LINES_PRINTED { format!("{file}\n") } else { String::new() },
             result.taken_by_whole,
             seconds(result.whole.unwrap_or_default()),
@@ -154,7 +160,7 @@ fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     Ok(())
 }
 
-fn line(Smaller { result, trials, cpu, is_minimal, .. }: &Smaller, name: &str) -> String {
+fn line(ShrunkRun { run: result, trials, cpu, is_minimal, .. }: &ShrunkRun, name: &str) -> String {
     let size = |taken: &Taken, elapsed| {
         json!({
             "faults": taken.count(Kind::is_fault),
@@ -169,6 +175,8 @@ fn line(Smaller { result, trials, cpu, is_minimal, .. }: &Smaller, name: &str) -
         "file": name,
         "kind": result.broken.as_ref().map(|broken| broken.kind.name()),
         "rule": result.broken.as_ref().and_then(|broken| broken.rule),
+        "code": result.finding.as_ref().map(|finding| finding.code),
+        "class": result.finding.as_ref().map(|finding| finding.class()),
         "before": size(&result.taken_by_whole, result.whole.unwrap_or_default()),
         "after": size(&result.taken, result.elapsed),
         "neighbour": result.story.as_ref().and_then(|story| Some(&story.neighbour.as_ref()?.text)),

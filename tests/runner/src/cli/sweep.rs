@@ -1,9 +1,8 @@
-//! A sweep: makes, reports, records and counts its runs, and prints a card of all of them at the end.
+//! A sweep: makes, reports, records and counts its runs, and ends with a card and the worst mistake.
 //!
 //! Boundary: from the plan of a sweep to its exit code. The plan is made in `run.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::IsTerminal;
 use std::ops::ControlFlow;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -13,12 +12,10 @@ use indicatif::ProgressBar;
 use super::progress_bar;
 use super::record::{self, Asked, Made, Writer};
 use super::saved::Verdicts;
-use crate::report::{self, RunLine, Told};
-use crate::run::{
-    Job, Jobs, Limits, Mode, Pool, RunResult, Setting, again_alone, interrupted, smaller, supervise_after, sweep,
-};
+use crate::report::{self, Mistakes, RunSummary, Style, Told};
+use crate::run::{Job, Jobs, Limits, Mode, Pool, Run, Setting, interrupted, supervise_rest, sweep_here};
 use grading::check::Kind;
-use grading::suites::Registry;
+use grading::suites::{Registry, Scoring};
 
 /// A command that finishes sooner shows no bar.
 const BAR_AFTER: Duration = Duration::from_secs(1);
@@ -36,39 +33,54 @@ pub(super) struct Sweep {
 
 /// How a sweep is made and reported.
 #[derive(Clone, Copy)]
-pub(super) struct Way {
+pub(super) struct SweepOptions {
     pub(super) workers: usize,
     pub(super) limits: Limits,
     pub(super) json: bool,
     /// In this process.
     pub(super) debug: bool,
     pub(super) shrinks: bool,
+    pub(super) style: Style,
+    pub(super) scoring: Scoring,
 }
 
-impl Way {
+impl SweepOptions {
     /// The run that is reported for a failed one, with its story. It is made anew, which also checks that the command in
     /// the report repeats it.
-    fn reported(self, red: RunResult, bar: &ProgressBar) -> RunResult {
-        if self.shrinks && std::io::stderr().is_terminal() {
-            bar.suspend(|| eprintln!("{} fails; looking for a smaller run", red.arguments()));
+    fn reported(self, red: Run, mode: Mode, bar: &ProgressBar) -> Run {
+        if mode != Mode::Simulated || self.debug || red.saved.is_some() {
+            return red;
         }
-        // The other workers go on with the sweep.
+        if self.shrinks {
+            bar.set_message(format!("{} fails; looking for a smaller run", red.arguments()));
+        }
         let setting = Setting { limits: self.limits, ..Setting::of(1) };
-        let small = self.shrinks.then(|| smaller(&red, &mut Pool::new(&setting))).flatten();
-        small.map_or_else(|| again_alone(red, self.limits, None), |small| small.result)
+        let shrunk = self.shrinks.then(|| red.shrink(&mut Pool::new(&setting))).flatten();
+        shrunk.map_or_else(|| red.again_alone(self.limits, None), |shrunk| shrunk.run)
+    }
+
+    /// The run for the last report. It is made now if it has only a warning, or was made before the sweep was stopped.
+    fn worst_run(self, mistakes: &mut Mistakes, asked: &Asked, registry: &Registry, bar: &ProgressBar) -> Option<Run> {
+        if let Some(red) = mistakes.take_worst_run() {
+            return Some(self.reported(red, asked.mode, bar));
+        }
+        let (job, strictness) =
+            mistakes.worst_job(registry, asked.strictness).filter(|_| asked.mode == Mode::Simulated && !self.debug)?;
+        Run::alone(job, strictness, self.limits, None)
     }
 }
 
 impl Sweep {
     /// Makes the runs, after the `saved` ones.
-    pub(super) fn carry_out(self, registry: &Registry, way: Way, saved: &Verdicts) -> ExitCode {
-        let Way { workers, limits, json, debug, .. } = way;
+    pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: Verdicts) -> ExitCode {
+        let SweepOptions { workers, limits, json, debug, style, scoring, .. } = options;
         let Self { asked, jobs, mut made, record } = self;
         let (begun, earlier) = (Instant::now(), made.card.total().runs);
         // The output of a single run is shown as it comes.
         let shows_output = jobs.len() == 1 && earlier == 0;
         let bar = if shows_output { ProgressBar::hidden() } else { progress_bar(earlier.saturating_add(jobs.len())) };
-        let (mut record, mut card) = (record, made.card);
+        let (mut record, mut card, mut mistakes) = (record, made.card, made.mistakes);
+        saved.unreported.drain(..).for_each(|run| mistakes.add(run));
         let mut reported = BTreeSet::new();
         let mut told = Told::default();
 
@@ -84,28 +96,27 @@ impl Sweep {
         };
         // In this process a run may be the last one, if the program has damaged the process.
         let mut is_fatal = false;
-        let each = |result: RunResult| {
-            is_fatal |= debug && result.fatal;
-            let mut run = RunLine::of(&result);
-            let line = run.json();
-            record::mark_untimed(&mut run);
-            run.swept_us = report::micros(made.wall + begun.elapsed());
-            card.strip(&mut run);
-            add(&mut record, &run.whole());
-            card.add(&run);
-            if json {
-                bar.suspend(|| record::print(&(line + "\n")));
-            } else {
-                // The first failed run of each test is reported as soon as it is known.
-                let mut text = told.notices(&result);
-                if result.broken.is_some() && reported.insert(result.test.name) {
-                    let is_again = asked.mode == Mode::Simulated && !debug;
-                    let result = if is_again { way.reported(result, &bar) } else { result };
-                    text = told.report(&result) + "\n" + &text;
-                }
-                if !text.is_empty() {
-                    bar.suspend(|| record::print(&text));
-                }
+        let each = |run: Run| {
+            is_fatal |= debug && run.fatal;
+            let mut summary = RunSummary::of(&run);
+            let mut text = if json { summary.json() + "\n" } else { told.notices(&run) };
+            record::mark_untimed(&mut summary.line);
+            summary.line.swept_us = report::micros(made.wall + begun.elapsed());
+            card.strip(&mut summary.line);
+            add(&mut record, &summary.whole());
+            card.count(&summary);
+            // The long report of each test's first failed run is printed as soon as that run is known.
+            if !json && style.is_verbose && run.finding.is_some() && reported.insert(run.test.name) {
+                text = told.long_report(&options.reported(run.clone(), asked.mode, &bar)) + "\n" + &text;
+            }
+            if !text.is_empty() {
+                bar.suspend(|| record::print(&text));
+            }
+            if run.finding.is_some() {
+                bar.set_prefix(format!("{} failed  ", card.total().failed));
+            }
+            if !json {
+                mistakes.add(run);
             }
             if begun.elapsed() > BAR_AFTER {
                 bar.set_position(card.total().runs);
@@ -113,23 +124,41 @@ impl Sweep {
             if is_fatal { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let done = if debug {
-            sweep(&jobs, workers, asked.mode, |_, job| report::announce(job.test.name, job.seed), each);
+            sweep_here(
+                &jobs,
+                workers,
+                asked.mode,
+                asked.strictness,
+                |_, job| report::announce(job.test.name, job.seed),
+                each,
+            );
             Ok(())
         } else {
             let setting = Setting { workers, mode: asked.mode, limits, shows_output, program: None };
-            supervise_after(&mut made.patience, &jobs, &setting, begins, each)
+            supervise_rest(&mut made.patience, &jobs, &setting, asked.strictness, begins, each)
         };
+        let wall = made.wall + begun.elapsed();
+        let is_short = !json && !style.is_verbose;
+        let worst_run = is_short.then(|| options.worst_run(&mut mistakes, &asked, registry, &bar)).flatten();
         bar.finish_and_clear();
 
-        let summary = report::summary_line(&card, registry, Some(&asked.sources));
         let missing = jobs.len() - (card.total().runs - earlier);
         if json {
-            record::print(&(summary + "\n"));
+            record::print(
+                &(report::sweep_summary(&card, registry, scoring, asked.strictness, Some(&asked.sources)) + "\n"),
+            );
+        } else if is_short {
+            record::print(&(told.more_notices() + &card.short(registry, scoring, wall)));
         } else {
-            record::print(&told.more_notices());
-            record::print(&card.render(registry, made.wall + begun.elapsed()));
+            mistakes.keep_warnings();
+            let warnings = mistakes.render(None, style);
+            let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
+            record::print(&(warnings + &told.more_notices() + &card.long(registry, scoring, wall)));
         }
         eprint!("{}", saved.reminder());
+        if is_short {
+            record::print(&mistakes.render(worst_run.as_ref(), style));
+        }
         let fault = done.err().map(|fault| {
             eprintln!("error: {fault}\n{missing} runs were not made; this is a fault of the tests or of the machine");
             Kind::Harness

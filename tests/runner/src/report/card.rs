@@ -1,20 +1,20 @@
 //! The report card: what each test cost and earned.
 //!
-//! A test's points are earned in proportion to the seeds that it passed, and not rounded up: the
-//! last tenth of a point needs the last seed. Runs with an unknown result are left out: they count
-//! neither as passed nor as failed.
+//! Runs with an unknown result are left out: they count neither as passed nor as failed.
 //!
-//! Boundary: sums. The facts of a run are in its result.
+//! Boundary: sums. `points.rs` has what findings cost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::line::{RunLine, Verdict};
+use super::diagnostic::{COLUMNS, wrapped};
+use super::line::{RunLine, RunSummary, Verdict};
+use super::points::{PartPoints, Points};
 use super::text::seconds;
 use crate::run::sources;
-use grading::check::{Kind, Spent};
+use grading::check::{Class, Kind, Rule, Spent};
 use grading::harness::advice;
-use grading::suites::{LabTest, Part, Registry, demands_thrift};
+use grading::suites::{LabTest, Registry, Scoring, Weights};
 use grading::watch::Goal;
 
 /// Sums over runs.
@@ -75,15 +75,35 @@ struct Row {
     spent: BTreeMap<String, Spent>,
     /// The shortest failed run: its time, and its seed.
     shortest: Option<(Duration, u64)>,
+    /// The ids of the rules of its warnings.
+    warned_rules: BTreeSet<String>,
+    has_safety_violation: bool,
 }
 
 impl Row {
     /// How many figures are above the usual ones.
     fn wasted(&self) -> u64 {
-        self.spent.values().filter(|spent| spent.is_usual && spent.most > spent.allowed).count() as u64
+        self.spent.values().filter(|spent| is_waste(spent)).count() as u64
     }
 
-    fn note_failure(&mut self, run: &RunLine) {
+    /// The points for the seeds that passed, and the same after thrift is paid for.
+    fn points(&self, test: &LabTest, scoring: Scoring) -> [Points; 2] {
+        let known = self.tally.runs - self.tally.unknown;
+        if known == 0 {
+            return Default::default();
+        }
+        let of = u64::from(test.points);
+        let wasted = if scoring == Scoring::Thrift { self.wasted().min(10) } else { 0 };
+        [10, 10 - wasted].map(|kept| Points { tenths: of * kept * self.tally.passed() / known, of })
+    }
+
+    fn note_findings(&mut self, run: &RunSummary) {
+        self.has_safety_violation |= run.class() == Some(Class::Safety);
+        self.warned_rules.extend(run.warnings.iter().filter_map(|warning| warning.rule.clone()));
+        // A line of an earlier release has its thrift only in its figures. In a strict run, waste is the failure.
+        if run.verdict == Verdict::Pass && run.spent.values().any(is_waste) {
+            self.warned_rules.insert(Rule::Economy.id().to_owned());
+        }
         if run.verdict == Verdict::Fail && !run.died {
             let end = (Duration::from_micros(run.virtual_us), run.seed);
             self.shortest = self.shortest.into_iter().chain([end]).min();
@@ -91,7 +111,15 @@ impl Row {
     }
 }
 
-/// The width of the column of names, unless a name is longer.
+fn is_waste(spent: &Spent) -> bool {
+    spent.is_usual && spent.most > spent.allowed
+}
+
+/// How many rows of tests the short card has at most: if all runs passed, and if a report follows.
+const ROWS_IF_PASSED: usize = 16;
+const ROWS_BESIDE_REPORT: usize = 5;
+
+/// The width of the column of names in the long card, unless a name is longer.
 const NAME_WIDTH: usize = 31;
 
 /// A report card in the making.
@@ -105,27 +133,37 @@ pub struct Card {
 }
 
 impl Card {
-    /// Adds a run.
+    /// Adds a run of which no findings are known.
     pub fn add(&mut self, run: &RunLine) {
+        self.count(&run.clone().into());
+    }
+
+    /// Adds a run.
+    pub fn count(&mut self, run: &RunSummary) {
         let row = self.rows.entry(run.test.clone()).or_default();
         row.tally.add(run);
         row.sights.extend(&run.sights);
         for (what, spent) in &run.spent {
             row.spent.entry(what.clone()).or_insert(*spent).merge(*spent);
         }
-        row.note_failure(run);
+        row.note_findings(run);
         self.total.add(run);
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
     /// Adds another verdict on a run that is on the card already, and did not fail there.
     pub fn revise(&mut self, run: &RunLine, was_unknown: bool) {
+        self.count_again(&run.clone().into(), was_unknown);
+    }
+
+    /// As [`revise`](Self::revise), with the run's findings.
+    pub(crate) fn count_again(&mut self, run: &RunSummary, was_unknown: bool) {
         let Some(row) = self.rows.get_mut(&run.test) else { return };
         for tally in [&mut row.tally, &mut self.total] {
             tally.unknown -= u64::from(was_unknown);
             tally.failed += u64::from(run.verdict == Verdict::Fail);
         }
-        row.note_failure(run);
+        row.note_findings(run);
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
@@ -164,136 +202,225 @@ impl Card {
         rows
     }
 
-    /// The points of each part, for the tests that were run.
-    pub(super) fn points(&self, registry: &Registry) -> Vec<(Part, Points)> {
-        let of_part = |part: &Part| {
-            let tests = registry.all().filter(|test| test.part == *part);
-            let earned =
-                tests.filter_map(|test| Some(Points::earned(test, self.rows.get(test.name)?, demands_thrift())));
-            earned.reduce(Points::and)
+    /// The points of each part of which a test was run.
+    pub fn points(&self, registry: &Registry, scoring: Scoring) -> Vec<PartPoints> {
+        let rows = self.rows(registry);
+        let of_part = |part| {
+            let rows = Vec::from_iter(rows.iter().filter(|(test, _)| test.part == part));
+            let sum = |[a, b]: [Points; 2], [c, d]: [Points; 2]| [a.and(c), b.and(d)];
+            let points = rows.iter().map(|(test, row)| row.points(test, scoring)).reduce(sum)?;
+            let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
+            Some(PartPoints::new(
+                part,
+                points,
+                warned_rules,
+                rows.iter().any(|(_, row)| row.has_safety_violation),
+                scoring,
+            ))
         };
-        registry.parts.iter().filter_map(|part| Some((*part, of_part(part)?))).collect()
+        registry.parts.iter().copied().filter_map(of_part).collect()
     }
 
-    /// The highest use of everything that has a limit, test by test; if several tests share a
-    /// limit, only the test that used most.
-    fn spent(&self, registry: &Registry) -> Vec<(&'static str, &str, Spent)> {
-        let mut all: Vec<(&'static str, &str, Spent)> = Vec::new();
-        for (test, row) in self.rows(registry) {
-            for (what, spent) in &row.spent {
-                match all.iter_mut().find(|(_, known, _)| known == what) {
-                    Some(known) if known.2.most >= spent.most => {}
-                    Some(known) => *known = (test.name, what, *spent),
-                    None => all.push((test.name, what, *spent)),
+    /// The long card, with the scoring of the workspace. `wall` is the total time.
+    pub fn render(&self, registry: &Registry, wall: Duration) -> String {
+        self.long(registry, lenient_scoring(), wall)
+    }
+
+    /// The rows of the table: the tests that are shown, their parts, and the total.
+    fn table(&self, registry: &Registry, scoring: Scoring, is_shown: impl Fn(&Row) -> bool) -> Vec<TableRow> {
+        let (rows, mut table, mut total) = (self.rows(registry), Vec::new(), Points::default());
+        for part in self.points(registry, scoring) {
+            let tests = Vec::from_iter(rows.iter().filter(|(test, _)| test.part == part.part));
+            let (mut tally, mut hidden_failures, mut is_sum_needed) = (Tally::default(), 0, tests.len() > 1);
+            for (test, row) in &tests {
+                tally.merge(&row.tally);
+                let [_, points] = row.points(test, scoring);
+                is_sum_needed |= !is_shown(row) || points != part.points();
+                if is_shown(row) {
+                    table.push(TableRow { name: test.name.to_owned(), points, tally: row.tally.clone(), remark: None });
+                } else {
+                    hidden_failures += usize::from(row.tally.failed > 0);
                 }
             }
+            if is_sum_needed {
+                let name = format!("part {}: {}", part.part.name, part.part.title);
+                let remark = (hidden_failures > 0).then(|| format!("{hidden_failures} of {} tests fail", tests.len()));
+                table.push(TableRow { name, points: part.points(), tally, remark });
+            }
+            total = total.and(part.points());
         }
-        all
+        table.push(TableRow { name: "total".to_owned(), points: total, tally: self.total.clone(), remark: None });
+        table
     }
 
-    /// The card as a table: a row for each test of the registry, and one for each part with several
-    /// tests. `wall` is the total time.
-    pub fn render(&self, registry: &Registry, wall: Duration) -> String {
-        let (rows, mut total) = (self.rows(registry), Points::default());
+    /// The card in 80 columns. Of many tests it shows those that fail, or only their parts.
+    pub(crate) fn short(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
+        let has_findings = self.total.failed > 0 || self.rows.values().any(|row| !row.warned_rules.is_empty());
+        let room = if has_findings { ROWS_BESIDE_REPORT } else { ROWS_IF_PASSED };
+        let failing = self.rows.values().filter(|row| row.tally.failed > 0).count();
+        let table =
+            self.table(registry, scoring, |row| self.rows.len() <= room || failing <= room && row.tally.failed > 0);
+        let width = |cell: &dyn Fn(&TableRow) -> String| table.iter().map(|row| cell(row).len()).fold(6, usize::max);
+        let (points_width, seeds_width) = (width(&|row| row.points.to_string()), width(&TableRow::seeds));
+        let remark_width = table.iter().filter_map(|row| Some(row.remark.as_ref()?.len() + 2)).max().unwrap_or(0);
+        let name_width =
+            width(&|row| row.name.clone()).min(COLUMNS.saturating_sub(points_width + seeds_width + remark_width + 4));
+        let columns = |name: &str, points: &str, seeds: &str, remark: &str| {
+            let line =
+                format!("{name:<name_width$.name_width$}  {points:>points_width$}  {seeds:>seeds_width$}  {remark}");
+            line.trim_end().to_owned() + "\n"
+        };
+        let mut text = columns("test", "points", "seeds", "");
+        for row in &table {
+            text +=
+                &columns(&row.name, &row.points.to_string(), &row.seeds(), row.remark.as_deref().unwrap_or_default());
+        }
+        let mut remarks = self.costs(registry, scoring);
+        remarks.extend(self.unknown_runs(registry).into_iter().chain(self.lack_of_views()));
+        let runs = if self.total.runs == 1 { "1 run".to_owned() } else { format!("{} runs", self.total.runs) };
+        remarks.push(format!("{runs} in {}; tests {}", seconds(wall), sources::version()));
+        text + &remarks.iter().map(|remark| wrapped(remark, COLUMNS, 2).join("\n") + "\n").collect::<String>()
+    }
+
+    /// The card with a row for each test, with times and traffic, and with the figures that have limits.
+    pub(crate) fn long(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
+        let rows = self.rows(registry);
         let width = rows.iter().map(|(test, _)| test.name.len()).fold(NAME_WIDTH, usize::max);
-        let mut text = columns(width, ["test", "points", "seeds", "virtual", "wall", "RPCs", "bytes"]);
-        for part in registry.parts {
-            let (mut count, mut points, mut all) = (0, Points::default(), Tally::default());
-            for (test, row) in rows.iter().filter(|(test, _)| test.part == *part) {
-                let earned = Points::earned(test, row, demands_thrift());
-                text += &line(width, test.name, earned, &row.tally);
-                count += 1;
-                points = points.and(earned);
-                all.merge(&row.tally);
-            }
-            if count > 1 {
-                text += &line(width, &format!("part {}: {}", part.name, part.title), points, &all);
-            }
-            total = total.and(points);
+        let columns = |[name, points, seeds, elapsed, wall, rpcs, bytes]: [&str; 7]| {
+            format!("{name:<width$} {points:>10} {seeds:>13} {elapsed:>11} {wall:>9} {rpcs:>10} {bytes:>12}")
+        };
+        let mut lines = vec![columns(["test", "points", "seeds", "virtual", "wall", "RPCs", "bytes"])];
+        for row @ TableRow { name, points, tally, .. } in &self.table(registry, scoring, |_| true) {
+            let [elapsed, wall] = [tally.elapsed, tally.wall].map(seconds);
+            let [rpcs, bytes] = [tally.rpcs, tally.bytes].map(|count| count.to_string());
+            lines.push(columns([name, &points.to_string(), &row.seeds(), &elapsed, &wall, &rpcs, &bytes]));
         }
-        text += &line(width, "total", total, &self.total);
-        let mut warnings = String::new();
-        for (name, what, Spent { most, allowed, is_usual }) in self.spent(registry) {
-            if !is_usual {
-                text += &format!("{name}: up to {most} {what} (limit {allowed})\n");
-            } else if most > allowed {
-                let advice = advice(what).map_or(String::new(), |advice| format!(": {advice}"));
-                let cost = if demands_thrift() { ", and more costs a tenth of a test's points" } else { "" };
-                warnings += &format!("warning: {name}: {most} {what}; up to {allowed} are usual{cost}{advice}\n");
-            }
-        }
-        for (LabTest { name, .. }, Row { tally: Tally { unknown, runs, .. }, .. }) in &rows {
-            if *unknown > 0 {
-                text += &format!("{name}: {unknown} of {runs} runs are unknown, and left out of the points\n");
-            }
-        }
+        lines.extend(self.costs(registry, scoring));
+        let (limits, waste) = self.figures(registry);
+        lines.extend(limits.into_iter().chain(self.unknown_runs(registry)));
         for (LabTest { name, .. }, Row { tally: Tally { failed, runs, .. }, shortest, .. }) in &rows {
             if let Some((elapsed, seed)) = shortest.filter(|_| *runs > 1) {
                 let time = seconds(elapsed);
-                text += &format!("{name}: {failed} of {runs} seeds failed; the shortest is --seed {seed}, {time}\n");
+                lines.push(format!("{name}: {failed} of {runs} seeds failed; the shortest is --seed {seed}, {time}"));
             }
         }
-        // Runs that all fail at once had no time to reach their goals.
-        let has_views = self.rows.values().any(|row| row.sights.contains(&Goal::View));
-        if self.total.passed() > 0 && !has_views && !self.lacks_sights {
-            text += "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later\n";
-        }
+        lines.extend(self.lack_of_views());
         for (test, Row { tally, sights, .. }) in &rows {
             if tally.passed() < tally.runs || self.lacks_sights || !sights.contains(&Goal::View) {
-                continue; // A failed run ended before it could.
+                continue; // A failed run ended before it could reach its goals.
             }
+            let advice = if tally.runs < test.seeds() { "try more seeds" } else { "that costs no points" };
             for what in test.must_see.iter().filter(|sight| !sights.contains(sight)).map(|sight| sight.describe()) {
-                text += &format!("note: {} should test {what}, and no seed came to that: try more seeds\n", test.name);
+                lines.push(format!("note: {} should test {what}, and no seed came to that: {advice}", test.name));
             }
         }
-        text += &warnings;
+        lines.extend(waste);
         let (runs, cpu) = (self.total.runs, seconds(self.total.cpu));
         let (wall, version) = (seconds(wall), sources::version());
-        text + &format!("{runs} runs in {wall} of wall time, {cpu} of CPU time; tests {version}\n")
+        lines.push(format!("{runs} runs in {wall} of wall time, {cpu} of CPU time; tests {version}"));
+        lines.join("\n") + "\n"
     }
-}
 
-/// The points that can be earned, and tenths of the points that were.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Points {
-    pub(super) tenths: u64,
-    pub(super) of: u64,
-}
-
-impl Points {
-    fn earned(test: &LabTest, row: &Row, demands_thrift: bool) -> Self {
-        let Row { tally, .. } = row;
-        let known = tally.runs - tally.unknown;
-        if known == 0 {
-            return Self::default();
+    /// Why points were lost, other than by failed runs. Parts that lost them for the same reason share a line.
+    fn costs(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
+        let Scoring::ByHarm(weights) = scoring else {
+            let rows =
+                self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
+            let tests = Vec::from_iter(rows.map(|(test, _)| test.name)).join(", ");
+            let cost = format!("{tests}: each figure with a warning about thrift costs a tenth of the test's points");
+            return Vec::from_iter((!tests.is_empty()).then_some(cost));
+        };
+        let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
+        for part in self.points(registry, scoring) {
+            let rules = Vec::from_iter(part.warned_rules.iter().map(String::as_str)).join(", ");
+            let cap = format!("a safety violation, which limits a part to {} %", weights.safety_cap_percent);
+            for (reason, lost) in
+                [(format!("warnings of {rules}"), part.lost_to_warnings), (cap, part.lost_to_safety_cap)]
+            {
+                match reasons.iter_mut().find(|(known, ..)| *known == reason) {
+                    _ if lost == 0 => {}
+                    Some((_, parts, sum)) => {
+                        parts.push(part.part.name);
+                        *sum += lost;
+                    }
+                    None => reasons.push((reason, vec![part.part.name], lost)),
+                }
+            }
         }
-        let of = u64::from(test.points);
-        // Each figure above the usual one costs a tenth.
-        let kept = if demands_thrift { 10_u64.saturating_sub(row.wasted()) } else { 10 };
-        Self { tenths: of * kept * tally.passed() / known, of }
+        let line = |(reason, parts, lost): (String, Vec<&str>, u64)| {
+            format!("{}: {}.{} points lost for {reason}", parts.join(", "), lost / 10, lost % 10)
+        };
+        reasons.into_iter().map(line).collect()
     }
 
-    fn and(self, other: Self) -> Self {
-        Self { tenths: self.tenths + other.tenths, of: self.of + other.of }
+    /// For each figure with a limit, the test that used most; and for each figure that was wasted, all tests that did.
+    fn figures(&self, registry: &Registry) -> (Vec<String>, Vec<String>) {
+        let mut figures: Vec<(&str, Vec<(&str, Spent)>)> = Vec::new();
+        for (test, row) in self.rows(registry) {
+            for (what, spent) in row.spent.iter().filter(|(_, spent)| !spent.is_usual || is_waste(spent)) {
+                match figures.iter_mut().find(|(known, _)| known == what) {
+                    Some((_, tests)) => tests.push((test.name, *spent)),
+                    None => figures.push((what, vec![(test.name, *spent)])),
+                }
+            }
+        }
+        let (mut limits, mut waste) = (Vec::new(), Vec::new());
+        for (what, tests) in figures {
+            let highest = tests.iter().rev().max_by_key(|(_, spent)| spent.most);
+            let Some((name, Spent { most, allowed, is_usual })) = highest else { continue };
+            if !is_usual {
+                limits.push(format!("{name}: up to {most} {what} (limit {allowed})"));
+                continue;
+            }
+            let names = Vec::from_iter(tests.iter().map(|(name, _)| *name)).join(", ");
+            let needed = if *allowed == 0 { "none".to_owned() } else { format!("at most {allowed}") };
+            let advice = advice(what).map_or(String::new(), |advice| format!(": {advice}"));
+            waste.push(format!("warning: {names}: up to {most} {what}; a frugal program needs {needed}{advice}"));
+        }
+        (limits, waste)
+    }
+
+    fn unknown_runs(&self, registry: &Registry) -> Vec<String> {
+        let rows = self.rows(registry).into_iter().filter(|(_, row)| row.tally.unknown > 0);
+        rows.map(|(test, Row { tally: Tally { unknown, runs, .. }, .. })| {
+            format!("{}: {unknown} of {runs} runs are unknown, and left out of the points", test.name)
+        })
+        .collect()
+    }
+
+    /// Runs that all fail at once had no time to show a state.
+    fn lack_of_views(&self) -> Option<String> {
+        let has_views = self.rows.values().any(|row| row.sights.contains(&Goal::View));
+        let note = "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later";
+        (self.total.passed() > 0 && !has_views && !self.lacks_sights).then(|| note.to_owned())
     }
 }
 
-fn line(width: usize, name: &str, Points { tenths, of }: Points, tally: &Tally) -> String {
-    let points = format!("{}.{}/{of}", tenths / 10, tenths % 10);
-    let seeds = format!("{}/{}", tally.passed(), tally.runs - tally.unknown);
-    let (elapsed, wall) = (seconds(tally.elapsed), seconds(tally.wall));
-    columns(width, [name, &points, &seeds, &elapsed, &wall, &tally.rpcs.to_string(), &tally.bytes.to_string()])
+/// The scoring of the workspace, for callers that cannot be told of a damaged file: they get the usual weights.
+pub(super) fn lenient_scoring() -> Scoring {
+    Scoring::of_workspace().unwrap_or(Scoring::ByHarm(Weights::default()))
 }
 
-fn columns(width: usize, [name, points, seeds, elapsed, wall, rpcs, bytes]: [&str; 7]) -> String {
-    format!("{name:<width$} {points:>10} {seeds:>13} {elapsed:>11} {wall:>9} {rpcs:>10} {bytes:>12}\n")
+/// A test, a part or the total.
+struct TableRow {
+    name: String,
+    points: Points,
+    tally: Tally,
+    remark: Option<String>,
+}
+
+impl TableRow {
+    fn seeds(&self) -> String {
+        format!("{}/{}", self.tally.passed(), self.tally.runs - self.tally.unknown)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Mode, RunResult, run_once};
-    use grading::check::Broken;
+    use crate::run::{Job, Mode, Run, RunResult, run_once};
+    use grading::check::{Broken, Code, Finding};
+    use grading::watch::Strictness;
 
     #[test]
     fn a_card_of_lines_that_were_kept_is_the_same_card() {
@@ -356,23 +483,68 @@ mod tests {
         assert!(usual.iter().all(|what| advice(what).is_some()), "{usual:?}");
     }
 
-    /// More than a usual amount costs no points, but is reported.
+    /// A run that ends with this finding, if any, and has these warnings.
+    fn run(test: &str, finding: Option<Code>, warnings: &[Code]) -> RunSummary {
+        let job = Job { test: Registry::labs().find(test).expect("it is there"), seed: 0 };
+        let mut run = Run::empty(job, Mode::Simulated, Strictness::Lenient).with_finding(finding.map(Finding::new));
+        run.warnings = warnings.iter().copied().map(Finding::new).collect();
+        run.sights.insert(Goal::View);
+        RunSummary::of(&run)
+    }
+
+    fn by_harm() -> Scoring {
+        Scoring::ByHarm(Weights::default())
+    }
+
     #[test]
-    fn waste_is_a_warning_2b() {
-        let registry = Registry::labs();
-        for (most, warns) in [(7, false), (8, true)] {
-            let mut result =
-                run_once(grading::suites::find("basic_agree_2b").expect("it is there"), 0, Mode::Simulated);
-            result.spent.insert("leaders".to_owned(), Spent { most, allowed: 7, is_usual: true });
-            let mut card = Card::default();
-            card.add(&RunLine::of(&result));
-            let test = grading::suites::find("count_2b").expect("it is there");
-            let tenths =
-                [false, true].map(|demanded| Points::earned(test, &card.rows["basic_agree_2b"], demanded).tenths);
-            assert_eq!(tenths, if warns { [20, 18] } else { [20, 20] }, "a later handout asks for thrift");
-            let card = card.render(&registry, Duration::ZERO);
-            assert_eq!(card.contains("warning: basic_agree_2b: 8 leaders; up to 7 are usual\n"), warns, "{card}");
-            assert!(card.contains("1.0/1") && card.contains("leaders") == warns, "{card}");
+    fn waste_costs_what_the_handout_says_and_names_each_test() {
+        let (registry, mut card) = (Registry::labs(), Card::default());
+        for (test, most) in [("count_2b", 8), ("backup_2b", 9), ("basic_agree_2b", 7)] {
+            let mut run = run(test, None, &[]);
+            run.line.spent.insert("leaders".to_owned(), Spent { most, allowed: 7, is_usual: true });
+            card.count(&run);
         }
+        let points = |name| u64::from(registry.find(name).expect("it is there").points);
+        let lost = [Scoring::FailuresOnly, Scoring::Thrift, by_harm()]
+            .map(|scoring| card.points(&registry, scoring)[0].lost_to_warnings);
+        let wasteful = points("count_2b") + points("backup_2b");
+        assert_eq!(lost, [0, wasteful, (wasteful + points("basic_agree_2b")).div_ceil(5)]);
+        let text = card.long(&registry, Scoring::Thrift, Duration::ZERO);
+        assert!(
+            text.contains("warning: backup_2b, count_2b: up to 9 leaders; a frugal program needs at most 7\n"),
+            "{text}"
+        );
+        assert!(text.contains("backup_2b, count_2b: each figure"), "{text}");
+    }
+
+    #[test]
+    fn findings_count_for_their_part_and_the_short_card_says_so() {
+        let (registry, mut card) = (Registry::labs(), Card::default());
+        for test in registry.all() {
+            (0..100).for_each(|_| card.count(&run(test.name, None, &[])));
+        }
+        // Two codes of one rule, and one of another rule.
+        card.count(&run("reelection_2a", None, &[Code::HeartbeatLate, Code::FirstHeartbeatLate]));
+        card.count(&run("many_elections_2a", None, &[Code::HeartbeatLate, Code::WaitUnderLock]));
+        card.count(&run("adversary_2b --only 3", Some(Code::TwoLeaders), &[]));
+        card.count(&run("persist1_2c", Some(Code::NoProgress), &[]));
+        // A strict run that a warning has ended is no safety violation, whatever its exit code is.
+        card.count(&run("adversary_2d", Some(Code::MatchIndexFalls), &[]));
+        let tenths = Vec::from_iter(card.points(&registry, by_harm()).iter().map(|part| part.tenths));
+        assert_eq!(tenths, [192, 150, 299, 199, 0, 600, 400]);
+        let text = card.short(&registry, by_harm(), Duration::ZERO);
+        for part in [
+            "2a: 0.8 points lost for warnings of Leaders.1, LockHeld\n",
+            "2b: 15.0 points lost for a safety",
+            "persist1_2c",
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+        assert!(!text.contains("backup_2b") && !text.contains("more seeds"), "{text}");
+
+        registry.all().for_each(|test| card.count(&run(test.name, Some(Code::Panic), &[])));
+        let text = card.short(&registry, by_harm(), Duration::ZERO);
+        assert!(text.contains("4 of 4 tests fail") && text.lines().count() <= 12, "{text}");
+        assert!(text.lines().all(|line| line.len() <= COLUMNS), "{text}");
     }
 }

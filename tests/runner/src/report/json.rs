@@ -2,18 +2,16 @@
 //!
 //! Boundary: the fields and their order; those of a run are in `line.rs`.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
-use super::card::{Card, Points};
-use super::line::{RunLine, micros};
-use crate::run::RunResult;
-use crate::run::sources;
-use grading::suites::{LabTest, Part, Registry};
-
-/// A run.
-pub fn run_line(result: &RunResult) -> String {
-    RunLine::of(result).json()
-}
+use super::card::{Card, lenient_scoring};
+use super::line::micros;
+use super::points::PartPoints;
+use crate::run::{sources, strict_value};
+use grading::suites::{LabTest, Registry, Scoring};
+use grading::watch::Strictness;
 
 #[derive(Serialize)]
 struct SummaryLine<'a> {
@@ -25,7 +23,9 @@ struct SummaryLine<'a> {
     cpu_us: u64,
     points: f64,
     of: u64,
-    parts: Vec<PartPoints>,
+    parts: Vec<PartLine<'a>>,
+    /// As `LAB_STRICT` would say it; null if no warning has ended a run.
+    strict: Option<&'static str>,
     /// The version of the tests.
     tests: &'static str,
     /// With other sources, the same seeds make other runs.
@@ -34,24 +34,61 @@ struct SummaryLine<'a> {
 }
 
 #[derive(Serialize)]
-struct PartPoints {
+struct PartLine<'a> {
     part: &'static str,
     points: f64,
     of: u64,
+    lost: LostPoints,
+    warned_rules: &'a BTreeSet<String>,
+    safety_violation: bool,
 }
 
-/// The last line of many runs. `made_from` is a digest of the sources that they were made from.
+#[derive(Serialize)]
+struct LostPoints {
+    failures: f64,
+    warnings: f64,
+    safety_cap: f64,
+}
+
+impl<'a> PartLine<'a> {
+    fn of(part: &'a PartPoints) -> Self {
+        let [failures, warnings, safety_cap] =
+            [part.lost_to_failures, part.lost_to_warnings, part.lost_to_safety_cap].map(points);
+        Self {
+            part: part.part.name,
+            points: points(part.tenths),
+            of: part.of,
+            lost: LostPoints { failures, warnings, safety_cap },
+            warned_rules: &part.warned_rules,
+            safety_violation: part.has_safety_violation,
+        }
+    }
+}
+
+fn points(tenths: u64) -> f64 {
+    tenths as f64 / 10.0
+}
+
+/// The last line of many runs, with the scoring of the workspace. `made_from` is a digest of the sources that they were
+/// made from.
 pub fn summary_line(card: &Card, registry: &Registry, made_from: Option<&str>) -> String {
-    let (total, parts) = (card.total(), card.points(registry));
-    let one = |(part, Points { tenths, of }): &(Part, Points)| PartPoints {
-        part: part.name,
-        points: *tenths as f64 / 10.0,
-        of: *of,
-    };
+    sweep_summary(card, registry, lenient_scoring(), Strictness::Lenient, made_from)
+}
+
+/// As [`summary_line`], for runs of any strictness.
+pub(crate) fn sweep_summary(
+    card: &Card,
+    registry: &Registry,
+    scoring: Scoring,
+    strictness: Strictness,
+    made_from: Option<&str>,
+) -> String {
+    let (total, parts) = (card.total(), card.points(registry, scoring));
     line(&SummaryLine {
-        points: parts.iter().map(|(_, points)| points.tenths).sum::<u64>() as f64 / 10.0,
-        of: parts.iter().map(|(_, points)| points.of).sum(),
-        parts: parts.iter().map(one).collect(),
+        points: points(parts.iter().map(|part| part.tenths).sum()),
+        of: parts.iter().map(|part| part.of).sum(),
+        parts: parts.iter().map(PartLine::of).collect(),
+        strict: strict_value(strictness),
         summary: true,
         runs: total.runs,
         passed: total.passed(),

@@ -9,12 +9,13 @@
 //! Boundary: one run's fields and their order. Sums are in `card.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::run::{RunResult, had_to_be_stopped};
-use grading::check::{Kind, Spent};
+use crate::run::{Run, RunResult, had_to_be_stopped};
+use grading::check::{Class, Code, Finding, Kind, Rule, Spent};
 use grading::watch::Goal;
 
 /// How a run ended.
@@ -114,13 +115,133 @@ impl RunLine {
 
     /// The line that `--json` prints: without the fields that only records have.
     pub fn json(&self) -> String {
+        self.printed().whole()
+    }
+
+    fn printed(&self) -> Self {
         let (sights, spent) = (BTreeSet::new(), BTreeMap::new());
-        Self { sights, spent, died: false, stopped: false, swept_us: 0, ..self.clone() }.whole()
+        Self { sights, spent, died: false, stopped: false, swept_us: 0, ..self.clone() }
     }
 
     /// The line of a record.
     pub fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
+    }
+}
+
+/// One run with its findings. A line of an earlier release is one without them.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RunSummary {
+    /// Its verdict and its figures.
+    #[serde(flatten)]
+    pub line: RunLine,
+    /// The finding that has ended it.
+    #[serde(flatten)]
+    pub(crate) finding: FindingFields,
+    #[serde(default)]
+    pub(crate) warnings: Vec<WarningLine>,
+}
+
+/// The fields of a [`Finding`] in JSON. The code is text, since another release may have other codes.
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct FindingFields {
+    pub(crate) code: Option<String>,
+    pub(crate) class: Option<Class>,
+    pub(crate) headline: Option<String>,
+    node: Option<u32>,
+    peer: Option<u32>,
+    term: Option<u64>,
+    index: Option<u64>,
+    actual: Option<u64>,
+    expected: Option<u64>,
+    pub(crate) figure: Option<String>,
+    thread: Option<String>,
+    pub(crate) place: Option<String>,
+}
+
+/// A warning in JSON.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct WarningLine {
+    #[serde(flatten)]
+    pub(crate) finding: FindingFields,
+    pub(crate) rule: Option<String>,
+    pub(crate) message: String,
+    at_us: u64,
+}
+
+impl FindingFields {
+    pub(crate) fn of(finding: &Finding) -> Self {
+        let Finding { node, peer, term, index, actual, expected, figure, thread, place, .. } = finding.clone();
+        let (code, class) = (Some(finding.code.name().to_owned()), Some(finding.class()));
+        Self {
+            code,
+            class,
+            headline: Some(finding.headline()),
+            node,
+            peer,
+            term,
+            index,
+            actual,
+            expected,
+            figure,
+            thread,
+            place,
+        }
+    }
+}
+
+impl WarningLine {
+    pub(crate) fn of(warning: &Finding) -> Self {
+        let rule = warning.rule.map(|rule| rule.id().to_owned());
+        Self { finding: FindingFields::of(warning), rule, message: warning.sentence(), at_us: micros(warning.at) }
+    }
+}
+
+impl RunSummary {
+    /// The data of a run that is kept.
+    pub fn of(run: &Run) -> Self {
+        Self {
+            line: RunLine::of(run),
+            finding: run.finding.as_ref().map(FindingFields::of).unwrap_or_default(),
+            warnings: run.warnings.iter().map(WarningLine::of).collect(),
+        }
+    }
+
+    /// The class of the finding that has ended it. A line of an earlier release has only a rule and a kind: it counts
+    /// as a safety violation if all codes with that rule and kind are, and as a failure otherwise.
+    pub(crate) fn class(&self) -> Option<Class> {
+        let by_rule = || {
+            let rule = self.rule.as_deref().and_then(Rule::from_id);
+            let codes =
+                Code::ALL.iter().filter(|code| rule.is_some() && code.rule() == rule && Some(code.kind()) == self.kind);
+            codes.map(|code| code.class()).max().map_or(Class::Failure, |mildest| mildest.min(Class::Failure))
+        };
+        (self.verdict == Verdict::Fail).then(|| self.finding.class.unwrap_or_else(by_rule))
+    }
+
+    /// The line that `--json` prints: without the fields that only records have.
+    pub fn json(&self) -> String {
+        Self { line: self.line.printed(), ..self.clone() }.whole()
+    }
+
+    /// The line of a record.
+    pub fn whole(&self) -> String {
+        serde_json::to_string(self).expect("strings and numbers are valid JSON")
+    }
+}
+
+impl Deref for RunSummary {
+    type Target = RunLine;
+
+    fn deref(&self) -> &RunLine {
+        &self.line
+    }
+}
+
+impl From<RunLine> for RunSummary {
+    fn from(line: RunLine) -> Self {
+        Self { line, finding: FindingFields::default(), warnings: Vec::new() }
     }
 }
 
@@ -168,6 +289,35 @@ mod tests {
         assert_eq!(printed.keys().map(String::as_str).collect::<BTreeSet<_>>(), keys.split(' ').collect());
         assert!(line.json().starts_with(r#"{"test":"rpc_bytes_2b","part":"2b","seed":"18446744073709551614","#));
         assert_eq!(printed["kind"], "promised_before_persisted");
+    }
+
+    #[test]
+    fn findings_add_keys_and_are_read_again() {
+        let mut finding = Finding::new(Code::TermFalls);
+        (finding.node, finding.actual) = (Some(1), Some(u64::MAX));
+        let run =
+            Run { warnings: vec![Finding::new(Code::HeartbeatLate)], ..Run::default() }.with_finding(Some(finding));
+        let summary = RunSummary::of(&run);
+        assert_eq!(serde_json::from_str::<RunSummary>(&summary.whole()).expect("it is one"), summary);
+        assert_eq!(serde_json::from_str::<RunLine>(&summary.whole()).expect("it has each key"), summary.line);
+        let json: serde_json::Value = serde_json::from_str(&summary.json()).expect("it is JSON");
+        assert_eq!([&json["code"], &json["class"], &json["rule"]], ["term-falls", "safety", "Monotone"]);
+        assert_eq!([&json["node"], &json["actual"]], [1, u64::MAX]);
+        assert_eq!([&json["warnings"][0]["code"], &json["warnings"][0]["rule"]], ["heartbeat-late", "Leaders.1"]);
+    }
+
+    #[test]
+    fn a_line_without_a_class_is_a_safety_violation_only_if_its_rule_leaves_no_doubt() {
+        for (kind, rule, class) in [
+            (Kind::Safety, "Figure3.ElectionSafety", Class::Safety),
+            (Kind::NotLinearizable, "Linearizable", Class::Safety),
+            (Kind::Safety, "Monotone", Class::Failure),
+            (Kind::Panic, "LockHeld", Class::Failure),
+        ] {
+            let result = RunResult { broken: Some(Broken::new(kind, rule, "")), ..RunResult::default() };
+            let summary: RunSummary = serde_json::from_str(&RunLine::of(&result).json()).expect("it is a run");
+            assert_eq!(summary.class(), Some(class), "{rule}");
+        }
     }
 
     #[test]

@@ -6,29 +6,49 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
-use grading::events::{Header, Recorded, VERSION, write_ndjson};
+use grading::events::{Header, Recorded, VERSION, write_events};
 use grading::story::Story;
 use labsim::record::Record;
+use serde::Serialize;
 
+use super::excerpt::Excerpt;
+use super::line::{FindingFields, WarningLine};
 use crate::run::sources::{digest, root};
-use crate::run::{Job, RunResult};
+use crate::run::{Job, Run, strict_value};
+
+/// The header of a recorded run, with its findings.
+#[derive(Serialize)]
+struct RunHeader {
+    #[serde(flatten)]
+    header: Header,
+    #[serde(flatten)]
+    finding: FindingFields,
+    warnings: Vec<WarningLine>,
+    /// As `LAB_STRICT` would say it.
+    strict: Option<&'static str>,
+    /// The source lines of the finding and of the story's steps. Only a page has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    excerpts: Vec<Excerpt>,
+}
 
 /// Writes a header and all events, a line each.
-///
-/// # Errors
-///
-/// The errors of `to`.
-pub fn write_record(result: &RunResult, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    write_ndjson(&header(result, record), record, to)
+pub(crate) fn write_run_record(run: &Run, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    let header = header(run, record);
+    serde_json::to_writer(&mut *to, &header)?;
+    to.write_all(b"\n")?;
+    write_events(&header.header.evidence, record, to)
 }
 
 /// Writes a page that shows the run.
-///
-/// # Errors
-///
-/// The errors of `to`.
-pub fn write_page(result: &RunResult, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    page::write(&header(result, record), record, to)
+pub(crate) fn write_run_page(run: &Run, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    let mut header = header(run, record);
+    let of_steps = run.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
+    for excerpt in header.finding.place.iter().chain(of_steps).filter_map(|place| Excerpt::at(place)) {
+        if header.excerpts.iter().all(|known| known.place != excerpt.place) {
+            header.excerpts.push(excerpt);
+        }
+    }
+    page::write(&header, record, to)
 }
 
 /// The folder of the pages, from the root of a workspace.
@@ -50,7 +70,7 @@ fn stem(test: &str) -> String {
 
 /// Writes the page of a failed run into its workspace, in place of that test's last one. Returns its path from there;
 /// None if the run passed, there is no workspace, or the file cannot be written.
-pub fn keep_page(result: &RunResult, record: &Record) -> Option<String> {
+pub(crate) fn store_page(result: &Run, record: &Record) -> Option<String> {
     result.broken.as_ref()?;
     // A student's own file may be reported beside a seed of its test.
     let own = result.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|path| !path.starts_with(PAGES));
@@ -60,7 +80,7 @@ pub fn keep_page(result: &RunResult, record: &Record) -> Option<String> {
     let new = root.join(format!("{path}.{}", std::process::id()));
     let written = fs::create_dir_all(root.join(PAGES)).and_then(|()| {
         let mut to = BufWriter::new(File::create(&new)?);
-        write_page(result, record, &mut to)?;
+        write_run_page(result, record, &mut to)?;
         to.into_inner()?;
         fs::rename(&new, root.join(&path))
     });
@@ -98,14 +118,14 @@ pub(crate) fn write_page_of_error(name: &str, error: &str, to: &mut dyn Write) -
     page::write(&header, &Record::default(), to)
 }
 
-fn header(result: &RunResult, record: &Record) -> Header {
+fn header(result: &Run, record: &Record) -> RunHeader {
     let mut header = Header {
         version: VERSION,
         fingerprint: digest().to_owned(),
         test: result.test.name,
         part: result.test.part.name,
         seed: result.seed.to_string(),
-        rerun: format!("cargo lab replay {}", result.arguments()),
+        rerun: format!("cargo lab replay {}", result.command_arguments()),
         run: result.saved.as_ref().map(|saved| saved.file.to_string()),
         servers: result.servers,
         faults: result.faults.clone(),
@@ -117,8 +137,14 @@ fn header(result: &RunResult, record: &Record) -> Header {
         ..Header::default()
     };
     header.take(record, result.broken.as_ref());
-    let mut story = Story::of(record, header.servers, result.broken.as_ref());
-    story.neighbour = result.story.as_ref().and_then(|story| story.neighbour.clone());
+    let story =
+        result.story.clone().unwrap_or_else(|| Story::of_finding(record, header.servers, result.finding.as_ref()));
     header.story = serde_json::to_value(story).expect("it has no maps");
-    header
+    RunHeader {
+        header,
+        finding: result.finding.as_ref().map(FindingFields::of).unwrap_or_default(),
+        warnings: result.warnings.iter().map(WarningLine::of).collect(),
+        strict: strict_value(result.strictness),
+        excerpts: Vec::new(),
+    }
 }

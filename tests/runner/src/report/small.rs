@@ -7,10 +7,20 @@ use std::time::Duration;
 use labsim::decision::{Decision, Kind};
 
 use super::text::seconds;
-use crate::run::RunResult;
+use crate::run::{Run, RunResult, strict_flag};
 
 /// How many lines of its story a report has.
 const STORY_LINES_MAX: usize = 10;
+
+/// True if a search has found a run with fewer decisions, and with no more faults and no more preemptions.
+pub(super) fn is_smaller(result: &RunResult) -> bool {
+    let (own, whole) = (&result.taken, &result.taken_by_whole);
+    let has_not_risen = |is_counted: fn(Kind) -> bool| own.count(is_counted) <= whole.count(is_counted);
+    result.whole.is_some()
+        && own.counts != whole.counts
+        && has_not_risen(Kind::is_fault)
+        && has_not_risen(Kind::is_preemption)
+}
 
 /// How small it is, and the decision without which it passes.
 pub(super) fn summary(result: &RunResult) -> Vec<String> {
@@ -22,7 +32,8 @@ pub(super) fn summary(result: &RunResult) -> Vec<String> {
             format!("  no smaller run was found; this one has {}", result.taken)
         }
         Some(at) => format!(
-            "  made smaller, to {}; the whole run has {}, and fails in the same way at {}",
+            "  {} {}; the whole run has {}, and fails in the same way at {}",
+            if is_smaller(result) { "made smaller, to" } else { "a search for a smaller run has ended with" },
             result.taken,
             result.taken_by_whole,
             seconds(at)
@@ -53,15 +64,16 @@ pub(super) fn story(result: &RunResult, room: usize) -> Vec<String> {
 }
 
 /// The command that plays what it has played, under many seeds.
-pub(super) fn sweep_like(result: &RunResult) -> String {
+pub(super) fn sweep_like(result: &Run) -> String {
     let played: Vec<_> = result.taken.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
     let alone = played.first().filter(|_| played.len() == 1).and_then(|name| result.test.only(name.1).ok());
-    format!("cargo lab run {} --seeds 200", alone.unwrap_or(result.test).name)
+    format!("cargo lab run {} --seeds 200{}", alone.unwrap_or(result.test).name, strict_flag(result.strictness))
 }
 
 /// The line about the run of a file that does not fail; and what that is worth, if the file has lost its meaning.
-pub fn passed(result: &RunResult) -> String {
+pub(crate) fn file_verdict(result: &Run) -> String {
     let Some(saved) = &result.saved else { return String::new() };
+    // That field of the file begins with the id of the rule.
     let is_own = |rule: &&str| saved.file.breaks.split(' ').next() == Some(rule);
     if result.has_no_verdict() && result.excused.as_ref().and_then(|broken| broken.rule).filter(is_own).is_some() {
         return format!(
@@ -69,10 +81,17 @@ pub fn passed(result: &RunResult) -> String {
             saved.path
         );
     }
+    if let Some(warning) = result.warnings.iter().find(|warning| warning.rule.is_some_and(|rule| is_own(&rule.id()))) {
+        let (file, code) = (result.arguments(), warning.code);
+        return format!(
+            "note: {file} is not fixed: it still has a warning of the rule that it was saved for\n  its report: cargo lab run {file} --strict={code}\n"
+        );
+    }
     match saved.file.misfit(&result.taken.story) {
         None if saved.file.removed > 0 => {
             format!("passed {}, without {} of the decisions that it was written with\n", saved.path, saved.file.removed)
         }
+        None if !result.warnings.is_empty() => format!("passed {}, with warnings\n", saved.path),
         None => format!("passed {}\n", saved.path),
         Some(why) => format!(
             "note: {} does not fail, but it no longer fits the program: {why}\n  so it proves nothing, and you may remove it; look for its mistake with: {}\n",

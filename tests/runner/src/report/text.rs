@@ -1,4 +1,4 @@
-//! A failure as a student reads it: the broken rule, the step that broke it, the servers' last
+//! The long report of a failure, which `--verbose` prints: the broken rule, the step that broke it, the servers' last
 //! notes, and the command that runs it again.
 //!
 //! Boundary: plain ASCII lines, forty at most.
@@ -9,8 +9,8 @@ use std::time::Duration;
 use labsim::ThreadStack;
 
 use super::small;
-use crate::run::{Output, RunResult};
-use grading::check::{Broken, Kind, says, section};
+use crate::run::{Output, Run, RunResult, has_ended, strict_flag};
+use grading::check::{Code, Finding, Kind, says};
 use grading::story::{Step, Story};
 
 /// The longest report, in lines.
@@ -23,6 +23,8 @@ const NOTES_SHOWN_BESIDE_STORY: usize = 4;
 const MESSAGE_LINES_SHOWN: usize = 18;
 /// The same, if a story needs room.
 const MESSAGE_LINES_SHOWN_BESIDE_STORY: usize = 10;
+/// How many of the warnings before a failure are named.
+const CAUSES_SHOWN: usize = 3;
 /// How many frames of a stack are shown.
 const FRAMES_SHOWN: usize = 6;
 /// How many threads with the same stack are named.
@@ -64,24 +66,21 @@ fn add_below(page: &mut Vec<String>, most: usize, heading: &str, lines: &[String
     }
 }
 
-/// The report of a failed run.
-pub fn failure(result: &RunResult) -> String {
-    let Some(broken) = &result.broken else { return String::new() };
+/// The long report of a failed run.
+pub(crate) fn long_report(result: &Run) -> String {
+    let Some(finding) = &result.finding else { return String::new() };
     // The command that runs it again is always included.
     let mut end = printed(&result.output);
-    end.extend(again(result, broken));
+    end.extend(again(result));
     end.extend(see(result));
     let plan = if result.saved.is_none() { plan(&result.faults) } else { Vec::new() };
     add_below(&mut end, LINES_MAX, "you need not read this: what the test did, at the end:", &plan);
     let most = LINES_MAX - end.len();
-    let mut page = head(result, broken);
-    page.extend(details(result, broken));
-    page.extend(culprit(result, broken));
-    page.extend(result.symptom.map(|(symptom, at)| {
-        let at = seconds(at);
-        let run = if result.whole.is_some() { "the whole" } else { "this" };
-        format!("  found by a look at the disk; without that, {run} run would go on and break {symptom} at {at}")
-    }));
+    let mut page = head(result, finding);
+    page.extend(details(result, finding));
+    page.extend(culprit(result, finding));
+    page.extend(symptom(result).map(|line| format!("  {line}")));
+    page.extend(possible_causes(result).iter().map(|cause| format!("  possible cause: {}", cut(cause))));
     page.extend(small::summary(result));
     let no_story = Story::default();
     let story = result.story.as_ref().unwrap_or(&no_story);
@@ -103,12 +102,12 @@ pub fn failure(result: &RunResult) -> String {
 }
 
 /// The report of a failed run whose mistake was reported before.
-pub(super) fn in_short(result: &RunResult, earlier: &str) -> String {
-    let Some(broken) = &result.broken else { return String::new() };
-    let mut lines = head(result, broken);
-    lines.extend(culprit(result, broken).into_iter().take(1));
+pub(super) fn in_short(result: &Run, earlier: &str) -> String {
+    let Some(finding) = &result.finding else { return String::new() };
+    let mut lines = head(result, finding);
+    lines.extend(culprit(result, finding).into_iter().take(1));
     lines.push(format!("  the same mistake as in {earlier}, above"));
-    lines.extend(again(result, broken).into_iter().take(if result.saved.is_some() { 1 } else { usize::MAX }));
+    lines.extend(again(result).into_iter().take(if result.saved.is_some() { 1 } else { usize::MAX }));
     lines.extend(see(result));
     lines.join("\n") + "\n"
 }
@@ -134,7 +133,7 @@ fn notes(result: &RunResult, room: usize) -> Vec<String> {
 }
 
 /// The place of each thread; threads at the same place are listed together, after the others.
-fn stacks(all: &[ThreadStack]) -> String {
+pub(super) fn stacks(all: &[ThreadStack]) -> String {
     let mut alike: Vec<(&str, Vec<&str>)> = Vec::new();
     for ThreadStack { thread, stack } in all {
         match alike.iter_mut().find(|(known, _)| known == stack) {
@@ -154,7 +153,7 @@ fn stacks(all: &[ThreadStack]) -> String {
 }
 
 /// The name of the run, and its failure.
-fn head(result: &RunResult, broken: &Broken) -> Vec<String> {
+fn head(result: &RunResult, finding: &Finding) -> Vec<String> {
     let clock = if result.real { "real" } else { "virtual" };
     let title = format!(
         "FAILED {}: part {}, seed {}, {clock} time {}, wall time {}",
@@ -164,14 +163,13 @@ fn head(result: &RunResult, broken: &Broken) -> Vec<String> {
         if result.died.is_some() { "unknown".to_owned() } else { seconds(result.elapsed) },
         seconds(result.wall)
     );
-    let name = broken.rule.unwrap_or(broken.kind.name());
-    let section = section(name).map_or(String::new(), |section| format!(" ({section})"));
-    let first = broken.message.lines().next().unwrap_or_default();
-    vec![title, format!("  {name}{section}: {}", without_name(first, name))]
+    let name = finding.rule.map_or(finding.kind.name(), |rule| rule.id());
+    let section = finding.rule.and_then(|rule| rule.place()).map_or(String::new(), |section| format!(" ({section})"));
+    vec![title, format!("  {name}{section}: {}", finding.sentence())]
 }
 
 /// The steps to a failure, with the source lines that took them; nothing if the failure itself is the only one.
-fn steps(story: &Story) -> Vec<String> {
+pub(super) fn steps(story: &Story) -> Vec<String> {
     if story.steps.len() < 2 {
         return Vec::new();
     }
@@ -183,16 +181,21 @@ fn steps(story: &Story) -> Vec<String> {
 }
 
 /// The rule, and further facts about it.
-fn details(result: &RunResult, broken: &Broken) -> Vec<String> {
+fn details(result: &RunResult, finding: &Finding) -> Vec<String> {
     let mut lines = Vec::new();
-    if let Some(rule) = broken.rule.filter(|rule| !says(rule).is_empty()) {
-        lines.push(format!("    the rule: {}", says(rule)));
+    if let Some(rule) = finding.rule.map(|rule| says(rule.id())).filter(|sentence| !sentence.is_empty()) {
+        lines.push(format!("    the rule: {rule}"));
+    }
+    // These two codes say only that the finding came as a message.
+    if !matches!(finding.code, Code::TestFails | Code::TestFindsViolation) {
+        lines.push(format!("    {} ({}): {}", finding.code, finding.class().name(), finding.code.reason()));
     }
     let hint = result.story.as_ref().and_then(|story| story.hint.as_ref());
     lines.extend(hint.map(|hint| format!("    {hint}")));
-    let mut rest: Vec<&str> = broken.message.lines().skip(1).collect();
-    if result.story.as_ref().is_some_and(|story| !story.servers.is_empty()) {
-        rest.retain(|line| !is_about_a_server(line)); // Each has a better one below.
+    let mut rest: Vec<&str> = finding.further_lines().collect();
+    // A story has a better table of the servers.
+    if result.story.as_ref().is_none_or(|story| story.servers.is_empty()) {
+        rest.extend(finding.servers.iter().map(String::as_str));
     }
     let most = if result.story.is_some() { MESSAGE_LINES_SHOWN_BESIDE_STORY } else { MESSAGE_LINES_SHOWN };
     lines.extend(rest.iter().take(most).map(|line| format!("    {}", line.trim_start())));
@@ -202,27 +205,63 @@ fn details(result: &RunResult, broken: &Broken) -> Vec<String> {
     lines
 }
 
-/// The thread that broke the rule, and the place.
-fn culprit(result: &RunResult, broken: &Broken) -> Vec<String> {
-    let Some(by) = &result.caused_by else { return Vec::new() };
-    if broken.is_omission {
-        return vec![format!("  noticed at {}", seconds(by.at))];
+/// The last warnings before the failure, one for each code.
+pub(super) fn possible_causes(run: &Run) -> Vec<String> {
+    let mut causes: Vec<&Finding> = Vec::new();
+    for warning in run.warnings.iter().rev() {
+        if causes.len() < CAUSES_SHOWN && causes.iter().all(|known| known.code != warning.code) {
+            causes.insert(0, warning);
+        }
     }
-    let node = by.node.as_deref().unwrap_or("the test");
-    let mut lines = vec![format!("  in thread `{}` of {node}, at {}", by.thread, seconds(by.at))];
-    let stack = by.backtrace.as_deref().unwrap_or_default();
-    let mut frames = stack.lines().map(str::trim).filter(|frame| is_students(frame)).peekable();
-    if let Some(place) = &by.place {
-        // A watcher sees a critical section when it ends.
-        let is_watched = matches!(broken.kind, Kind::Safety | Kind::PromisedBeforePersisted);
-        let begin = if is_watched { "in the critical section that began at" } else { "at" };
-        let is_here = |frame: &&str| frame.split_once(" at ").is_some_and(|(_, line)| place.starts_with(line));
-        let function = frames.next_if(is_here).and_then(|frame| frame.split(" at ").next());
+    let line = |warning: &&Finding| {
+        let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
+        format!("warning[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
+    };
+    causes.iter().map(line).collect()
+}
+
+/// How the run would have failed if no disk had been checked.
+pub(super) fn symptom(result: &RunResult) -> Option<String> {
+    let (symptom, at) = result.symptom?;
+    let run = if result.whole.is_some() { "the whole" } else { "this" };
+    Some(format!(
+        "found by a look at the disk; without that, {run} run would go on and break {symptom} at {}",
+        seconds(at)
+    ))
+}
+
+/// True if the finding's place is where a critical section began: a watcher sees a critical section when it ends.
+pub(super) fn is_critical_section(finding: &Finding) -> bool {
+    matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission
+}
+
+/// The thread that broke the rule, and the place.
+fn culprit(result: &RunResult, finding: &Finding) -> Vec<String> {
+    let Some(by) = &result.caused_by else { return Vec::new() };
+    let mut lines = vec![if finding.is_omission {
+        format!("  noticed at {}", seconds(by.at))
+    } else {
+        format!("  in thread `{}` of {}, at {}", by.thread, by.node.as_deref().unwrap_or("the test"), seconds(by.at))
+    }];
+    let (function, frames) = if finding.is_omission { (None, Vec::new()) } else { callers(result) };
+    if let Some(place) = &finding.place {
+        let begin = if is_critical_section(finding) { "in the critical section that began at" } else { "at" };
         let function = function.map_or(String::new(), |function| format!(", in {function}"));
         lines.push(format!("  {begin} {place}{function}"));
     }
-    lines.extend(frames.take(FRAMES_SHOWN).map(|frame| format!("    called by {frame}")));
+    lines.extend(frames.iter().take(FRAMES_SHOWN).map(|frame| format!("    called by {frame}")));
     lines
+}
+
+/// The function at the place of the failure, and the student's frames that have called it, if the stack is known.
+pub(super) fn callers(result: &RunResult) -> (Option<&str>, Vec<&str>) {
+    let Some(by) = &result.caused_by else { return (None, Vec::new()) };
+    let stack = by.backtrace.as_deref().unwrap_or_default();
+    let mut frames = stack.lines().map(str::trim).filter(|frame| is_students(frame)).peekable();
+    let is_here = |frame: &&str| {
+        frame.split_once(" at ").zip(by.place.as_ref()).is_some_and(|((_, line), place)| place.starts_with(line))
+    };
+    (frames.next_if(is_here).and_then(|frame| frame.split(" at ").next()), frames.collect())
 }
 
 /// True for a frame of a stack that is not in code that the course provides.
@@ -233,37 +272,51 @@ fn is_students(frame: &str) -> bool {
 }
 
 /// The page that shows it, or the command that writes one.
-fn see(result: &RunResult) -> Option<String> {
-    if let Some(page) = &result.page {
-        return Some(format!("  see it: {page}"));
-    }
-    let is_recorded = result.story.is_some() && crate::run::has_ended(result);
-    is_recorded.then(|| format!("  see it: cargo lab replay {} --open", result.arguments()))
+pub(super) fn page(run: &Run) -> Option<String> {
+    let is_recorded = run.story.is_some() && has_ended(run);
+    run.page.clone().or_else(|| is_recorded.then(|| format!("cargo lab replay {} --open", run.command_arguments())))
+}
+
+fn see(run: &Run) -> Option<String> {
+    page(run).map(|page| format!("  see it: {page}"))
 }
 
 /// The command that runs it again.
-fn again(result: &RunResult, broken: &Broken) -> Vec<String> {
-    let mut end = Vec::new();
-    if result.real {
-        end.push("  on OS threads no seed runs it again; try it simulated:".to_owned());
-    }
+pub(super) fn command(run: &Run) -> String {
     // A single run would pass: only two runs can differ.
-    let twice = if broken.kind == Kind::NotDeterministic { " --check-determinism" } else { "" };
-    end.push(format!("  again: cargo lab run {}{twice}", result.arguments()));
-    if result.may_shrink {
-        end.push(format!("  a longer search may make it smaller: cargo lab shrink {}", result.arguments()));
+    let is_twice = run.finding.as_ref().is_some_and(|finding| finding.kind == Kind::NotDeterministic);
+    format!("cargo lab run {}{}", run.command_arguments(), if is_twice { " --check-determinism" } else { "" })
+}
+
+/// Why that command may not repeat the run.
+pub(super) fn caveats(run: &Run) -> Vec<String> {
+    let mut lines = Vec::new();
+    if run.real {
+        lines.push("on OS threads no seed runs it again; try it simulated".to_owned());
     }
-    if result.whole.is_some() {
-        end.push(format!("  the whole run: cargo lab run {} --seed {} --no-shrink", result.test.name, result.seed));
+    if let Some(alone) = &run.alone {
+        lines.push(format!("it does not fail so by its seed alone: in a process that made no other run, {alone}"));
+        lines.push(
+            "something outlives a run, or the process decides; --check-determinism with all seeds finds it".to_owned(),
+        );
     }
-    if result.test.setup.only.is_some() || result.saved.is_some() {
-        end.push(format!("  after your fix: {}", small::sweep_like(result)));
+    lines
+}
+
+/// The commands that run it again.
+fn again(run: &Run) -> Vec<String> {
+    let mut end = vec![format!("  again: {}", command(run))];
+    if run.may_shrink {
+        end.push(format!("  a longer search may make it smaller: cargo lab shrink {}", run.command_arguments()));
     }
-    if let Some(alone) = &result.alone {
-        end.push(format!("  but not by this seed alone: in a process that made no other run, {alone}"));
-        let why = "something outlives a run, or the process decides; --check-determinism with all seeds finds it";
-        end.push(format!("  {why}"));
+    if run.whole.is_some() {
+        let strict = strict_flag(run.strictness);
+        end.push(format!("  the whole run: cargo lab run {} --seed {} --no-shrink{strict}", run.test.name, run.seed));
     }
+    if run.test.setup.only.is_some() || run.saved.is_some() {
+        end.push(format!("  after your fix: {}", small::sweep_like(run)));
+    }
+    end.extend(caveats(run).iter().map(|line| format!("  {line}")));
     end
 }
 
@@ -273,21 +326,6 @@ fn cut(line: &str) -> String {
         return line.to_owned();
     }
     line.chars().take(LINE_CHARS_MAX - 3).chain(" ..".chars()).collect()
-}
-
-/// True for a line of `Lab::describe`.
-fn is_about_a_server(line: &str) -> bool {
-    let name = line.trim_start().split(':').next().unwrap_or_default();
-    name.strip_prefix('S').is_some_and(|number| number.parse::<u32>().is_ok())
-}
-
-/// A message without the name of its kind, if it begins with that, as labsim's do.
-fn without_name<'a>(message: &'a str, name: &str) -> &'a str {
-    match message.split_once(": ") {
-        Some((first, rest)) if first.replace(' ', "").eq_ignore_ascii_case(name) => rest,
-        Some(("panicked", rest)) => rest,
-        _ => message,
-    }
 }
 
 /// Of the faults that a test has recorded, the first line, which describes the whole run, and the last one, which was
@@ -325,7 +363,9 @@ mod tests {
     use labsim::note::Note;
 
     use super::*;
+    use crate::report::failure;
     use crate::run::{CausedBy, Mode};
+    use grading::check::Broken;
 
     /// However long a report is, it has the command that runs the test again.
     #[test]
@@ -358,14 +398,15 @@ mod tests {
     fn a_panic_is_told_with_the_way_there() {
         let test = grading::suites::find("reelection_2a").expect("it is there");
         let mut result = crate::run::run_once(test, 1, Mode::Simulated);
-        let broken = Broken::unnamed(Kind::Panic, "panicked: the end");
+        result.broken = Some(Broken::unnamed(Kind::Panic, "panicked: the end"));
         let backtrace =
             "  slot at raft/src/log.rs:9\n  answer at raft/src/peer.rs:3\n  method at labrpc/src/service.rs:50\n";
         let (thread, place) = ("AppendEntries".to_owned(), Some("raft/src/log.rs:9:5".to_owned()));
         let (node, backtrace) = (Some("S1".to_owned()), Some(backtrace.to_owned()));
         result.caused_by = Some(CausedBy { node, thread, at: Duration::ZERO, place, backtrace });
+        let run = Run::from(result);
         assert_eq!(
-            culprit(&result, &broken),
+            culprit(&run, run.finding.as_ref().expect("it has failed")),
             [
                 "  in thread `AppendEntries` of S1, at 0.000s",
                 "  at raft/src/log.rs:9:5, in slot",
@@ -383,19 +424,5 @@ mod tests {
             stacks(&all),
             "stack of elections:\n  wait\nstack of append 0, append 1, append 2, append 3 and 5 more:\n  call\n"
         );
-    }
-
-    #[test]
-    fn a_name_is_said_once() {
-        let rows = [
-            ("deadlock: every thread waits", "Deadlock", "every thread waits"),
-            ("busy loop: 7 steps", "BusyLoop", "7 steps"),
-            ("two leaders in term 3: S1", "Figure3.ElectionSafety", "two leaders in term 3: S1"),
-            ("panicked: the end", "panic", "the end"),
-            ("stuck", "Stuck", "stuck"),
-        ];
-        for (message, name, expected) in rows {
-            assert_eq!(without_name(message, name), expected);
-        }
     }
 }

@@ -8,68 +8,75 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::once::run_once;
-use super::result::{Mode, RunResult};
+use super::result::{Mode, Run, RunResult};
 use super::supervisor::{Limits, Pass, Patience, Setting, results};
 use super::sweep::{Job, Jobs};
 use super::twice::{are_same, end_of, has_ended};
-use grading::check::Kind;
+use grading::check::{Kind, Rule};
+use grading::watch::Strictness;
 
-/// One run, with its story, made by a process of `program`, or of this one, that makes no other.
-/// None if no process can be started, or the machine does not let the run finish.
-pub fn run_alone(job: Job, limits: Limits, program: Option<PathBuf>) -> Option<RunResult> {
-    let setting = Setting { workers: 1, mode: Mode::Recorded, limits, shows_output: false, program };
-    let made = results(&Pass::default(), &mut Patience::default(), &Jobs::from_iter([job]), &setting, |_, _| {});
-    made.ok()?.pop().filter(|run| run.unknown.is_none())
-}
+impl Run {
+    /// One run, with its story, made by a process of `program`, or of this one, that makes no other.
+    /// None if no process can be started, or the machine does not let the run finish.
+    pub fn alone(job: Job, strictness: Strictness, limits: Limits, program: Option<PathBuf>) -> Option<Self> {
+        let setting = Setting { workers: 1, mode: Mode::Recorded, limits, shows_output: false, program };
+        let made =
+            results(&Pass::of(strictness), &mut Patience::default(), &Jobs::from_iter([job]), &setting, |_, _| {});
+        made.ok()?.pop().filter(|run| run.unknown.is_none())
+    }
 
-/// The given simulated run, with its story, and with its result in a process of its own if that
-/// differs. Runs are made by `program`, if that is not this one.
-pub fn again_alone(result: RunResult, limits: Limits, program: Option<PathBuf>) -> RunResult {
-    // Its thread cannot be ended, which does no harm in a process of its own.
-    let is_outside = result.broken.as_ref().is_some_and(|broken| broken.rule == Some("OutsideWorld"));
-    if is_outside && result.abandoned && result.has_record() {
-        return match run_alone(result.job(), limits, program).filter(|again| again.broken == result.broken) {
-            Some(RunResult { story, page, .. }) => RunResult { story, page, ..result },
-            None => result,
-        };
+    /// This simulated run for a report: with its story, and with its result in a process of its own if that differs.
+    /// The run is made again by `program`, if that is not this one.
+    #[must_use]
+    pub fn again_alone(self, limits: Limits, program: Option<PathBuf>) -> Self {
+        // Its thread cannot be ended, which does no harm in a process of its own.
+        let is_outside = self.finding.as_ref().is_some_and(|finding| finding.rule == Some(Rule::OutsideWorld));
+        if is_outside && self.abandoned && self.has_record() {
+            let again = Self::alone(self.job(), self.strictness, limits, program);
+            return match again.filter(|again| again.broken == self.broken) {
+                Some(again) => self.with_story_of(again),
+                None => self,
+            };
+        }
+        self.again(|job, strictness| Self::alone(job, strictness, limits, program))
     }
-    again(result, |job| run_alone(job, limits, program))
-}
 
-/// The same in this process.
-pub(super) fn again_here(result: RunResult) -> RunResult {
-    again(result, |job| Some(run_once(job.test, job.seed, Mode::Recorded)))
-}
+    /// As [`again_alone`](Self::again_alone), in this process.
+    pub(super) fn again_here(self) -> Self {
+        self.again(|job, strictness| Some(Self::once(job, Mode::Recorded, strictness)))
+    }
 
-/// A run that damaged its process is not made again: many of these take seconds.
-fn again(result: RunResult, record: impl FnOnce(Job) -> Option<RunResult>) -> RunResult {
-    if !has_ended(&result) {
-        return result;
+    /// A run that damaged its process is not made again: many of these take seconds.
+    fn again(self, record: impl FnOnce(Job, Strictness) -> Option<Self>) -> Self {
+        match has_ended(&self).then(|| record(self.job(), self.strictness)).flatten() {
+            Some(again) => self.explained_by(again),
+            None => self,
+        }
     }
-    match record(result.job()) {
-        Some(again) => explained(result, again),
-        None => result,
-    }
-}
 
-/// A failed run with the findings of its recorded rerun. That is the same run, but it may end
-/// earlier: there every promise is checked against the disk, so a broken one is found when it is
-/// made.
-pub(super) fn explained(first: RunResult, again: RunResult) -> RunResult {
-    if are_same(&first, &again) {
-        return RunResult { story: again.story, page: again.page, caused_by: again.caused_by, ..first };
+    /// A failed run with the findings of its recorded rerun. That is the same run, but it may end
+    /// earlier: there every promise is checked against the disk, so a broken one is found when it is
+    /// made.
+    fn explained_by(mut self, mut again: Self) -> Self {
+        if are_same(&self, &again) {
+            self.caused_by = again.caused_by.take();
+            return self.with_story_of(again);
+        }
+        if is_cause(&again, &self) {
+            again.symptom = symptom(&again, &self);
+            (again.wall, again.cpu, again.output) = (self.wall, self.cpu, self.result.output);
+            return again;
+        }
+        let is_alike = again.broken == self.broken;
+        self.result.alone =
+            Some(if is_alike { "it fails in the same way after other steps".to_owned() } else { end_of(&again) });
+        self
     }
-    if is_cause(&again, &first) {
-        let symptom = symptom(&again, &first);
-        let RunResult { wall, cpu, output, .. } = first;
-        return RunResult { symptom, wall, cpu, output, ..again };
+
+    fn with_story_of(mut self, again: Self) -> Self {
+        (self.story, self.page) = (again.result.story, again.result.page);
+        self
     }
-    let alone = match (&again.broken, &first.broken) {
-        (one, two) if one == two => "it fails in the same way after other steps".to_owned(),
-        _ => end_of(&again).to_owned(),
-    };
-    RunResult { alone: Some(alone), ..first }
 }
 
 /// True if a check of the disks has found a broken promise in `again`, before `first` failed.
@@ -90,6 +97,7 @@ pub(super) fn symptom(cause: &RunResult, first: &RunResult) -> Option<(&'static 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::run::run_once;
     use grading::suites::{Registry, find};
 
     #[test]

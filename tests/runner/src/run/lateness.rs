@@ -11,7 +11,7 @@
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use super::result::RunResult;
+use super::result::Run;
 use grading::check::Kind;
 
 /// How long the thread sleeps at a time.
@@ -21,22 +21,19 @@ const BEAT: Duration = Duration::from_millis(10);
 const LATE_MAX: Duration = Duration::from_millis(50);
 
 /// Makes a run in real time. The result is unknown if the run was too slow, and the machine was too.
-pub(super) fn watched(run: impl FnOnce() -> RunResult) -> RunResult {
-    let (result, late) = beside(run);
-    excused(result, late)
+pub(super) fn watched(run: impl FnOnce() -> Run) -> Run {
+    let (run, late) = beside(run);
+    excused(run, late)
 }
 
-/// The result of a run beside which a thread was this late.
-fn excused(result: RunResult, late: Duration) -> RunResult {
-    let is_of_time = |kind| matches!(kind, Kind::Liveness | Kind::Stuck | Kind::Limit);
-    match &result.broken {
-        Some(broken) if late > LATE_MAX && is_of_time(broken.kind) => {
-            let message = broken.message.lines().next().unwrap_or_default();
-            let unknown = format!("the machine let threads wait for {} ms; {message}", late.as_millis());
-            RunResult { unknown: Some(unknown), broken: None, caused_by: None, ..result }
-        }
-        _ => result,
-    }
+/// A run without the findings that a thread which was this late explains.
+fn excused(mut run: Run, late: Duration) -> Run {
+    let is_excused = |kind| late > LATE_MAX && matches!(kind, Kind::Liveness | Kind::Stuck | Kind::Limit);
+    run.warnings.retain(|warning| !is_excused(warning.kind));
+    let Some(finding) = run.finding.take_if(|finding| is_excused(finding.kind)) else { return run };
+    run.unknown = Some(format!("the machine let threads wait for {} ms; {}", late.as_millis(), finding.sentence()));
+    run.caused_by = None;
+    run.with_finding(None)
 }
 
 /// Runs `work`, and measures how late a thread beside it was at most.
@@ -60,14 +57,11 @@ fn beside<T>(work: impl FnOnce() -> T) -> (T, Duration) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Job, Mode};
-    use grading::check::Broken;
-    use grading::suites;
+    use grading::check::{Broken, Finding};
 
-    fn red(kind: Kind) -> RunResult {
-        let job = Job { test: suites::all().next().expect("there are tests"), seed: 0 };
-        let broken = Broken::unnamed(kind, "no leader\nfor long".to_owned());
-        RunResult { broken: Some(broken), ..RunResult::empty(job, Mode::Real) }
+    fn red(kind: Kind) -> Run {
+        let finding = Finding::from(&Broken::unnamed(kind, "no leader\nfor long"));
+        Run { warnings: vec![finding.clone()], ..Run::default() }.with_finding(Some(finding))
     }
 
     #[test]
@@ -76,9 +70,10 @@ mod tests {
         for kind in Kind::ALL {
             let is_excused = excused(red(kind), busy).broken.is_none();
             assert_eq!(is_excused, matches!(kind, Kind::Liveness | Kind::Stuck | Kind::Limit), "{kind:?}");
+            assert_eq!(excused(red(kind), busy).warnings.is_empty(), is_excused, "{kind:?}");
             assert!(excused(red(kind), idle).broken.is_some(), "{kind:?}");
         }
-        let unknown = excused(red(Kind::Liveness), busy).unknown;
+        let unknown = excused(red(Kind::Liveness), busy).result.unknown;
         assert_eq!(unknown.as_deref(), Some("the machine let threads wait for 70 ms; no leader"));
     }
 

@@ -7,22 +7,22 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use grading::raft::ServerId;
 use labsim::decision::Decider;
 use labsim::load;
 use labsim::record::Record;
 use labsim::shrink::Trial;
 use labsim::{Config, Failure, FailureKind, Outcome, Trace};
 
-use super::result::{CausedBy, Mode, RunResult, TRIES_MAX};
+use super::result::{CausedBy, Mode, Run, RunResult, TRIES_MAX};
 use super::sweep::Job;
 use super::{lateness, seeds, twice};
 use crate::report;
-use grading::check::{Broken, Kind};
+use grading::check::{Code, Finding};
 pub(super) use grading::harness::TIME_LIMIT;
 use grading::harness::{Setup, Trail, Watching};
 use grading::story::Story;
 use grading::suites::{LabTest, Service};
+use grading::watch::{FindingLog, Strictness};
 
 /// The CPU time that a run may use. The solution needs about a second. The rest is for correct Rafts that write their
 /// whole log at each save, and for slow or busy machines: there, one such run has used more than 8 s.
@@ -43,67 +43,73 @@ const BUSY_LIMIT: u64 = 2_000_000;
 /// When the system refuses a thread, others may end meanwhile.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs `test` under `seed`, and returns its result in every case.
-///
-/// [`Mode::Twice`] makes both runs in this process here, and so finds only differences that occur
-/// within one: `supervise` has two processes for them.
-pub fn run_once(test: &'static LabTest, seed: u64, mode: Mode) -> RunResult {
-    match mode {
-        Mode::Simulated => attempt(test, seed, Way::default()).0,
-        Mode::Recorded => {
-            let (mut result, record) = run_recorded(test, seed);
-            result.page = report::keep_page(&result, &record);
-            result
+impl Run {
+    /// Makes a run in this process, and returns it in every case.
+    ///
+    /// [`Mode::Twice`] makes both runs in this process here, and so finds only differences that occur
+    /// within one: [`supervise_runs`](super::supervise_runs) has two processes for them.
+    pub fn once(job: Job, mode: Mode, strictness: Strictness) -> Self {
+        let options = RunOptions { strictness, ..RunOptions::default() };
+        match mode {
+            Mode::Simulated => attempt(job, options).0,
+            Mode::Recorded => {
+                let (mut run, record) = Self::recorded(job, strictness);
+                run.page = report::store_page(&run, &record);
+                run
+            }
+            Mode::Twice => twice::run_here(job, strictness),
+            Mode::Real => lateness::watched(|| attempt(job, RunOptions { real: true, ..options }).0),
         }
-        Mode::Twice => twice::run_here(test, seed),
-        Mode::Real => lateness::watched(|| attempt(test, seed, Way { real: true, ..Way::default() }).0),
+    }
+
+    /// As [`once`](Self::once), but tries again if the machine does not let the run finish.
+    pub(crate) fn until_known(job: Job, mode: Mode, strictness: Strictness) -> Self {
+        let mut tries = (0..TRIES_MAX).map(|_| Self::once(job, mode, strictness));
+        let first = tries.next().expect("there is one try at least");
+        if first.unknown.is_none() {
+            first
+        } else {
+            tries.find(|run| run.unknown.is_none()).unwrap_or(first.left_out())
+        }
+    }
+
+    /// Makes a run in this process with the record on. A failed run has its story.
+    pub fn recorded(job: Job, strictness: Strictness) -> (Self, Record) {
+        record_trial(job, strictness, None)
     }
 }
 
-/// As [`run_once`], but tries again if the machine does not let the run finish.
-pub fn run_until_known(test: &'static LabTest, seed: u64, mode: Mode) -> RunResult {
-    let mut tries = (0..TRIES_MAX).map(|_| run_once(test, seed, mode));
-    let first = tries.next().expect("there is one try at least");
-    if first.unknown.is_none() { first } else { tries.find(|run| run.unknown.is_none()).unwrap_or(first.left_out()) }
+/// A simulated run with its trace.
+pub(super) fn run_traced(job: Job, strictness: Strictness) -> (Run, Trace) {
+    let (run, trace, _) = attempt(job, RunOptions { strictness, trace: true, ..RunOptions::default() });
+    (run, trace)
 }
 
-/// As a simulated [`run_once`], with its trace. It is the same run.
-pub(super) fn run_traced(test: &'static LabTest, seed: u64) -> (RunResult, Trace) {
-    let (result, trace, _) = attempt(test, seed, Way { trace: true, ..Way::default() });
-    (result, trace)
-}
-
-/// As [`run_once`] with [`Mode::Recorded`], with the record. The result of a failed run has its
-/// story.
-pub fn run_recorded(test: &'static LabTest, seed: u64) -> (RunResult, Record) {
-    record_trial(test, seed, None)
-}
-
-/// As [`run_recorded`], with the decisions of a trial.
-pub(super) fn record_trial(test: &'static LabTest, seed: u64, trial: Option<&Trial>) -> (RunResult, Record) {
-    let way = Way { record: true, watching: Watching::Promises, trial, ..Way::default() };
-    let (mut result, _, mut record) = attempt(test, seed, way);
-    let servers = result.servers;
+/// As [`Run::recorded`], with the decisions of a trial.
+pub(super) fn record_trial(job: Job, strictness: Strictness, trial: Option<&Trial>) -> (Run, Record) {
+    let options = RunOptions { strictness, record: true, watching: Watching::Promises, trial, ..RunOptions::default() };
+    let (mut run, _, mut record) = attempt(job, options);
+    let servers = run.servers;
     grading::events::complete(&mut record, servers);
-    result.story = result.broken.as_ref().map(|broken| Story::of(&record, servers, Some(broken)));
-    (result, record)
+    run.story = run.finding.as_ref().map(|finding| Story::of_finding(&record, servers, Some(finding)));
+    (run, record)
 }
 
-/// As a simulated [`run_once`], watched more or less closely, and recorded or not: for measurements
-/// of the cost.
+/// A simulated run, watched more or less closely, and recorded or not: for measurements of the cost.
 pub fn run_watching(test: &'static LabTest, seed: u64, watching: Watching, record: bool) -> RunResult {
-    attempt(test, seed, Way { watching, record, ..Way::default() }).0
+    attempt(Job { test, seed }, RunOptions { watching, record, ..RunOptions::default() }).0.into()
 }
 
-/// As a simulated [`run_once`], with the decisions and the limits of a trial.
-pub(super) fn run_trial(test: &'static LabTest, seed: u64, trial: &Trial, checks_disks: bool) -> RunResult {
+/// A simulated run with the decisions and the limits of a trial.
+pub(super) fn run_trial(job: Job, strictness: Strictness, trial: &Trial, checks_disks: bool) -> Run {
     let watching = if checks_disks { Watching::Promises } else { Watching::Steps };
-    attempt(test, seed, Way { watching, trial: Some(trial), ..Way::default() }).0
+    attempt(job, RunOptions { strictness, watching, trial: Some(trial), ..RunOptions::default() }).0
 }
 
 /// How one attempt is made.
 #[derive(Clone, Copy, Default)]
-struct Way<'a> {
+struct RunOptions<'a> {
+    strictness: Strictness,
     trial: Option<&'a Trial>,
     real: bool,
     trace: bool,
@@ -111,20 +117,21 @@ struct Way<'a> {
     watching: Watching,
 }
 
-/// Makes a run, and returns its result, trace and record.
-fn attempt(test: &'static LabTest, seed: u64, way: Way<'_>) -> (RunResult, Trace, Record) {
-    let Way { real, watching, .. } = way;
-    let trail = Trail::default();
-    let decider = way.trial.map(|trial| Decider::new(trial.kept.clone()));
-    let (theirs, their_decider) = (trail.clone(), decider.clone());
+/// Makes a run, and returns it with its trace and its record.
+fn attempt(Job { test, seed }: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
+    let RunOptions { real, watching, strictness, .. } = options;
+    let (trail, log) = (Trail::default(), FindingLog::new(strictness));
+    let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
+    let (theirs, their_decider, their_log) = (trail.clone(), decider.clone(), log.clone());
     let body = move || {
         their_decider.iter().for_each(Decider::install);
+        their_log.install();
         let setup = test.setup.under(seed);
         let lab = test.lab(&Setup { watching, ..setup }, theirs);
         (test.body)(&lab);
         lab.sum_up();
     };
-    let config = config(test, seed, way);
+    let config = config(test, seed, options);
     let begun = Instant::now();
     let ran = catch_unwind(AssertUnwindSafe(|| {
         if real { labsim::run_real(config, body) } else { labsim::simulate(config, body) }
@@ -133,6 +140,9 @@ fn attempt(test: &'static LabTest, seed: u64, way: Way<'_>) -> (RunResult, Trace
 
     let traffic = trail.traffic.lock().clone();
     let mut result = RunResult {
+        test,
+        seed,
+        real,
         warnings: std::mem::take(&mut trail.warnings.lock()),
         faults: std::mem::take(&mut trail.faults.lock()),
         sights: trail.sights.lock().seen().clone(),
@@ -142,47 +152,52 @@ fn attempt(test: &'static LabTest, seed: u64, way: Way<'_>) -> (RunResult, Trace
         wall,
         rpcs: traffic.calls(),
         bytes: traffic.bytes(),
-        ..RunResult::empty(Job { test, seed }, if real { Mode::Real } else { Mode::Simulated })
+        ..RunResult::default()
     };
-    let (trace, record) = match ran {
-        Ok(outcome) => fill_in(&mut result, outcome, &trail),
+    let (finding, trace, record) = match ran {
+        Ok(outcome) => fill_in(&mut result, outcome, &trail, &log),
         Err(payload) if payload.downcast_ref::<String>().is_some_and(|text| text.contains(load::REFUSED)) => {
             std::thread::sleep(REFUSED_PAUSE);
             result.unknown = Some(load::REFUSED.to_owned());
             Default::default()
         }
         Err(_) => {
-            let message = "the simulator itself failed, and printed why".to_owned();
-            result.broken = Some(Broken::unnamed(Kind::Harness, message));
-            Default::default()
+            let fault = Finding::quoting(Code::HarnessFault, "the simulator itself failed, and printed why");
+            (Some(fault), Trace::default(), Record::default())
         }
     };
-    (result, trace, record)
+    (Run { result, finding: None, warnings: log.warnings(), strictness }.with_finding(finding), trace, record)
 }
 
-fn config(test: &LabTest, seed: u64, way: Way<'_>) -> Config {
+fn config(test: &LabTest, seed: u64, options: RunOptions<'_>) -> Config {
     let stacks = std::env::var_os("LAB_STACKS").is_some_and(|value| !value.is_empty() && value != "0");
     // Recording takes time, which must not count against the run.
     let has_clients = matches!(test.setup.service, Service::KeyValue { .. });
     let cpu_limit = if has_clients { CPU_LIMIT_OF_SERVICES } else { CPU_LIMIT };
     let cpu_limit = seeds::cpu_limit_from_environment().unwrap_or(cpu_limit);
-    let cpu_limit = if way.record { cpu_limit * 4 } else { cpu_limit };
+    let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(seed) };
     let busy_limit = if has_clients { limits.busy_limit } else { BUSY_LIMIT };
     Config {
         rules: labsim::Rules::STRICT,
         busy_limit,
         lock_order: true,
-        trace: way.trace,
-        record: way.record,
+        trace: options.trace,
+        record: options.record,
         stacks,
-        time_limit: way.trial.map_or(TIME_LIMIT, |trial| trial.time_limit.min(TIME_LIMIT)),
-        step_limit: way.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
+        time_limit: options.trial.map_or(TIME_LIMIT, |trial| trial.time_limit.min(TIME_LIMIT)),
+        step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
         ..limits
     }
 }
 
-fn fill_in(result: &mut RunResult, outcome: Outcome<()>, trail: &Trail) -> (Trace, Record) {
+/// Copies the figures of an outcome, and returns the finding that has failed the run.
+fn fill_in(
+    result: &mut RunResult,
+    outcome: Outcome<()>,
+    trail: &Trail,
+    log: &FindingLog,
+) -> (Option<Finding>, Trace, Record) {
     let killed = *trail.killed.lock();
     result.elapsed = outcome.elapsed;
     result.cpu = outcome.cpu;
@@ -195,33 +210,25 @@ fn fill_in(result: &mut RunResult, outcome: Outcome<()>, trail: &Trail) -> (Trac
         let ends = matches!(failure.kind, FailureKind::Panic | FailureKind::LockHeld);
         ends && failure.node.is_some() && killed.is_some_and(|killed| failure.at >= killed)
     };
-    if let Err(failure) = outcome.result
-        && !is_after_kill(&failure)
-    {
-        let mut broken = why_panicked(&failure, trail).unwrap_or_else(|| Broken::from_failure(&failure));
-        if is_excused(&failure, trail) {
-            result.excused = Some(broken);
-            return (outcome.trace, outcome.record);
-        }
-        if let Some(killed) = killed.filter(|_| failure.kind == FailureKind::Stuck) {
-            broken.message += &format!(
-                "\nall servers were killed at {:.3}s: `Raft::kill` notifies whatever their threads wait for",
-                killed.as_secs_f64()
-            );
-        }
-        result.broken = Some(broken);
-        result.by_machine = failure.kind.depends_on_machine();
-        result.notes = outcome.notes;
-        result.stacks = failure.stacks;
-        result.caused_by = Some(CausedBy {
-            node: failure.node,
-            thread: failure.thread,
-            at: failure.at,
-            place: failure.place,
-            backtrace: failure.backtrace,
-        });
+    let Some(failure) = outcome.result.err().filter(|failure| !is_after_kill(failure)) else {
+        return (None, outcome.trace, outcome.record);
+    };
+    let finding = finding_of_panic(&failure, trail).unwrap_or_else(|| log.cause_of(&failure));
+    if is_excused(&failure, trail) {
+        result.excused = Some(finding.into());
+        return (None, outcome.trace, outcome.record);
     }
-    (outcome.trace, outcome.record)
+    result.by_machine = failure.kind.depends_on_machine();
+    result.notes = outcome.notes;
+    result.stacks = failure.stacks;
+    result.caused_by = Some(CausedBy {
+        node: failure.node,
+        thread: failure.thread,
+        at: failure.at,
+        place: failure.place,
+        backtrace: failure.backtrace,
+    });
+    (Some(finding), outcome.trace, outcome.record)
 }
 
 /// True for a verdict of the test that may need a fault which the run has left out. Its `assert!` is one too, and so is
@@ -233,11 +240,12 @@ fn is_excused(failure: &Failure, trail: &Trail) -> bool {
 }
 
 /// The rule that a server broke before it panicked, if that caused the panic.
-fn why_panicked(failure: &Failure, trail: &Trail) -> Option<Broken> {
-    let server = failure.node.as_deref().filter(|_| failure.kind == FailureKind::Panic)?;
-    let server = ServerId(server.strip_prefix('S')?.parse().ok()?);
+fn finding_of_panic(failure: &Failure, trail: &Trail) -> Option<Finding> {
+    let node = failure.node.as_deref().filter(|_| failure.kind == FailureKind::Panic)?;
     // A thread that was abandoned may still hold the lock.
-    trail.watchers.get()?.try_lock()?.why_panicked(server, &failure.message)
+    let mut finding = trail.watchers.get()?.try_lock()?.finding_of_panic(node, &failure.message)?;
+    (finding.at, finding.thread, finding.place) = (failure.at, Some(failure.thread.clone()), failure.place.clone());
+    Some(finding)
 }
 
 /// How long the locks on this process's output may be held after a run that was abandoned. Any
@@ -265,6 +273,8 @@ mod tests {
     use labsim::sync::{Condvar, Mutex};
 
     use super::*;
+    use crate::run::run_once;
+    use grading::check::Kind;
     use grading::harness::Lab;
     use grading::suites::PART_2A;
 
@@ -291,9 +301,12 @@ mod tests {
             must_see: &[],
             body,
         };
-        let broken = run_once(&TEST, 1, Mode::Simulated).broken.expect("it waits for ever");
-        assert_eq!(broken.rule, Some("Stuck"));
-        assert!(broken.message.contains("\nall servers were killed at 0.01"), "{}", broken.message);
+        let run = |strictness| Run::once(Job { test: &TEST, seed: 1 }, Mode::Simulated, strictness);
+        let (lenient, strict) = (run(Strictness::Lenient), run(Strictness::Strict));
+        let warned: Vec<_> = lenient.warnings.iter().map(|warning| warning.code).collect();
+        assert_eq!((lenient.finding, warned), (None, vec![Code::ThreadLeftAfterKill]));
+        let finding = strict.finding.expect("the warning ends a strict run");
+        assert_eq!((finding.code, finding.kind), (Code::ThreadLeftAfterKill, Kind::Stuck));
     }
 
     /// A thread of a server panics 20 ms after the start, and all servers are killed.

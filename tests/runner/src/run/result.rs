@@ -3,6 +3,7 @@
 //! Boundary: plain data. `once.rs` fills it in.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
 use labsim::ThreadStack;
@@ -13,11 +14,12 @@ use serde::{Deserialize, Serialize};
 use super::output::Output;
 use super::saved::Saved;
 use super::sources::quoted;
+use super::strict::strict_flag;
 use super::sweep::Job;
-use grading::check::{Broken, Spent};
+use grading::check::{Broken, Finding, Kind, Signature, Spent};
 use grading::story::Story;
 use grading::suites::LabTest;
-use grading::watch::Goal;
+use grading::watch::{Goal, Strictness};
 
 /// How a test is run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -35,8 +37,82 @@ pub enum Mode {
     Real,
 }
 
-/// The result of one run. A worker process sends it to its supervisor, without the facts that only that one knows.
-#[derive(Debug, Default, Serialize, Deserialize)]
+/// A run that is over: its findings, and its result. A worker process sends it to its supervisor.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Run {
+    /// Its figures and files. The field `broken` is a view of `finding`.
+    pub result: RunResult,
+    /// The finding that has ended it. None if it has passed, or if its result is unknown.
+    pub finding: Option<Finding>,
+    /// The first of each distinct warning after which it went on, in their order.
+    pub warnings: Vec<Finding>,
+    /// Which warnings would have ended it.
+    pub strictness: Strictness,
+}
+
+/// How a run fails, without what differs from run to run. A smaller run has to fail in the same way.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct FailureSignature {
+    finding: Signature,
+    kind: Kind,
+    /// The name of the thread at fault, without the numbers of servers and clients.
+    thread: Option<String>,
+}
+
+impl Run {
+    /// A run of which nothing is known yet.
+    pub(crate) fn empty(Job { test, seed }: Job, mode: Mode, strictness: Strictness) -> Self {
+        let result = RunResult { test, seed, real: mode == Mode::Real, ..RunResult::default() };
+        Self { result, strictness, ..Self::default() }
+    }
+
+    /// The same run, ended by this finding or by none.
+    pub(crate) fn with_finding(mut self, finding: Option<Finding>) -> Self {
+        self.result.broken = finding.as_ref().map(Broken::from);
+        Self { finding, ..self }
+    }
+
+    /// The words with which a command makes the same run, as strictly.
+    pub fn command_arguments(&self) -> String {
+        self.arguments() + &strict_flag(self.strictness)
+    }
+
+    /// How it has failed, if it has.
+    pub(crate) fn failure_signature(&self) -> Option<FailureSignature> {
+        let finding = self.finding.as_ref()?;
+        let thread = finding.thread.as_ref().or(self.caused_by.as_ref().map(|by| &by.thread));
+        // A history is judged by the thread that looks first.
+        let thread = thread.filter(|_| !finding.is_omission && finding.kind != Kind::NotLinearizable);
+        let thread = thread.map(|name| name.replace(|letter: char| letter.is_ascii_digit(), ""));
+        Some(FailureSignature { finding: finding.signature(), kind: finding.kind, thread })
+    }
+
+    /// The last try of a run whose result is unknown, with a remark on that.
+    pub(super) fn left_out(mut self) -> Self {
+        let why = self.unknown.as_deref().unwrap_or_default();
+        let remark = format!("unknown after {TRIES_MAX} tries, and left out of the points: {why}");
+        self.result.warnings.push(remark);
+        Self { warnings: Vec::new(), ..self }
+    }
+}
+
+impl Deref for Run {
+    type Target = RunResult;
+
+    fn deref(&self) -> &RunResult {
+        &self.result
+    }
+}
+
+impl DerefMut for Run {
+    fn deref_mut(&mut self) -> &mut RunResult {
+        &mut self.result
+    }
+}
+
+/// The result of one run. A worker process does not send the facts that only its supervisor knows.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RunResult {
     /// The test.
     #[serde(skip)]
@@ -144,21 +220,9 @@ impl RunResult {
             .map_or_else(|| format!("{} --seed {}", self.test.name, self.seed), |saved| quoted(&saved.path))
     }
 
-    /// The result of a run of which nothing is known yet.
-    pub(super) fn empty(Job { test, seed }: Job, mode: Mode) -> Self {
-        Self { test, seed, real: mode == Mode::Real, ..Self::default() }
-    }
-
-    /// The run.
-    pub(super) fn job(&self) -> Job {
+    /// Its test and its seed.
+    pub fn job(&self) -> Job {
         Job { test: self.test, seed: self.seed }
-    }
-
-    /// The last try of a run whose result is unknown, with a remark on that.
-    pub(super) fn left_out(mut self) -> Self {
-        let why = self.unknown.as_deref().unwrap_or_default();
-        self.warnings.push(format!("unknown after {TRIES_MAX} tries, and left out of the points: {why}"));
-        self
     }
 }
 

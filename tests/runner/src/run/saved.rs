@@ -9,12 +9,13 @@ use labsim::shrink::{RunFile, Trial};
 use serde::{Deserialize, Serialize};
 
 use super::once::record_trial;
-use super::result::RunResult;
+use super::result::Run;
 use super::sources::root;
 use super::sweep::Job;
 use crate::report::seconds;
 use grading::story::{between_faults, first_effect, repairs, stepped};
 use grading::suites::{LabTest, Registry};
+use grading::watch::Strictness;
 
 /// The folders of a student's runs, from the root of a workspace.
 const FOLDERS: [&str; 2] = ["raft/runs", "kvraft/runs"];
@@ -80,8 +81,10 @@ impl Saved {
     }
 
     /// Makes the run, with the record on.
-    pub fn run(&self, test: &'static LabTest) -> (RunResult, Record) {
-        let (mut result, record) = record_trial(test, self.file.seed, Some(&Trial::whole(self.file.kept.clone())));
+    pub fn replay(&self, test: &'static LabTest, strictness: Strictness) -> (Run, Record) {
+        let (job, trial) = (Job { test, seed: self.file.seed }, Trial::whole(self.file.kept.clone()));
+        let (mut run, record) = record_trial(job, strictness, Some(&trial));
+        let result = &mut run.result;
         if let (Some(story), Some(decision)) =
             (&mut result.story, self.file.neighbour_of(result.hash, &result.taken.story))
         {
@@ -94,7 +97,8 @@ impl Saved {
             };
             story.neighbour = event.map(|event| stepped(event, text));
         }
-        (RunResult { saved: Some(self.clone()), repairs: repairs(&record, result.servers), ..result }, record)
+        (result.saved, result.repairs) = (Some(self.clone()), repairs(&record, result.servers));
+        (run, record)
     }
 
     /// The same run without the decision that it needs to fail, if one is known.
@@ -106,9 +110,12 @@ impl Saved {
     }
 
     /// Makes the run and its neighbour. The file in the result says what happened in them.
-    pub(super) fn describe(&self, test: &'static LabTest) -> RunResult {
-        let (result, record) = self.run(test);
-        let green = self.neighbour().map(|neighbour| neighbour.run(test)).filter(|(run, _)| run.broken.is_none());
+    pub(super) fn describe(&self, test: &'static LabTest, strictness: Strictness) -> Run {
+        let (mut result, record) = self.replay(test, strictness);
+        let green = self
+            .neighbour()
+            .map(|neighbour| neighbour.replay(test, strictness))
+            .filter(|(run, _)| run.broken.is_none());
         let breaks = result.broken.as_ref().map(|broken| {
             let headline = result.story.as_ref().map_or("", |story| &story.headline);
             format!("{} at {}: {headline}", broken.rule.unwrap_or(broken.kind.name()), seconds(result.elapsed))
@@ -122,6 +129,7 @@ impl Saved {
             story: result.taken.story.clone(),
             ..self.file.clone()
         };
-        RunResult { saved: Some(Self { file, path: self.path.clone() }), ..result }
+        result.saved = Some(Self { file, path: self.path.clone() });
+        result
     }
 }

@@ -10,15 +10,16 @@ use labsim::shrink::{RunFile, Runner, Trial, Tried, Verdict, shrink};
 
 use super::alone::{is_cause, is_of_disks, symptom};
 use super::interrupt::take_signal;
-use super::result::RunResult;
+use super::result::Run;
 use super::saved::Saved;
 use super::sources::root;
 use super::supervisor::Pool;
 use super::sweep::Job;
 use super::twice::{are_same, has_ended};
 use super::wire::Task;
-use crate::report::{self, way_to_fail};
+use crate::report;
 use grading::check::Kind;
+use grading::watch::Strictness;
 
 /// What the order and the answer of a worker cost, and to set up a cluster, counted as steps.
 const RUN_STEPS: u64 = 1000;
@@ -44,9 +45,10 @@ impl Effort {
 
 /// The end of a search.
 #[derive(Debug)]
-pub struct Smaller {
-    /// The smallest run that was found, with its file, which is not written yet.
-    pub result: RunResult,
+#[non_exhaustive]
+pub struct ShrunkRun {
+    /// The smallest run that was found, with its file.
+    pub run: Run,
     /// How many runs were tried.
     pub trials: u64,
     /// Their CPU time.
@@ -58,11 +60,11 @@ pub struct Smaller {
 }
 
 /// A search for a smaller run of one job.
-pub struct Shrinker<'a, 'b> {
+pub(crate) struct Search<'a, 'b> {
     pool: &'a mut Pool<'b>,
     kept: Kept,
     /// The run to begin with, in which every promise was checked against the disk.
-    pub first: RunResult,
+    pub(crate) first: Run,
     effort: Effort,
     cpu: Duration,
     watcher: Option<Watcher<'a>>,
@@ -71,46 +73,53 @@ pub struct Shrinker<'a, 'b> {
 /// Gets the steps that are spent, and the best run so far.
 type Watcher<'a> = &'a dyn Fn(u64, &Tried);
 
-impl<'a, 'b> Shrinker<'a, 'b> {
+impl<'a, 'b> Search<'a, 'b> {
     /// Makes the first run. None after a signal, or if the machine does not let it finish.
-    pub fn begin(pool: &'a mut Pool<'b>, job: Job, kept: Kept, effort: Effort) -> Option<Self> {
-        let first =
-            pool.make_one(job, Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None })?;
+    pub(crate) fn begin(
+        pool: &'a mut Pool<'b>,
+        job: Job,
+        strictness: Strictness,
+        kept: Kept,
+        effort: Effort,
+    ) -> Option<Self> {
+        let first = pool.make_one(
+            job,
+            strictness,
+            Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None },
+        )?;
         Some(Self { pool, kept, first, effort, cpu: Duration::ZERO, watcher: None })
     }
 
     /// The same for a user who watches its progress. A signal ends only the search then, which still has a result.
     #[must_use]
-    pub fn watched(self, watcher: Watcher<'a>) -> Self {
+    pub(crate) fn watched(self, watcher: Watcher<'a>) -> Self {
         Self { watcher: Some(watcher), ..self }
     }
 
-    /// Searches. None if the smallest run does not fail again, in a process of its own.
-    pub fn finish(mut self, path: &str) -> Option<Smaller> {
-        let job = self.first.job();
+    /// Searches. None if the smallest run does not fail again, in a process of its own. Its file is not written.
+    pub(crate) fn finish(mut self, path: &str) -> Option<ShrunkRun> {
+        let (job, strictness) = (self.first.job(), self.first.strictness);
         let shrunk = shrink(self.kept.clone(), self.tried(&self.first), self.effort.steps, &mut self);
         let signal = self.watcher.and_then(|_| take_signal());
         let (test, seed) = (job.test.name.to_owned(), job.seed);
         let file = RunFile { test, seed, kept: shrunk.kept, neighbour: shrunk.neighbour, ..RunFile::default() };
-        let saved = self.pool.make_one(job, Task::Describe(Saved { path: path.to_owned(), file }))?.saved?;
-        let is_same = |run: &RunResult| way_to_fail(run) == way_to_fail(&self.first) || is_of_disks(run);
-        let result = self.pool.run_saved(job, &saved).filter(|run| is_same(run) && run.hash == saved.file.hash)?;
-        let symptom = symptom(&result, &self.first);
-        let result = RunResult {
-            symptom,
-            may_shrink: !shrunk.is_minimal,
-            whole: Some(self.first.elapsed),
-            taken_by_whole: self.first.taken,
-            ..result
-        };
-        Some(Smaller { result, trials: shrunk.trials, cpu: self.cpu, is_minimal: shrunk.is_minimal, signal })
+        let describe = Task::Describe(Saved { path: path.to_owned(), file });
+        let saved = self.pool.make_one(job, strictness, describe)?.result.saved?;
+        let is_same = |run: &Run| run.failure_signature() == self.first.failure_signature() || is_of_disks(run);
+        let mut run =
+            self.pool.replay(job, strictness, &saved).filter(|run| is_same(run) && run.hash == saved.file.hash)?;
+        run.symptom = symptom(&run, &self.first);
+        run.may_shrink = !shrunk.is_minimal;
+        run.whole = Some(self.first.elapsed);
+        run.taken_by_whole = self.first.result.taken;
+        Some(ShrunkRun { run, trials: shrunk.trials, cpu: self.cpu, is_minimal: shrunk.is_minimal, signal })
     }
 
-    fn tried(&self, run: &RunResult) -> Tried {
+    fn tried(&self, run: &Run) -> Tried {
         let rule = self.first.broken.as_ref().and_then(|broken| broken.rule);
         let verdict = match (&run.broken, &run.excused) {
             _ if !has_ended(run) => Verdict::Lost,
-            (Some(_), _) if way_to_fail(run) == way_to_fail(&self.first) => Verdict::Same,
+            (Some(_), _) if run.failure_signature() == self.first.failure_signature() => Verdict::Same,
             (Some(_), _) => Verdict::Other,
             // The test has waited in vain, or has seen the same. That proves nothing, but it is no green run.
             (None, Some(excused)) if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule == rule => {
@@ -125,11 +134,11 @@ impl<'a, 'b> Shrinker<'a, 'b> {
     }
 }
 
-impl Runner for Shrinker<'_, '_> {
+impl Runner for Search<'_, '_> {
     fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
-        let (checks_disks, wanted) = (is_of_disks(&self.first), way_to_fail(&self.first));
+        let (checks_disks, wanted) = (is_of_disks(&self.first), self.first.failure_signature());
         let task = |trial: &Trial| Task::Trial { trial: trial.clone(), checks_disks, wanted: wanted.clone() };
-        let runs = self.pool.make(self.first.job(), &Vec::from_iter(trials.iter().map(task)))?;
+        let runs = self.pool.make(self.first.job(), self.first.strictness, &Vec::from_iter(trials.iter().map(task)))?;
         self.cpu += runs.iter().map(|run| run.cpu).sum();
         (self.cpu <= self.effort.cpu).then(|| runs.iter().map(|run| self.tried(run)).collect())
     }
@@ -143,18 +152,20 @@ impl Runner for Shrinker<'_, '_> {
     }
 }
 
-/// A smaller run that fails as this one of a plain seed does, for a report; its file is written.
-///
-/// None if the run has no decision, damaged its process, or does not repeat; or if there is no place for the file.
-pub fn smaller(red: &RunResult, pool: &mut Pool<'_>) -> Option<Smaller> {
-    let root = root().filter(|_| has_ended(red))?;
-    let shrinker = Shrinker::begin(pool, red.job(), Kept::all(), Effort::REPORT)?;
-    if !are_same(red, &shrinker.first) && !is_cause(&shrinker.first, red) || shrinker.first.taken.names.is_empty() {
-        return None;
+impl Run {
+    /// A smaller run that fails as this run of a plain seed does, for a report. Its file is written.
+    ///
+    /// None if the run has no decision, damaged its process, or does not repeat; or if there is no place for the file.
+    pub fn shrink(&self, pool: &mut Pool<'_>) -> Option<ShrunkRun> {
+        let root = root().filter(|_| has_ended(self))?;
+        let search = Search::begin(pool, self.job(), self.strictness, Kept::all(), Effort::REPORT)?;
+        if !are_same(self, &search.first) && !is_cause(&search.first, self) || search.first.taken.names.is_empty() {
+            return None;
+        }
+        let path = report::file_of(self.job(), "");
+        let mut shrunk = search.finish(&path)?;
+        shrunk.run.symptom = symptom(&shrunk.run, self);
+        shrunk.run.saved.as_ref()?.file.write(&root.join(Path::new(&path))).ok()?;
+        Some(shrunk)
     }
-    let path = report::file_of(red.job(), "");
-    let mut smaller = shrinker.finish(&path)?;
-    smaller.result.symptom = symptom(&smaller.result, red);
-    smaller.result.saved.as_ref()?.file.write(&root.join(Path::new(&path))).ok()?;
-    Some(smaller)
 }

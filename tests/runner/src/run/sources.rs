@@ -144,6 +144,15 @@ pub(crate) fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
 
+/// The contents of a source file, by its path from the root of the workspace. None if it cannot be read, or has changed
+/// since this program was built.
+pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
+    let bytes = fs::read(root()?.join(path)).ok()?;
+    let packages = listed();
+    let compiled = packages.iter().flat_map(|package| &package.files).find(|(_, name)| *name == path);
+    compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes)).then_some(bytes)
+}
+
 /// The packages in this program, each with the number of its files.
 pub fn listed_packages() -> Vec<(&'static str, usize)> {
     listed().iter().map(|package| (package.name, package.files.len())).collect()

@@ -4,10 +4,10 @@
 
 use std::ops::ControlFlow;
 
-use super::once::run_until_known;
-use super::result::{Mode, RunResult};
+use super::result::{Mode, Run};
 use super::seeds::SeedRange;
 use grading::suites::LabTest;
+use grading::watch::Strictness;
 
 /// One run to be made.
 #[derive(Clone, Copy, Debug)]
@@ -71,16 +71,17 @@ impl FromIterator<Job> for Jobs {
 /// Ends early if `each` breaks.
 ///
 /// A run that dies ends the process: use `supervise` for code that may.
-pub fn sweep(
+pub(crate) fn sweep_here(
     jobs: &Jobs,
     workers: usize,
     mode: Mode,
+    strictness: Strictness,
     begins: impl Fn(usize, Job) + Sync,
-    mut each: impl FnMut(RunResult) -> ControlFlow<()>,
+    mut each: impl FnMut(Run) -> ControlFlow<()>,
 ) {
     let run = &|(worker, job): (usize, Job)| {
         begins(worker, job);
-        run_until_known(job.test, job.seed, mode)
+        Run::until_known(job, mode, strictness)
     };
     let mut jobs = jobs.iter().peekable();
     while jobs.peek().is_some() {
@@ -115,7 +116,7 @@ mod tests {
         let quick = suites::all().filter(|test| test.part.name == "2a");
         let jobs: Jobs = quick.map(|test| (test, SeedRange { first: 0, end: 20 })).collect();
         let mut came = Vec::new();
-        sweep(
+        crate::run::sweep(
             &jobs,
             4,
             Mode::Simulated,

@@ -13,25 +13,26 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::interrupt::interrupted;
-use super::once::{run_once, run_traced};
-use super::result::{Mode, RunResult};
+use super::once::run_traced;
+use super::result::{Mode, Run, RunResult};
 use super::supervisor::{Pass, Patience, Setting, results};
 use super::sweep::{Job, Jobs};
 use super::trace::{self, Made};
-use grading::check::{Broken, Kind};
-use grading::suites::LabTest;
+use grading::check::{Code, Finding, Kind};
+use grading::watch::Strictness;
 
 /// How many runs each worker makes before they are made again. Until then nothing is shown, and a sweep that is stopped
 /// loses them. Each time, new processes are started.
 const BLOCK_RUNS: usize = 25;
 
-/// Makes both runs of each job in worker processes, as [`supervise_after`](super::supervise_after) describes it.
+/// Makes both runs of each job in worker processes, as [`supervise_runs`](super::supervise_runs) describes it.
 pub(super) fn supervise(
     patience: &mut Patience,
     jobs: &Jobs,
     setting: &Setting,
+    strictness: Strictness,
     mut begins: impl FnMut(usize, Job),
-    mut each: impl FnMut(RunResult) -> ControlFlow<()>,
+    mut each: impl FnMut(Run) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let once = Setting { mode: Mode::Simulated, ..setting.clone() };
     // The output of a job is shown once.
@@ -40,15 +41,15 @@ pub(super) fn supervise(
     let mut jobs = jobs.iter().peekable();
     while jobs.peek().is_some() && interrupted().is_none() {
         let block = jobs.by_ref().take(BLOCK_RUNS * setting.workers.max(1)).collect();
-        let firsts = results(&Pass::default(), patience, &block, &once, &mut begins)?;
-        let repeated = firsts.iter().filter(|first| is_repeatable(first)).map(RunResult::job).collect();
-        let pass = Pass { rehearses: true, ..Pass::default() };
+        let firsts = results(&Pass::of(strictness), patience, &block, &once, &mut begins)?;
+        let repeated = firsts.iter().filter(|first| is_repeatable(first)).map(|first| first.job()).collect();
+        let pass = Pass { rehearses: true, ..Pass::of(strictness) };
         let mut seconds = results(&pass, &mut patience_again, &repeated, &again, |_, _| {})?.into_iter();
         for first in firsts {
             let result = if is_repeatable(&first) {
                 let Some(second) = seconds.next() else { return Ok(()) }; // It was interrupted.
                 let job = first.job();
-                joined(first, second, || parting(job, &again))
+                joined(first, second, || parting(job, &again, strictness))
             } else {
                 first
             };
@@ -73,10 +74,10 @@ fn is_ended_by_the_machine(run: &RunResult) -> bool {
 }
 
 /// Makes both runs of a job again, and describes their first difference.
-fn parting(job: Job, setting: &Setting) -> io::Result<String> {
+fn parting(job: Job, setting: &Setting, strictness: Strictness) -> io::Result<String> {
     let traces = [TraceFile::create()?, TraceFile::create()?];
     for (trace, rehearses) in traces.iter().zip([false, true]) {
-        let pass = Pass { rehearses, trace: Some(trace.0.clone()) };
+        let pass = Pass { strictness, rehearses, trace: Some(trace.0.clone()) };
         results(&pass, &mut Patience::default(), &Jobs::from_iter([job]), setting, |_, _| {})
             .map_err(io::Error::other)?;
     }
@@ -104,12 +105,12 @@ impl Drop for TraceFile {
 }
 
 /// Makes both runs in this process, one after the other.
-pub(super) fn run_here(test: &'static LabTest, seed: u64) -> RunResult {
-    let [first, second] = [(); 2].map(|()| run_once(test, seed, Mode::Simulated));
+pub(super) fn run_here(job: Job, strictness: Strictness) -> Run {
+    let [first, second] = [(); 2].map(|()| Run::once(job, Mode::Simulated, strictness));
     joined(first, second, || {
         let [mut one, mut other] = [Vec::new(), Vec::new()];
-        trace::write(&run_traced(test, seed).1, &mut one)?;
-        trace::write(&run_traced(test, seed).1, &mut other)?;
+        trace::write(&run_traced(job, strictness).1, &mut one)?;
+        trace::write(&run_traced(job, strictness).1, &mut other)?;
         trace::first_difference(&one[..], &other[..], Made::InOneProcess)
     })
 }
@@ -122,10 +123,11 @@ pub(super) fn are_same(first: &RunResult, second: &RunResult) -> bool {
 
 /// Both runs as one result: that of the worse one, with the time that both took. If they differ, `parting` makes them
 /// again, and describes where they part.
-fn joined(first: RunResult, second: RunResult, parting: impl FnOnce() -> io::Result<String>) -> RunResult {
+fn joined(mut first: Run, second: Run, parting: impl FnOnce() -> io::Result<String>) -> Run {
     let (cpu, wall) = (first.cpu + second.cpu, first.wall + second.wall);
     if are_same(&first, &second) {
-        return RunResult { cpu, wall, ..first };
+        (first.cpu, first.wall) = (cpu, wall);
+        return first;
     }
     let was_made = !second.wall.is_zero();
     if !was_made || second.unknown.is_some() || is_ended_by_the_machine(&second) {
@@ -145,14 +147,17 @@ fn joined(first: RunResult, second: RunResult, parting: impl FnOnce() -> io::Res
         }
     }
     let is_first_worse = if have_ended { first.broken.is_some() } else { !has_ended(&first) };
-    let (worse, other) = if is_first_worse { (first, second) } else { (second, first) };
+    let (mut worse, other) = if is_first_worse { (first, second) } else { (second, first) };
     if !have_ended {
         let how = worse.broken.as_ref().map_or("", |broken| &broken.message);
         message += &format!("in one of two processes: {how}\nin the other: {}", end_of(&other));
     }
     // If both failed, the step that failed one of them is of no interest.
-    let caused_by = worse.caused_by.filter(|_| !have_ended || other.broken.is_none());
-    RunResult { broken: Some(Broken::unnamed(Kind::NotDeterministic, message)), caused_by, cpu, wall, ..worse }
+    worse.caused_by.take_if(|_| have_ended && other.broken.is_some());
+    (worse.cpu, worse.wall) = (cpu, wall);
+    let mut finding = Finding::quoting(Code::NotDeterministic, message);
+    finding.place = worse.caused_by.as_ref().and_then(|by| by.place.clone());
+    worse.with_finding(Some(finding))
 }
 
 /// The run ended by itself, passed or failed, and left its process intact.
@@ -161,7 +166,6 @@ pub fn has_ended(run: &RunResult) -> bool {
 }
 
 /// The end of a run, in one line.
-pub(super) fn end_of(run: &RunResult) -> &str {
-    let what_broke = run.broken.as_ref().map(|broken| broken.message.lines().next().unwrap_or_default());
-    what_broke.unwrap_or("it passed")
+pub(super) fn end_of(run: &Run) -> String {
+    run.finding.as_ref().map_or("it passed".to_owned(), Finding::sentence)
 }

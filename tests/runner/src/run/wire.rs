@@ -12,10 +12,11 @@
 use std::hash::{BuildHasher, RandomState};
 use std::io::Write;
 
+use grading::watch::Strictness;
 use labsim::shrink::Trial;
 use serde::{Deserialize, Serialize};
 
-use super::result::{Mode, RunResult};
+use super::result::{FailureSignature, Mode, Run};
 use super::saved::Saved;
 
 /// The number of bytes that POSIX lets any pipe accept in one piece.
@@ -38,6 +39,7 @@ pub(super) struct Order {
     pub(super) test: String,
     pub(super) seed: u64,
     pub(super) mode: Mode,
+    pub(super) strictness: Strictness,
     pub(super) task: Task,
 }
 
@@ -50,7 +52,7 @@ pub(super) enum Task {
     /// The same, with its trace in this file of the system's folder for temporary files.
     Traced(String),
     /// A smaller one. If a way to fail is `wanted`, its decisions are listed only if it fails in that way.
-    Trial { trial: Trial, checks_disks: bool, wanted: Option<String> },
+    Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
     /// That of a file, which is to be completed.
     Describe(Saved),
     /// That of a file, with its page.
@@ -66,7 +68,7 @@ pub(super) enum Said {
     Begin,
     /// That run is over, and the worker `leaves` if it is not fit for another. The result lacks the test, which the
     /// supervisor knows, and its output, which is sent separately.
-    Done { leaves: bool, result: Box<RunResult> },
+    Done { leaves: bool, run: Box<Run> },
 }
 
 /// Sends a message, frame by frame.
@@ -168,15 +170,12 @@ mod tests {
 
     use labsim::note::Note;
 
-    use super::super::result::CausedBy;
-    use super::super::sweep::Job;
+    use super::super::result::{CausedBy, RunResult};
     use super::*;
-    use grading::check::{Broken, Kind, Spent};
-    use grading::suites;
+    use grading::check::{Broken, Code, Finding, Kind, Spent};
     use grading::watch::Goal;
 
-    fn result() -> RunResult {
-        let job = Job { test: suites::all().next().expect("there are tests"), seed: u64::MAX - 1 };
+    fn result() -> Run {
         let note = |n: u64| Note {
             at: Duration::from_nanos(n),
             node: n.is_multiple_of(2).then(|| "S1".to_owned()),
@@ -184,7 +183,7 @@ mod tests {
             topic: "a \"topic\"".to_owned(),
             text: "line\nend \u{e9}".repeat(n as usize),
         };
-        RunResult {
+        let result = RunResult {
             broken: Some(Broken::new(Kind::Safety, "Figure3.ElectionSafety", "two\nlines")),
             unknown: Some("the machine was busy".to_owned()),
             caused_by: Some(CausedBy {
@@ -208,18 +207,21 @@ mod tests {
             rpcs: 5,
             bytes: 6,
             hash: u64::MAX,
-            ..RunResult::empty(job, Mode::Simulated)
-        }
+            seed: u64::MAX - 1,
+            ..RunResult::default()
+        };
+        let (finding, warnings) = (Some(Finding::quoting(Code::Panic, "two\nlines")), vec![Finding::new(Code::Thrift)]);
+        Run { result, finding, warnings, strictness: Strictness::Only(Code::ApplyLate) }
     }
 
     /// The contents of `stream` when it comes in pieces of `size` bytes: runs that are over, and
     /// lines that were printed.
-    fn heard(token: &str, stream: &[u8], size: usize) -> (Vec<RunResult>, Vec<String>) {
+    fn heard(token: &str, stream: &[u8], size: usize) -> (Vec<Run>, Vec<String>) {
         let (mut runs, mut lines) = (Vec::new(), Vec::new());
         let mut listener = Listener::new(token.to_owned());
         for piece in stream.chunks(size) {
             listener.hear(piece, |heard| match heard {
-                Heard::Said(Said::Done { result: carried, .. }) => runs.push(*carried),
+                Heard::Said(Said::Done { run: carried, .. }) => runs.push(*carried),
                 Heard::Said(said) => lines.push(format!("<{said:?}>")),
                 Heard::Printed(printed) => {
                     lines.extend(printed.iter().map(|line| String::from_utf8_lossy(line).into_owned()));
@@ -230,8 +232,8 @@ mod tests {
         (runs, lines)
     }
 
-    fn done(result: RunResult) -> Said {
-        Said::Done { leaves: false, result: Box::new(result) }
+    fn done(run: Run) -> Said {
+        Said::Done { leaves: false, run: Box::new(run) }
     }
 
     #[test]

@@ -14,13 +14,14 @@ use std::process::ExitCode;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use super::once::{printing_works, run_once, run_traced, run_trial};
-use super::result::{Mode, RunResult};
+use super::once::{printing_works, run_traced, run_trial};
+use super::result::{Mode, Run};
 use super::sweep::Job;
 use super::trace;
 use super::wire::{Order, Said, Task, say};
 use crate::report;
 use grading::suites::Registry;
+use grading::watch::Strictness;
 
 /// How long standard output may be locked after a run. If it is locked for longer, that is for
 /// ever: a thread of that run has ended with the lock, or sleeps with it.
@@ -43,10 +44,10 @@ pub fn serve(registry: &Registry) -> ExitCode {
         let order: Order = serde_json::from_str(&line).expect("the supervisor sends orders");
         tell(&Said::Begin);
         let test = registry.find(&order.test).expect("the supervisor has the same registry");
-        let result = make(Job { test, seed: order.seed }, order.mode, &order.task);
+        let run = make(Job { test, seed: order.seed }, order.mode, order.strictness, &order.task);
         // A run that could not be ended sleeps for ever with every lock that it holds.
-        let leaves = result.abandoned || result.fatal || !printing_works(PRINT_PATIENCE);
-        tell(&Said::Done { leaves, result: Box::new(result) });
+        let leaves = run.abandoned || run.fatal || !printing_works(PRINT_PATIENCE);
+        tell(&Said::Done { leaves, run: Box::new(run) });
         if leaves {
             labsim::exit(0);
         }
@@ -55,29 +56,30 @@ pub fn serve(registry: &Registry) -> ExitCode {
 }
 
 /// Makes a run in this process.
-pub(super) fn make(Job { test, seed }: Job, mode: Mode, task: &Task) -> RunResult {
+pub(super) fn make(job: Job, mode: Mode, strictness: Strictness, task: &Task) -> Run {
     match task {
-        Task::Seed => run_once(test, seed, mode),
+        Task::Seed => Run::once(job, mode, strictness),
         Task::Traced(name) => {
-            let (result, trace) = run_traced(test, seed);
+            let (run, trace) = run_traced(job, strictness);
             // The file is the supervisor's. If the trace cannot be written to it, the supervisor finds out
             // when it reads the file.
             let file = File::options().write(true).truncate(true).open(trace::path(name));
             let _ = file.and_then(|file| trace::write(&trace, file));
-            result
+            run
         }
         Task::Trial { trial, checks_disks, wanted } => {
-            let mut result = run_trial(test, seed, trial, *checks_disks);
-            result.notes.clear();
-            if wanted.is_some() && report::way_to_fail(&result) != *wanted {
-                result.taken.names.clear();
+            let mut run = run_trial(job, strictness, trial, *checks_disks);
+            run.notes.clear();
+            if wanted.is_some() && run.failure_signature() != *wanted {
+                run.taken.names.clear();
             }
-            result
+            run
         }
-        Task::Describe(saved) => saved.describe(test),
+        Task::Describe(saved) => saved.describe(job.test, strictness),
         Task::Saved(saved) => {
-            let (result, record) = saved.run(test);
-            RunResult { page: report::keep_page(&result, &record), ..result }
+            let (mut run, record) = saved.replay(job.test, strictness);
+            run.page = report::store_page(&run, &record);
+            run
         }
     }
 }

@@ -24,10 +24,11 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::runs::Runs;
 pub(super) use self::shelf::Shelf;
 pub(super) use self::writer::Writer;
-use crate::report::{Card, RunLine, Verdict};
-use crate::run::{Mode, Patience, SeedRange};
-use grading::check::Kind;
+use crate::report::{Card, Mistakes, RunLine, RunSummary, Verdict};
+use crate::run::{Mode, Patience, SeedRange, parse_strictness};
+use grading::check::{Class, Kind};
 use grading::suites::Registry;
+use grading::watch::Strictness;
 
 /// The version of the format. It rises when an older program would misread what a newer one writes.
 const VERSION: u32 = 2;
@@ -41,6 +42,8 @@ pub(super) struct Asked {
     /// A digest of the program's sources: with other sources, the same seeds make other runs.
     pub(super) sources: String,
     pub(super) mode: Mode,
+    #[serde(default)]
+    pub(super) strictness: Strictness,
     /// All of them failed in an earlier sweep, and count as failed until they are made again.
     #[serde(default)]
     pub(super) have_failed: bool,
@@ -48,8 +51,8 @@ pub(super) struct Asked {
 }
 
 impl Asked {
-    pub(super) fn new(sources: &str, mode: Mode, runs: Runs) -> Self {
-        Self { version: VERSION, sources: sources.to_owned(), mode, have_failed: false, runs }
+    pub(super) fn new(sources: &str, mode: Mode, strictness: Strictness, runs: Runs) -> Self {
+        Self { version: VERSION, sources: sources.to_owned(), mode, strictness, have_failed: false, runs }
     }
 
     /// The contents of a record's first line.
@@ -82,7 +85,7 @@ impl Earlier {
             let graded = || SeedRange { first: 0, end: registry.find(test).map_or(0, |test| test.seeds()) };
             runs.add(test, self.seeds.parse().unwrap_or_else(|_| graded()));
         }
-        Asked { version: 1, ..Asked::new(&self.fingerprint, self.mode, runs) }
+        Asked { version: 1, ..Asked::new(&self.fingerprint, self.mode, Strictness::Lenient, runs) }
     }
 }
 
@@ -93,12 +96,14 @@ struct Summary {
     _is_one: bool,
     sources: Option<String>,
     runs: Option<u64>,
+    strict: Option<String>,
 }
 
 /// Runs that were made, and their totals.
 #[derive(Debug, Default)]
 pub(super) struct Made {
     pub(super) card: Card,
+    pub(super) mistakes: Mistakes,
     pub(super) runs: Runs,
     pub(super) failed: Runs,
     /// How long it took, pauses between parts left out.
@@ -114,11 +119,17 @@ pub(super) struct Made {
 }
 
 impl Made {
-    fn add(&mut self, run: &RunLine, mode: Option<Mode>, registry: &Registry) {
+    fn add(&mut self, run: &RunSummary, asked: Option<&Asked>, registry: &Registry) {
+        let is_real = asked.is_some_and(|asked| asked.mode == Mode::Real);
+        // The output of `--json` names its strictness only at its end. Only in a strict run is a warning a failure.
+        let own = if run.class() == Some(Class::Warning) { Strictness::Strict } else { Strictness::Lenient };
+        let strictness = asked.map_or(own, |asked| asked.strictness);
         // In real time the same seed makes a different run.
-        if self.runs.contains(&run.test, run.seed) && mode != Some(Mode::Real) {
+        if self.runs.contains(&run.test, run.seed) && !is_real {
             self.repeated += 1;
-            self.compare(run);
+            if self.compare(run) {
+                self.mistakes.add_line(run, strictness, is_real);
+            }
             return;
         }
         let seed = SeedRange::only(run.seed);
@@ -131,23 +142,27 @@ impl Made {
         if let Some(test) = registry.find(&run.test) {
             self.patience.learn_of(test.name, run.kind.filter(|_| run.stopped));
         }
-        self.card.add(run);
+        self.card.count(run);
+        self.mistakes.add_line(run, strictness, is_real);
     }
 
-    /// When two lines are about the same run, the result does not depend on which was read first.
-    fn compare(&mut self, run: &RunLine) {
+    /// When two lines are about the same run, the result does not depend on which was read first. Returns true if this
+    /// line counts in place of the other.
+    fn compare(&mut self, run: &RunSummary) -> bool {
         let has_failed = self.failed.contains(&run.test, run.seed);
         let was_unknown = run.verdict != Verdict::Unknown && self.unknown.remove(&(run.test.clone(), run.seed));
         let fails = run.verdict == Verdict::Fail;
         if !was_unknown && run.verdict != Verdict::Unknown && fails != has_failed {
             self.contradicted.add(&run.test, SeedRange::only(run.seed));
         }
-        if was_unknown || fails && !has_failed {
-            self.card.revise(run, was_unknown);
+        let counts = was_unknown || fails && !has_failed;
+        if counts {
+            self.card.count_again(run, was_unknown);
         }
         if fails {
             self.failed.add(&run.test, SeedRange::only(run.seed));
         }
+        counts
     }
 }
 
@@ -158,6 +173,8 @@ pub(super) struct Found {
     pub(super) asked: Option<Asked>,
     /// A digest of the sources that its runs were made from.
     pub(super) sources: Option<String>,
+    /// Which warnings have ended its runs.
+    pub(super) strictness: Strictness,
     /// How many runs it has.
     pub(super) runs: u64,
     /// The number of runs in the summary that `--json` prints at the end.
@@ -183,15 +200,16 @@ pub(super) fn read(path: &Path, registry: &Registry, made: &mut Made) -> Result<
             break;
         }
         position += length as u64;
-        if let Ok(mut run) = serde_json::from_slice::<RunLine>(&line) {
-            mark_untimed(&mut run);
+        if let Ok(mut run) = serde_json::from_slice::<RunSummary>(&line) {
+            mark_untimed(&mut run.line);
             if run.verdict == Verdict::Fail {
-                run.kind.get_or_insert(Kind::Harness); // A card with a red run is red.
+                run.line.kind.get_or_insert(Kind::Harness); // A card with a red run is red.
             }
             found.runs += 1;
             swept_us = swept_us.max(run.swept_us);
-            made.add(&run, found.asked.as_ref().map(|asked| asked.mode), registry);
-        } else if let Ok(Summary { sources, runs, .. }) = serde_json::from_slice(&line) {
+            made.add(&run, found.asked.as_ref(), registry);
+        } else if let Ok(Summary { sources, runs, strict, .. }) = serde_json::from_slice(&line) {
+            found.strictness = parse_strictness(&strict.unwrap_or_default()).unwrap_or(Strictness::Strict);
             found.sources = found.sources.or(sources);
             found.summed = Some(found.summed.unwrap_or(0) + runs.unwrap_or(0));
         } else if let Some(asked) = first_line(&line, registry).map_err(|why| format!("{name}: {why}"))? {
@@ -242,6 +260,9 @@ impl Found {
             (Some(_), Some(_)) if mode(self).zip(mode(other)).is_some_and(|(ours, theirs)| ours != theirs) => {
                 Err("were not made in the same way: one is of --real or --check-determinism".to_owned())
             }
+            (Some(_), Some(_)) if self.strictness != other.strictness => {
+                Err("were not made in the same way: they differ in --strict".to_owned())
+            }
             (Some(_), Some(_)) => Ok(()),
             _ => Err("can't be joined: one of them doesn't say which sources its runs are from".to_owned()),
         }
@@ -249,13 +270,16 @@ impl Found {
 
     /// Takes in the runs that a sweep is to make. A file may consist of several records, one after the other.
     fn take(&mut self, asked: Asked) -> Result<(), String> {
-        self.sources = Some(asked.sources.clone());
+        (self.sources, self.strictness) = (Some(asked.sources.clone()), asked.strictness);
         self.asked = Some(match self.asked.take() {
             None => asked,
-            Some(before) if (&before.sources, before.mode) == (&asked.sources, asked.mode) => {
+            Some(before)
+                if (&before.sources, before.mode, before.strictness)
+                    == (&asked.sources, asked.mode, asked.strictness) =>
+            {
                 Asked { runs: before.runs.and(&asked.runs), ..asked }
             }
-            Some(_) => return Err("a sweep begins that is from other sources".to_owned()),
+            Some(_) => return Err("a sweep begins that is from other sources, or was made in another way".to_owned()),
         });
         Ok(())
     }

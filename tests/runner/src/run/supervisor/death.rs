@@ -8,7 +8,7 @@ use std::process::ExitStatus;
 use super::Setting;
 use super::limits::size;
 use crate::run::output::Output;
-use grading::check::{Broken, Kind};
+use grading::check::{Code, Finding, Kind};
 
 /// Why the supervisor has killed a process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,41 +46,44 @@ pub(super) fn unknown(
     Some(format!("the system had no memory left, and ended it at {}", size(kib >> 10 << 10)))
 }
 
-/// The broken promise.
-pub(super) fn broken(status: ExitStatus, killed: Option<Killed>, output: &Output, setting: &Setting) -> Broken {
+/// The finding that fails the run.
+pub(super) fn finding(status: ExitStatus, killed: Option<Killed>, output: &Output, setting: &Setting) -> Finding {
     let Setting { limits, mode, .. } = setting;
     match killed {
-        Some(Killed::Late) => Broken::new(
-            Kind::Stuck,
-            "Stuck",
+        Some(Killed::Late) => Finding::quoting(
+            Code::ThreadStuck,
             format!(
                 "no end after {} s of wall time in which it had a processor or slept\nits steps are too slow to get \
                  anywhere, or it waits for something that labsim cannot see",
                 limits.wall_of(*mode).as_secs_f64()
             ),
         ),
-        Some(Killed::Memory) => limit(format!("used more than {} of memory", size(limits.memory_kib))),
-        Some(Killed::Output) => limit(format!("printed more than {}", size(limits.output_kib))),
+        Some(Killed::Memory) => limit("memory", format!("used more than {} of memory", size(limits.memory_kib))),
+        Some(Killed::Output) => limit("output", format!("printed more than {}", size(limits.output_kib))),
         Some(Killed::Silent) => {
-            Broken::new(Kind::Stuck, "OutsideWorld", "the program closed all its output, and went on")
+            let mut finding = Finding::quoting(Code::OutsideWorld, "the program closed all its output, and went on");
+            finding.kind = Kind::Stuck;
+            finding
         }
         Some(Killed::Starved) | None => ended(status, output),
     }
 }
 
-fn limit(message: String) -> Broken {
-    Broken::unnamed(Kind::Limit, message)
+fn limit(resource: &str, message: String) -> Finding {
+    let mut finding = Finding::quoting(Code::MachineLimit, message);
+    finding.figure = Some(resource.to_owned());
+    finding
 }
 
-/// The process ended without the supervisor.
-fn ended(status: ExitStatus, output: &Output) -> Broken {
-    let outside = |message: String| Broken::new(Kind::Panic, "OutsideWorld", message);
+/// The process ended without the supervisor. Only its last words, which are std's, tell some causes apart.
+fn ended(status: ExitStatus, output: &Output) -> Finding {
+    let outside = |message: String| Finding::quoting(Code::OutsideWorld, message);
     if output.contains("memory allocation of") {
-        return limit("ran out of memory: an allocation failed".to_owned());
+        return limit("memory", "ran out of memory: an allocation failed".to_owned());
     }
     if output.contains("stack overflow") || output.contains("has overflowed its stack") {
         let message = "stack overflow: a thread calls itself without end, or keeps too much on its stack";
-        return Broken::unnamed(Kind::Panic, message.to_owned());
+        return Finding::quoting(Code::Panic, message);
     }
     match (status.code(), signal(status)) {
         (Some(code), _) => outside(format!(
@@ -88,6 +91,7 @@ fn ended(status: ExitStatus, output: &Output) -> Broken {
              another way; a server that has to stop returns"
         )),
         (None, Some(SIGKILL)) => limit(
+            "memory",
             "the program was killed by SIGKILL, and not by us: the system does that when memory is short".to_owned(),
         ),
         // If the system has signals, a simulated thread that overflows its stack is caught and
@@ -98,7 +102,7 @@ fn ended(status: ExitStatus, output: &Output) -> Broken {
                  overflowed its stack",
                 describe(status)
             );
-            Broken::unnamed(Kind::Panic, message)
+            Finding::quoting(Code::Panic, message)
         }
         (None, _) => outside(format!("the program was killed by {}", describe(status))),
     }
@@ -154,8 +158,8 @@ mod tests {
         let mut output = Output::default();
         printed.lines().for_each(|line| output.add(line.as_bytes()));
         let status = ExitStatus::from_raw(raw_status);
-        let broken = broken(status, None, &output, &setting());
-        (broken.kind, broken.message)
+        let finding = finding(status, None, &output, &setting());
+        (finding.kind, finding.message())
     }
 
     #[test]
@@ -181,8 +185,8 @@ mod tests {
     fn what_we_killed_it_for_counts_more_than_how_it_died() {
         let says = |killed| {
             let status = ExitStatus::from_raw(9);
-            let broken = broken(status, Some(killed), &Output::default(), &setting());
-            (broken.kind, broken.message.lines().next().unwrap_or_default().to_owned())
+            let finding = finding(status, Some(killed), &Output::default(), &setting());
+            (finding.kind, finding.sentence())
         };
         let late = "no end after 60 s of wall time in which it had a processor or slept";
         assert_eq!(says(Killed::Late), (Kind::Stuck, late.to_owned()));

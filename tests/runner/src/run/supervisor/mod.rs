@@ -24,6 +24,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 
+use grading::watch::Strictness;
 use parking_lot::Mutex;
 
 pub use self::limits::Limits;
@@ -35,7 +36,7 @@ pub use self::process::VERB;
 use self::process::Process;
 use super::interrupt::interrupted;
 use super::output::Output;
-use super::result::{Mode, RunResult, TRIES_MAX};
+use super::result::{Mode, Run, TRIES_MAX};
 use super::sweep::{Job, Jobs};
 use super::twice;
 use super::wire::Task;
@@ -87,46 +88,55 @@ impl Setting {
 ///
 /// If no worker can be kept alive until it begins a run. Runs that `each` has not received by then
 /// were not made.
-pub fn supervise(
+pub fn supervise_runs(
     jobs: &Jobs,
     setting: &Setting,
+    strictness: Strictness,
     begins: impl FnMut(usize, Job),
-    each: impl FnMut(RunResult) -> ControlFlow<()>,
+    each: impl FnMut(Run) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    supervise_after(&mut Patience::default(), jobs, setting, begins, each)
+    supervise_rest(&mut Patience::default(), jobs, setting, strictness, begins, each)
 }
 
-/// As [`supervise`], if earlier runs of the same sweep have used up some of the patience.
-pub fn supervise_after(
+/// As [`supervise_runs`], if earlier runs of the same sweep have used up some of the patience.
+pub(crate) fn supervise_rest(
     patience: &mut Patience,
     jobs: &Jobs,
     setting: &Setting,
+    strictness: Strictness,
     begins: impl FnMut(usize, Job),
-    each: impl FnMut(RunResult) -> ControlFlow<()>,
+    each: impl FnMut(Run) -> ControlFlow<()>,
 ) -> Result<(), String> {
     match setting.mode {
-        Mode::Twice => twice::supervise(patience, jobs, setting, begins, each),
-        _ => make_each(&Pass::default(), patience, jobs, setting, begins, each),
+        Mode::Twice => twice::supervise(patience, jobs, setting, strictness, begins, each),
+        _ => make_each(&Pass::of(strictness), patience, jobs, setting, begins, each),
     }
 }
 
-/// What is special about the runs of a sweep that are to be compared with those of another one.
-#[derive(Default)]
+/// How the runs of one pass over the jobs are made. Runs that are to be compared need two passes.
 pub(super) struct Pass {
+    pub(super) strictness: Strictness,
     /// Each process makes its first run of a test twice. The first time only leaves its traces in the process.
     pub(super) rehearses: bool,
     /// The file in the system's folder for temporary files that takes the trace of the only run.
     pub(super) trace: Option<String>,
 }
 
-/// As [`supervise_after`], with one run for each job.
+impl Pass {
+    /// The only pass of a sweep.
+    pub(super) fn of(strictness: Strictness) -> Self {
+        Self { strictness, rehearses: false, trace: None }
+    }
+}
+
+/// As [`supervise_rest`], with one run for each job.
 fn make_each(
     pass: &Pass,
     patience: &mut Patience,
     jobs: &Jobs,
     setting: &Setting,
     mut begins: impl FnMut(usize, Job),
-    mut each: impl FnMut(RunResult) -> ControlFlow<()>,
+    mut each: impl FnMut(Run) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let sweep = Sweep {
         pass,
@@ -185,7 +195,7 @@ pub(super) fn results(
     jobs: &Jobs,
     setting: &Setting,
     begins: impl FnMut(usize, Job),
-) -> Result<Vec<RunResult>, String> {
+) -> Result<Vec<Run>, String> {
     let mut results = Vec::new();
     make_each(pass, patience, jobs, setting, begins, |result| {
         results.push(result);
@@ -201,7 +211,7 @@ enum News {
     /// The current run has printed this, and it is to be shown.
     Printed(Vec<u8>),
     /// The result of the job with this number.
-    Made(u64, Box<RunResult>),
+    Made(u64, Box<Run>),
     /// No process can be started any more, for this reason.
     Lost(String),
 }
@@ -277,11 +287,12 @@ impl Sweep<'_> {
         job: Job,
         process: &mut Option<Process<'a>>,
         news: &Sender<News>,
-    ) -> Result<Option<RunResult>, String> {
+    ) -> Result<Option<Run>, String> {
         let mut tries = 0;
         while !is_over(&self.is_over) {
             let worker = process.take().map_or_else(|| self.start(news), Ok)?;
-            let Some((mut result, worker)) = worker.run(job, self.pass.trace.clone().map_or(Task::Seed, Task::Traced))
+            let Some((mut result, worker)) =
+                worker.run(job, self.pass.strictness, self.pass.trace.clone().map_or(Task::Seed, Task::Traced))
             else {
                 continue;
             };
@@ -306,14 +317,14 @@ impl Sweep<'_> {
     /// Delivers the results whose turn it is. Breaks if there are no others, or `each` does.
     fn deliver(
         &self,
-        early: &mut BTreeMap<u64, RunResult>,
-        each: &mut impl FnMut(RunResult) -> ControlFlow<()>,
+        early: &mut BTreeMap<u64, Run>,
+        each: &mut impl FnMut(Run) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         loop {
             let due = self.due.load(Ordering::Relaxed);
             let Some(job) = self.jobs.get(due) else { return ControlFlow::Break(()) };
             let made = early.remove(&due);
-            let instead = self.patience.lock().instead_of(job, self.setting.mode);
+            let instead = self.patience.lock().instead_of(job, self.setting.mode, self.pass.strictness);
             // An unknown run is no evidence about its test.
             if let (None, Some(result)) = (&instead, made.as_ref().filter(|run| run.unknown.is_none())) {
                 self.patience.lock().learn(result);

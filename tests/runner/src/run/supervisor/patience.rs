@@ -10,8 +10,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::run::{Job, Mode, RunResult};
-use grading::check::{Broken, Kind};
+use crate::run::{Job, Mode, Run, RunResult};
+use grading::check::{Code, Finding, Kind};
+use grading::watch::Strictness;
 
 /// After this number of runs in a row that had to be stopped, a test is given up.
 const STOPPED_MAX: u32 = 3;
@@ -52,15 +53,15 @@ impl Patience {
     }
 
     /// The result of a run that is not made, if its test was given up.
-    pub(super) fn instead_of(&mut self, job: Job, mode: Mode) -> Option<RunResult> {
+    pub(super) fn instead_of(&mut self, job: Job, mode: Mode, strictness: Strictness) -> Option<Run> {
         let (kind, is_told) = self.given_up.get_mut(job.test.name)?;
         let message = format!("not tried: {STOPPED_MAX} seeds in a row had to be stopped before");
         let notice = format!("{message}; neither are the seeds after it, which count as failed");
-        Some(RunResult {
-            broken: Some(Broken::unnamed(*kind, message)),
-            warnings: if std::mem::replace(is_told, true) { Vec::new() } else { vec![notice] },
-            ..RunResult::empty(job, mode)
-        })
+        let mut finding = Finding::quoting(Code::NotTried, message);
+        finding.kind = *kind;
+        let mut run = Run::empty(job, mode, strictness).with_finding(Some(finding));
+        run.result.warnings.extend((!std::mem::replace(is_told, true)).then_some(notice));
+        Some(run)
     }
 }
 
@@ -72,6 +73,7 @@ pub fn had_to_be_stopped(result: &RunResult) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use grading::check::Broken;
     use grading::suites;
 
     /// The verdicts on the seeds of a test, `s` for a run that had to be stopped: how many are
@@ -83,7 +85,7 @@ mod tests {
             .zip(0..)
             .take_while(|(run, seed)| {
                 let job = Job { test, seed: *seed };
-                if patience.instead_of(job, Mode::Simulated).is_some() {
+                if patience.instead_of(job, Mode::Simulated, Strictness::Lenient).is_some() {
                     return false;
                 }
                 let broken = Broken::unnamed(Kind::Stuck, "no end".to_owned());
@@ -92,7 +94,7 @@ mod tests {
                     abandoned: matches!(run, b's' | b'q'),
                     usable: if *run == b'q' { LOSS_MIN / 2 } else { LOSS_MIN },
                     wall: 2 * LOSS_MIN,
-                    ..RunResult::empty(job, Mode::Simulated)
+                    ..Run::empty(job, Mode::Simulated, Strictness::Lenient).result
                 });
                 true
             })
@@ -120,10 +122,12 @@ mod tests {
                 broken,
                 by_machine: true,
                 usable: LOSS_MIN,
-                ..RunResult::empty(job, Mode::Simulated)
+                ..Run::empty(job, Mode::Simulated, Strictness::Lenient).result
             });
         }
-        let mut instead = |test, seed| patience.instead_of(Job { test, seed }, Mode::Simulated);
+        let mut instead = |test, seed| {
+            patience.instead_of(Job { test, seed }, Mode::Simulated, Strictness::Lenient).map(|run| run.result)
+        };
         let first = instead(test, 3).expect("it was given up");
         assert_eq!(first.broken.map(|broken| broken.kind), Some(Kind::Limit));
         assert_eq!(first.warnings.len(), 1);

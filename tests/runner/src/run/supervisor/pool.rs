@@ -6,11 +6,13 @@ use std::io::Write;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{self, Receiver, Sender};
 
+use grading::watch::Strictness;
+
 use super::process::Process;
 use super::{IDLE_PAUSE, News, Setting};
 use crate::run::interrupt::interrupted;
 use crate::run::output::Output;
-use crate::run::result::{RunResult, TRIES_MAX};
+use crate::run::result::{Run, TRIES_MAX};
 use crate::run::saved::Saved;
 use crate::run::sweep::Job;
 use crate::run::wire::Task;
@@ -39,10 +41,11 @@ impl<'a> Pool<'a> {
     }
 
     /// The run of a file, with its story and its page. None after a signal, or if the machine does not let it finish.
-    pub fn run_saved(&mut self, job: Job, saved: &Saved) -> Option<RunResult> {
+    pub fn replay(&mut self, job: Job, strictness: Strictness, saved: &Saved) -> Option<Run> {
         self.processes.fill_with(|| None); // No earlier run has left something behind.
-        let result = self.make_one(job, Task::Saved(saved.clone()))?;
-        Some(RunResult { saved: Some(saved.clone()), ..result })
+        let mut run = self.make_one(job, strictness, Task::Saved(saved.clone()))?;
+        run.saved = Some(saved.clone());
+        Some(run)
     }
 
     /// How many runs it makes at a time.
@@ -50,20 +53,20 @@ impl<'a> Pool<'a> {
         self.processes.len().max(1)
     }
 
-    pub(in crate::run) fn make_one(&mut self, job: Job, task: Task) -> Option<RunResult> {
-        self.make(job, &[task])?.pop()
+    pub(in crate::run) fn make_one(&mut self, job: Job, strictness: Strictness, task: Task) -> Option<Run> {
+        self.make(job, strictness, &[task])?.pop()
     }
 
     /// Makes up to [`width`](Self::width) runs at once.
-    pub(in crate::run) fn make(&mut self, job: Job, tasks: &[Task]) -> Option<Vec<RunResult>> {
+    pub(in crate::run) fn make(&mut self, job: Job, strictness: Strictness, tasks: &[Task]) -> Option<Vec<Run>> {
         let (setting, as_test, (news_tx, news_rx)) = (self.setting, self.as_test, &self.news);
         if self.processes.is_empty() {
-            return Some(tasks.iter().map(|task| worker::make(job, setting.mode, task)).collect());
+            return Some(tasks.iter().map(|task| worker::make(job, setting.mode, strictness, task)).collect());
         }
         let attempt = |place: &mut Option<Process<'a>>, task: &Task| {
             let process =
                 place.take().or_else(|| Process::start(setting, as_test, &NEVER_OVER, news_tx.clone()).ok())?;
-            let (mut result, process) = process.run(job, task.clone())?;
+            let (mut result, process) = process.run(job, strictness, task.clone())?;
             *place = process;
             if setting.shows_output {
                 result.output = Output::default();

@@ -13,13 +13,14 @@ use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
+use grading::watch::Strictness;
 use labsim::load::{self, Load};
 
 use super::death::{self, Killed};
 use super::quiet::{Quiet, Time};
 use super::{News, Setting, is_over, limits};
 use crate::run::output::Output;
-use crate::run::result::{Died, RunResult};
+use crate::run::result::{Died, Run};
 use crate::run::sweep::Job;
 use crate::run::wire::{Heard, Listener, Order, Said, Task, draw_token};
 
@@ -150,9 +151,9 @@ impl<'a> Process<'a> {
 
     /// Makes a run, and returns itself if it is fit for another. None if the process has died before it began, or the
     /// sweep is over.
-    pub(super) fn run(mut self, job: Job, task: Task) -> Option<(RunResult, Option<Self>)> {
+    pub(super) fn run(mut self, job: Job, strictness: Strictness, task: Task) -> Option<(Run, Option<Self>)> {
         let Job { test, seed } = job;
-        let order = Order { test: test.name.to_owned(), seed, mode: self.setting.mode, task };
+        let order = Order { test: test.name.to_owned(), seed, mode: self.setting.mode, strictness, task };
         let order = serde_json::to_string(&order).expect("plain data is valid JSON") + "\n";
         let _ = self.orders.write_all(order.as_bytes()); // If it is dead, its pipe will show it.
         (self.looked, self.quiet) = (Instant::now(), Quiet::default());
@@ -165,38 +166,35 @@ impl<'a> Process<'a> {
                 }
                 // The run printed that output, whether or not it finished.
                 Ok((Said::Done { .. }, output)) if self.killed == Some(Killed::Output) => {
-                    return Some((self.bury(ExitStatus::default(), output, job)?, None));
+                    return Some((self.bury(ExitStatus::default(), output, job, strictness)?, None));
                 }
-                Ok((Said::Done { leaves, result }, output)) => {
+                Ok((Said::Done { leaves, mut run }, output)) => {
                     self.began.take()?;
                     self.runs_before += 1;
-                    let result = RunResult { test, seed, usable: self.quiet.free, output, ..*result };
+                    (run.test, run.seed, run.usable, run.output) = (test, seed, self.quiet.free, output);
                     let is_fit = !leaves && self.killed.is_none();
-                    return Some((result, is_fit.then_some(self)));
+                    return Some((*run, is_fit.then_some(self)));
                 }
                 Err(remains) => {
                     let (status, output) = remains?;
-                    return Some((self.bury(status, output, job)?, None));
+                    return Some((self.bury(status, output, job, strictness)?, None));
                 }
             }
         }
     }
 
     /// The result of a run that did not survive its process, if it had begun.
-    fn bury(&self, status: ExitStatus, output: Output, job: Job) -> Option<RunResult> {
+    fn bury(&self, status: ExitStatus, output: Output, job: Job, strictness: Strictness) -> Option<Run> {
         let (setting, killed) = (self.setting, self.killed);
         let is_out_of_memory = limits::oom_kills() != self.oom_kills;
         let unknown = death::unknown(status, killed, is_out_of_memory.then_some(self.resident_kib), setting);
-        Some(RunResult {
-            broken: unknown.is_none().then(|| death::broken(status, killed, &output, setting)),
-            unknown,
-            died: Some(Died { runs_before: self.runs_before }),
-            output,
-            wall: self.began?.elapsed(),
-            // A process that prints too much waits for this one to read its output.
-            usable: if killed == Some(Killed::Output) { Duration::ZERO } else { self.quiet.free },
-            ..RunResult::empty(job, setting.mode)
-        })
+        let finding = unknown.is_none().then(|| death::finding(status, killed, &output, setting));
+        let mut run = Run::empty(job, setting.mode, strictness).with_finding(finding);
+        (run.unknown, run.output, run.wall) = (unknown, output, self.began?.elapsed());
+        run.died = Some(Died { runs_before: self.runs_before });
+        // A process that prints too much waits for this one to read its output.
+        run.usable = if killed == Some(Killed::Output) { Duration::ZERO } else { self.quiet.free };
+        Some(run)
     }
 
     /// Waits for its next message, and ends it if it uses more than it may. The error has its remains if it has ended,

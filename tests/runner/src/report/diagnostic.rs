@@ -1,0 +1,200 @@
+//! A message in the form of rustc's: a title with a code, source lines with a mark, and named notes.
+//!
+//! Boundary: layout and colour. `screen.rs` and `mistakes.rs` decide what is said.
+
+use std::io::IsTerminal;
+
+use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippet};
+
+use super::excerpt::{Excerpt, split_place};
+
+/// The width of cards and reports. Only a command, a path or a table can be wider: those are never broken.
+pub(super) const COLUMNS: usize = 80;
+/// The room for line numbers and the bar after them.
+const GUTTER: usize = 7;
+/// A longer title is cut.
+const TITLE_LINES_MAX: usize = 5;
+
+/// How reports are shown.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct Style {
+    /// The long reports and the long card are wanted.
+    pub(crate) is_verbose: bool,
+    has_colour: bool,
+}
+
+impl Style {
+    pub(crate) fn for_stdout(is_verbose: bool) -> Self {
+        Self::for_stream(&std::io::stdout(), is_verbose)
+    }
+
+    pub(crate) fn for_stderr(is_verbose: bool) -> Self {
+        Self::for_stream(&std::io::stderr(), is_verbose)
+    }
+
+    fn for_stream(stream: &impl IsTerminal, is_verbose: bool) -> Self {
+        let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+            || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
+        Self { is_verbose, has_colour: stream.is_terminal() && !is_refused }
+    }
+}
+
+/// A text as lines of at most this width, all but the first indented. The text cannot move the reader's cursor.
+pub(super) fn wrapped(text: &str, width: usize, indent: usize) -> Vec<String> {
+    let (text, indent) = (text.replace(char::is_control, " "), " ".repeat(indent));
+    let options =
+        textwrap::Options::new(width).subsequent_indent(&indent).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::wrap(&text, options).into_iter().map(String::from).collect()
+}
+
+/// The first lines, and a mark if there were more.
+fn at_most(mut lines: Vec<String>, most: usize) -> Vec<String> {
+    if lines.len() > most {
+        lines.truncate(most);
+        if let Some(last) = lines.last_mut() {
+            *last = last.chars().take(last.chars().count().saturating_sub(3)).chain(" ..".chars()).collect();
+        }
+    }
+    lines
+}
+
+/// A note below the source lines, such as `= rule: ..`. A note without lines is not shown.
+pub(super) struct Note {
+    name: &'static str,
+    lines: Vec<String>,
+}
+
+impl Note {
+    /// Paragraphs that are wrapped, with their further lines indented.
+    pub(super) fn of<T: AsRef<str>>(
+        name: &'static str,
+        paragraphs: impl IntoIterator<Item = T>,
+        indent: usize,
+    ) -> Self {
+        let width = COLUMNS - GUTTER - name.len() - 2;
+        Self { name, lines: paragraphs.into_iter().flat_map(|text| wrapped(text.as_ref(), width, indent)).collect() }
+    }
+
+    /// Lines that are not wrapped: commands, paths and tables.
+    pub(super) fn verbatim<T: AsRef<str>>(name: &'static str, lines: impl IntoIterator<Item = T>) -> Self {
+        Self { name, lines: lines.into_iter().map(|line| line.as_ref().replace(char::is_control, " ")).collect() }
+    }
+
+    /// The note without the lines after this number.
+    pub(super) fn at_most(self, most: usize) -> Self {
+        Self { lines: at_most(self.lines, most), ..self }
+    }
+
+    /// The number of its lines.
+    pub(super) fn height(&self) -> usize {
+        self.lines.len()
+    }
+
+    /// True if no line goes past the last column.
+    pub(super) fn fits(&self) -> bool {
+        self.lines.iter().all(|line| GUTTER + self.name.len() + 2 + line.chars().count() <= COLUMNS)
+    }
+}
+
+/// How much of the source is shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SourceLines {
+    /// Only the file and the line number.
+    None,
+    /// The marked line.
+    Marked,
+    /// The marked line and its neighbours.
+    Around,
+}
+
+/// An error or a warning.
+pub(super) struct Diagnostic<'a> {
+    pub(super) is_warning: bool,
+    pub(super) code: &'a str,
+    pub(super) title: &'a str,
+    pub(super) place: Option<&'a str>,
+    /// The words beside the mark.
+    pub(super) label: Option<&'a str>,
+    pub(super) source_lines: SourceLines,
+    pub(super) notes: Vec<Note>,
+}
+
+/// The room for a title after `warning[code]: `.
+fn title_width(code: &str) -> usize {
+    COLUMNS.saturating_sub("warning[]: ".len() + code.len()).max(COLUMNS / 4)
+}
+
+/// True if a sentence is short enough to be read as a title.
+pub(super) fn suits_as_title(code: &str, sentence: &str) -> bool {
+    wrapped(sentence, title_width(code), 0).len() <= 2
+}
+
+impl Diagnostic<'_> {
+    pub(super) fn render(&self, style: Style) -> String {
+        let excerpt = self.place.filter(|_| self.source_lines != SourceLines::None).and_then(Excerpt::at);
+        self.render_with(excerpt.as_ref(), style)
+    }
+
+    fn render_with(&self, excerpt: Option<&Excerpt>, style: Style) -> String {
+        let level = if self.is_warning { Level::WARNING } else { Level::ERROR };
+        let title = at_most(wrapped(self.title, title_width(self.code), 0), TITLE_LINES_MAX).join("\n");
+        let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
+        match (self.place.and_then(split_place), excerpt) {
+            (Some((path, ..)), Some(Excerpt { first_line, above, marked, below, .. })) => {
+                let is_around = self.source_lines == SourceLines::Around;
+                let (shown_above, below) = if is_around { (&above[..], &below[..]) } else { (&[][..], &[][..]) };
+                let mut source = shown_above.iter().flat_map(|line| [line, "\n"]).collect::<String>() + &marked[0];
+                let span = source.len()..source.len() + marked[1].len();
+                source.extend([&*marked[1], &marked[2]].into_iter().chain(below.iter().flat_map(|line| ["\n", line])));
+                let beside = label.take_if(|label| GUTTER + marked[0].len() + marked[1].len() + label.len() < COLUMNS);
+                let snippet =
+                    Snippet::source(source).path(path).line_start(first_line + above.len() - shown_above.len());
+                elements.push(snippet.fold(false).annotation(AnnotationKind::Primary.span(span).label(beside)).into());
+            }
+            (Some((path, line, column)), None) => {
+                let origin = Origin::path(path).line(line);
+                elements.push(column.into_iter().fold(origin, Origin::char_column).into());
+            }
+            (None, _) => {}
+        }
+        let label = Note::of("place", label.filter(|_| !elements.is_empty()), 0);
+        let notes = [&label].into_iter().chain(&self.notes).filter(|note| !note.lines.is_empty());
+        elements.extend(notes.map(|note| Level::NOTE.with_name(note.name).message(note.lines.join("\n")).into()));
+        let renderer = if style.has_colour { Renderer::styled() } else { Renderer::plain() };
+        renderer.term_width(COLUMNS).render(&[level.primary_title(title).id(self.code).elements(elements)]) + "\n"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rendered(file: &str, place: &str, style: Style) -> String {
+        let title = "word \x1b[2J ".repeat(100);
+        let diagnostic = Diagnostic {
+            is_warning: false,
+            code: "two-leaders",
+            title: &title,
+            place: Some(place),
+            label: Some("in the critical section that begins here"),
+            source_lines: SourceLines::Around,
+            notes: vec![Note::of("rule", ["x".repeat(200)], 0), Note::of("nothing", None::<&str>, 0)],
+        };
+        diagnostic.render_with(Excerpt::within(file.as_bytes(), place).as_ref(), style)
+    }
+
+    #[test]
+    fn any_source_is_shown_in_eighty_columns() {
+        let wide = format!("a\n{}state.lock(){}\nb", "x ".repeat(50), " y".repeat(9000));
+        for (file, place) in
+            [("a\n  state.lock();\nb", "a.rs:2:9"), (&wide, "a.rs:2:107"), ("", "a.rs:2:9"), ("a\n\nb", "a.rs:2")]
+        {
+            let text = rendered(file, place, Style::default());
+            assert!(text.starts_with("error[two-leaders]: word") && text.contains("--> a.rs:2"), "{text}");
+            assert_eq!(text.contains("^^^^"), file.contains("lock"), "{text}");
+            assert!(text.contains("critical section") && !text.contains("nothing") && !text.contains('\x1b'), "{text}");
+            assert!(text.lines().all(|line| line.chars().count() <= COLUMNS) && text.lines().count() < 20, "{text}");
+        }
+        assert!(rendered("", "a.rs:1", Style { has_colour: true, ..Style::default() }).contains("\x1b[1m"));
+    }
+}

@@ -1,0 +1,108 @@
+//! The source lines around a place, for a report and for a page.
+//!
+//! Boundary: reads a few lines of a file, in whatever state the file is. Others draw them.
+
+use serde::Serialize;
+
+use crate::run::sources;
+
+/// How many lines are shown before the marked line, and after it. A critical section goes on below its place.
+const LINES_BEFORE: usize = 1;
+const LINES_AFTER: usize = 2;
+/// The rest of a longer line is left out.
+const LINE_CHARS_MAX: usize = 300;
+
+/// A few lines of a source file, of which one has a mark.
+#[derive(PartialEq, Debug, Serialize)]
+pub(super) struct Excerpt {
+    /// The file and the number of the marked line, as a step of a story has them.
+    pub(super) place: String,
+    /// The number of the first line.
+    pub(super) first_line: usize,
+    /// The lines above the marked line.
+    pub(super) above: Vec<String>,
+    /// The marked line: the text before the mark, the marked text, and the text after it.
+    pub(super) marked: [String; 3],
+    /// The lines below the marked line.
+    pub(super) below: Vec<String>,
+}
+
+/// The file, the line and the column of `file:line` or `file:line:column`.
+pub(super) fn split_place(place: &str) -> Option<(&str, usize, Option<usize>)> {
+    fn split(text: &str) -> Option<(&str, usize)> {
+        text.rsplit_once(':').and_then(|(rest, number)| Some((rest, number.parse().ok()?)))
+    }
+    let (rest, last) = split(place)?;
+    Some(split(rest).map_or((rest, last, None), |(file, line)| (file, line, Some(last))))
+}
+
+impl Excerpt {
+    /// The lines around a place. None if its file is gone, or is not the file that was compiled.
+    pub(super) fn at(place: &str) -> Option<Self> {
+        Self::within(&sources::compiled_file(split_place(place)?.0)?, place)
+    }
+
+    pub(super) fn within(file: &[u8], place: &str) -> Option<Self> {
+        let (path, line, column) = split_place(place)?;
+        let text = String::from_utf8_lossy(file);
+        let first_line = line.saturating_sub(LINES_BEFORE).max(1);
+        let mut lines = text.trim_start_matches('\u{feff}').lines().skip(first_line - 1).map(printable);
+        let above = lines.by_ref().take(line.checked_sub(first_line)?).collect();
+        let marked = marked(&lines.next()?, column);
+        Some(Self {
+            place: format!("{path}:{line}"),
+            first_line,
+            above,
+            marked,
+            below: lines.take(LINES_AFTER).collect(),
+        })
+    }
+}
+
+/// A tab has four columns, as it has for the compiler.
+fn printable(line: &str) -> String {
+    let rest = if line.chars().nth(LINE_CHARS_MAX).is_some() { " .." } else { "" };
+    let shown: String = line.chars().take(LINE_CHARS_MAX).collect();
+    shown.replace('\t', "    ").replace(char::is_control, "?") + rest
+}
+
+/// Marks the word at a column, or the whole line if there is no such column.
+fn marked(line: &str, column: Option<usize>) -> [String; 3] {
+    let is_reached =
+        |start: &usize| column.is_some_and(|column| textwrap::core::display_width(&line[..*start]) + 1 >= column);
+    let (start, end) = match line.char_indices().find(|(start, _)| is_reached(start)) {
+        Some((start, first)) => {
+            let word = line[start..].split(|letter: char| !letter.is_alphanumeric() && letter != '_').next();
+            (start, start + word.unwrap_or_default().len().max(first.len_utf8()))
+        }
+        None => (line.len() - line.trim_start().len(), line.len()),
+    };
+    [&line[..start], &line[start..end], &line[end..]].map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_word_at_the_place_is_marked_in_any_file() {
+        let long = format!("{}lock()", "x ".repeat(500));
+        let rows: [(&[u8], &str, Option<&str>); 9] = [
+            (b"a\n  self.lock();\nb\n", "a.rs:2:8", Some("lock")),
+            (b"a\r\n  self.lock();\r\nb\r\n", "a.rs:2", Some("self.lock();")),
+            (b"\tself.lock();", "C:\\a.rs:1:10", Some("lock")),
+            ("\u{feff}/* \u{e9} */ lock()".as_bytes(), "a.rs:1:9", Some("lock")),
+            (b"// \xff\xfe\n\x1b *state", "a.rs:2:3", Some("*")),
+            (b"short", "a.rs:1:90", Some("short")),
+            (b"short", "a.rs:7:1", None),
+            (b"short", "a.rs:0:1", None),
+            (b"short", "a.rs", None),
+        ];
+        for (file, place, word) in rows {
+            assert_eq!(Excerpt::within(file, place).as_ref().map(|excerpt| &*excerpt.marked[1]), word, "{place}");
+        }
+        let cut = Excerpt::within(long.as_bytes(), "a.rs:1:1001").expect("it has that line");
+        assert!(cut.marked.concat().len() < 2 * LINE_CHARS_MAX);
+        assert_eq!(Excerpt::at("raft/src/no_such_file.rs:1:1"), None);
+    }
+}

@@ -1,0 +1,319 @@
+//! The findings of many runs, grouped by mistake: one mistake that fails ten tests has one report.
+//!
+//! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
+//! mistake comes last, since the end of the output is what a reader sees.
+//!
+//! Boundary: groups the lines of runs, and puts them into words. The caller makes the run for the last report.
+
+use std::cmp::Reverse;
+
+use grading::check::{Class, Code, Finding, Kind};
+use grading::suites::Registry;
+use grading::watch::Strictness;
+
+use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
+use super::line::{FindingFields, RunSummary};
+use super::screen::screen;
+use super::text::command;
+use crate::run::{Job, Run, strict_flag};
+
+/// How many errors have a report, unless the style is verbose. One mistake can break a dozen rules.
+const ERRORS_SHOWN: usize = 3;
+/// How many further source lines of an error are named, and how many tests.
+const PLACES_SHOWN: usize = 2;
+const TESTS_SHOWN: usize = 2;
+/// How many source lines of a mistake are kept.
+const CASES_MAX: usize = 64;
+
+/// The mistakes that some runs have shown, in the order in which they were found.
+#[derive(Debug, Default)]
+pub(crate) struct Mistakes(Vec<Mistake>);
+
+#[derive(Debug)]
+struct Mistake {
+    /// The code; in a line of an earlier release, the rule or the kind.
+    name: String,
+    rule: Option<String>,
+    class: Class,
+    /// The runs went on.
+    is_warning: bool,
+    runs: u64,
+    tests: Vec<String>,
+    /// The first run for each source line and figure.
+    cases: Vec<Case>,
+    /// The run of the first case, if it has failed, and this process has seen it.
+    run: Option<Run>,
+}
+
+#[derive(Debug)]
+struct Case {
+    test: String,
+    /// None if it is the run of a file.
+    seed: Option<u64>,
+    /// The words by which a command names the run.
+    arguments: String,
+    /// The flags with which the run ends with this finding.
+    flags: String,
+    sentence: String,
+    place: Option<String>,
+    figure: Option<String>,
+}
+
+impl Mistakes {
+    /// Adds the findings of a run that has just ended.
+    pub(crate) fn add(&mut self, run: Run) {
+        let file = run.saved.as_ref().map(|_| run.arguments());
+        if let Some(new) = self.add_findings(&RunSummary::of(&run), file.as_deref(), run.strictness, run.real) {
+            self.0[new].run = Some(run);
+        }
+    }
+
+    /// Adds the findings of a run that is known from a record.
+    pub(crate) fn add_line(&mut self, run: &RunSummary, strictness: Strictness, is_real: bool) {
+        self.add_findings(run, None, strictness, is_real);
+    }
+
+    /// Returns the number of the mistake that has ended the run, if that mistake is new.
+    fn add_findings(
+        &mut self,
+        run: &RunSummary,
+        file: Option<&str>,
+        strictness: Strictness,
+        is_real: bool,
+    ) -> Option<usize> {
+        let case = |finding: &FindingFields, message: &str, flags: String| Case {
+            test: run.test.clone(),
+            seed: file.is_none().then_some(run.seed),
+            arguments: file.map_or_else(|| format!("{} --seed {}", run.test, run.seed), str::to_owned),
+            flags: flags + if is_real { " --real" } else { "" },
+            sentence: title(finding, message).to_owned(),
+            place: finding.place.clone(),
+            figure: finding.figure.clone().filter(|_| finding.class == Some(Class::Warning)),
+        };
+        let mut counted = Vec::new();
+        for warning in &run.warnings {
+            let name = warning.finding.code.as_deref().unwrap_or_default();
+            let number = self.find_or_add(name, &warning.rule, Class::Warning, true);
+            self.0[number]
+                .add(case(&warning.finding, &warning.message, format!(" --strict={name}")), !counted.contains(&number));
+            counted.push(number);
+        }
+        let name = run.finding.code.as_deref().or(run.rule.as_deref()).or(run.kind.map(Kind::name))?;
+        let class = run.class().filter(|_| name != Code::NotTried.name())?;
+        let twice = if run.kind == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
+        let number = self.find_or_add(name, &run.rule, class, false);
+        self.0[number]
+            .add(case(&run.finding, run.message.as_deref().unwrap_or_default(), strict_flag(strictness) + twice), true);
+        (self.0[number].runs == 1).then_some(number)
+    }
+
+    fn find_or_add(&mut self, name: &str, rule: &Option<String>, class: Class, is_warning: bool) -> usize {
+        let known =
+            self.0.iter().position(|known| (&*known.name, &known.rule, known.is_warning) == (name, rule, is_warning));
+        known.unwrap_or_else(|| {
+            let (name, rule) = (name.to_owned(), rule.clone());
+            self.0.push(Mistake {
+                name,
+                rule,
+                class,
+                is_warning,
+                runs: 0,
+                tests: Vec::new(),
+                cases: Vec::new(),
+                run: None,
+            });
+            self.0.len() - 1
+        })
+    }
+
+    /// Forgets the mistakes that have ended runs, which have been reported in another way.
+    pub(crate) fn keep_warnings(&mut self) {
+        self.0.retain(|mistake| mistake.is_warning);
+    }
+
+    /// The numbers of the mistakes, the worst first. Of two equally bad mistakes, the one with more runs is worse.
+    fn ranked(&self) -> Vec<usize> {
+        let mut numbers = Vec::from_iter(0..self.0.len());
+        numbers
+            .sort_by_key(|number| (self.0[*number].class, self.0[*number].is_warning, Reverse(self.0[*number].runs)));
+        numbers
+    }
+
+    /// The first run of the worst mistake, if it has failed and this process has seen it.
+    pub(crate) fn take_worst_run(&mut self) -> Option<Run> {
+        let worst = *self.ranked().first()?;
+        self.0[worst].run.take()
+    }
+
+    /// The first seed of the worst mistake, and the strictness with which that mistake ends the run. `strictness` is
+    /// that of the sweep.
+    pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<(Job, Strictness)> {
+        let worst = &self.0[*self.ranked().first()?];
+        let job = Job { test: registry.find(&worst.cases[0].test)?, seed: worst.cases[0].seed? };
+        Some((job, if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness }))
+    }
+
+    /// A report for each mistake, each after an empty line. The last report is the whole report of `worst_run`.
+    pub(crate) fn render(&self, worst_run: Option<&Run>, style: Style) -> String {
+        let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
+        let Some((worst, others)) = ranked.split_first() else { return String::new() };
+        let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
+        let source_lines = if worst.is_warning { SourceLines::Marked } else { SourceLines::None };
+        let mut reports = Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)));
+        let (shown, hidden) =
+            errors.split_at(if style.is_verbose { errors.len() } else { errors.len().min(ERRORS_SHOWN - 1) });
+        if !hidden.is_empty() {
+            let names = Vec::from_iter(hidden.iter().map(|error| &*error.name)).join(", ");
+            let line = format!("other runs fail with {names}; --verbose has all reports");
+            reports.push(wrapped(&line, COLUMNS, 2).join("\n") + "\n");
+        }
+        reports.extend(shown.iter().rev().map(|error| error.short(SourceLines::None, style)));
+        // The run that was made for a warning may have ended with something else.
+        let found = worst_run.and_then(|run| Some((run, run.finding.as_ref()?)));
+        reports.push(match found.filter(|(_, finding)| !worst.is_warning || finding.code.name() == worst.name) {
+            Some((run, finding)) => screen(run, finding, worst.is_warning, worst.elsewhere(), style),
+            None => worst.short(SourceLines::Marked, style),
+        });
+        reports.iter().flat_map(|report| ["\n", report]).collect()
+    }
+}
+
+/// The first line of a finding's message; or its headline, if that line is long. The line about thrift has the advice.
+fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
+    let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
+    let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();
+    finding.headline.as_deref().filter(|_| !is_kept).unwrap_or(sentence)
+}
+
+impl Mistake {
+    fn add(&mut self, case: Case, is_new_run: bool) {
+        self.runs += u64::from(is_new_run);
+        if !self.tests.contains(&case.test) {
+            self.tests.push(case.test.clone());
+        }
+        let is_known = self
+            .cases
+            .iter()
+            .any(|known| known.figure == case.figure && (known.place == case.place || case.place.is_none()));
+        if !is_known && self.cases.len() < CASES_MAX {
+            self.cases.push(case);
+        }
+    }
+
+    /// A report that needs no further run.
+    fn short(&self, source_lines: SourceLines, style: Style) -> String {
+        let first = &self.cases[0];
+        let mut notes = Vec::new();
+        if self.class == Class::Warning {
+            notes.push(Note::of("why", Code::from_name(&self.name).map(Code::reason), 0));
+        }
+        notes.extend(self.elsewhere());
+        notes.push(Note::verbatim("report", [format!("cargo lab run {}{}", first.arguments, first.flags)]));
+        let (title, place) = (&first.sentence, first.place.as_deref());
+        Diagnostic { is_warning: self.is_warning, code: &self.name, title, place, label: None, source_lines, notes }
+            .render(style)
+    }
+
+    /// The other runs, source lines and figures of this mistake.
+    fn elsewhere(&self) -> Vec<Note> {
+        let tests = match &self.tests[..] {
+            few if few.len() <= TESTS_SHOWN => few.join(" and "),
+            many => format!("{} tests", many.len()),
+        };
+        let seen = (self.runs > 1).then(|| format!("in {} runs of {tests}", self.runs));
+        let other = |case: &Case| {
+            let what = match (&case.place, case.figure == self.cases[0].figure) {
+                (Some(place), true) => format!("at {place}"),
+                (Some(place), false) => format!("{}, at {place}", case.sentence),
+                (None, _) => case.sentence.clone(),
+            };
+            format!("{what} ({})", case.arguments)
+        };
+        let others = &self.cases[1..];
+        let shown = if self.is_warning { others.len() } else { others.len().min(PLACES_SHOWN) };
+        let more = (shown < others.len()).then(|| format!("at {} more lines", others.len() - shown));
+        vec![Note::of("seen", seen, 0), Note::of("also", others[..shown].iter().map(other).chain(more), 2)]
+    }
+}
+
+/// The reports of those warnings of a run that are wanted, each followed by an empty line.
+pub(crate) fn warnings(run: &Run, style: Style, mut is_wanted: impl FnMut(&Finding) -> bool) -> String {
+    let warnings = Vec::from_iter(run.warnings.iter().filter(|warning| is_wanted(warning)).cloned());
+    if warnings.is_empty() {
+        return String::new();
+    }
+    let mut mistakes = Mistakes::default();
+    mistakes.add(Run { warnings, ..run.clone() }.with_finding(None));
+    mistakes.0.iter().map(|mistake| mistake.short(SourceLines::Marked, style) + "\n").collect()
+}
+
+/// The report of a failed run whose mistake has its whole report under another test.
+pub(crate) fn repeated(run: &Run, first_test: &str, style: Style) -> String {
+    let Some(finding) = &run.finding else { return String::new() };
+    let title = format!("see {first_test}");
+    let (code, place) = (finding.code.name(), finding.place.as_deref());
+    let notes = vec![Note::verbatim("report", [command(run)])];
+    Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines: SourceLines::None, notes }
+        .render(style)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::Mode;
+
+    fn finding(code: Code, line: u32) -> Finding {
+        let mut finding = Finding::quoting(code, format!("words of {code}"));
+        finding.place = Some(format!("raft/src/gone.rs:{line}:1"));
+        finding
+    }
+
+    fn run(test: usize, seed: u64, fatal: Option<Finding>, warnings: Vec<Finding>) -> Run {
+        let job = Job { test: grading::suites::all().nth(test).expect("there are many"), seed };
+        Run { warnings, ..Run::empty(job, Mode::Simulated, Strictness::Lenient) }.with_finding(fatal)
+    }
+
+    fn rendered(mut mistakes: Mistakes) -> String {
+        let worst = mistakes.take_worst_run();
+        mistakes.render(worst.as_ref(), Style::default())
+    }
+
+    fn titles(text: &str) -> Vec<&str> {
+        text.lines().filter_map(|line| Some(line.split_once("]: ").filter(|_| !line.starts_with(' '))?.0)).collect()
+    }
+
+    #[test]
+    fn one_mistake_in_many_tests_and_lines_has_one_report() {
+        let mut mistakes = Mistakes::default();
+        (0..30).for_each(|test| {
+            mistakes.add(run(test, 0, Some(finding(Code::TermFalls, 1 + test as u32 % 5)), Vec::new()))
+        });
+        let text = rendered(mistakes);
+        assert_eq!(titles(&text), ["error[term-falls"]);
+        for part in ["in 30 runs of 30 tests", "at raft/src/gone.rs:2:1", "at 2 more lines", "rule: Monotone"] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+        assert!(text.ends_with("again: cargo lab run initial_election_2a --seed 0\n"), "{text}");
+    }
+
+    #[test]
+    fn the_worst_mistake_comes_last_and_each_warning_once() {
+        let mut mistakes = Mistakes::default();
+        let warnings = || vec![finding(Code::WaitUnderLock, 7), finding(Code::WaitUnderLock, 9)];
+        mistakes.add(run(0, 3, None, warnings()));
+        mistakes.add(run(1, 0, Some(finding(Code::TwoLeaders, 1)), warnings()));
+        (0..9).for_each(|seed| mistakes.add(run(2, seed, Some(finding(Code::Panic, 2)), Vec::new())));
+        mistakes.add(run(2, 9, Some(finding(Code::NotTried, 2)), Vec::new()));
+        let text = rendered(mistakes);
+        assert_eq!(titles(&text), ["warning[wait-under-lock", "error[panic", "error[two-leaders"]);
+        for part in [
+            "cargo lab run initial_election_2a --seed 3 --strict=wait-under-lock\n",
+            "seen: in 2 runs of",
+            "also: at raft/src/gone.rs:9:1",
+            "possible cause: warning[wait-under-lock]",
+            &Code::WaitUnderLock.reason()[..20],
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+    }
+}

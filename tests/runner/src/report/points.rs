@@ -1,0 +1,142 @@
+//! Points: what a test earns, and what findings cost its part.
+//!
+//! A test earns its points in proportion to the seeds that it passed. Warnings and safety violations count for a whole
+//! part: for those of its tests that were run, if the others were not. Points are counted in tenths and never rounded
+//! up, so the last tenth needs the last seed.
+//!
+//! Boundary: arithmetic. `card.rs` collects the runs, and the weights are the workspace's.
+
+use std::collections::BTreeSet;
+
+use grading::suites::{Part, Scoring};
+
+/// The points that can be earned, and tenths of the points that were.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Points {
+    pub(super) tenths: u64,
+    pub(super) of: u64,
+}
+
+impl Points {
+    pub(super) fn and(self, other: Self) -> Self {
+        Self { tenths: self.tenths + other.tenths, of: self.of + other.of }
+    }
+}
+
+impl std::fmt::Display for Points {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.pad(&format!("{}.{}/{}", self.tenths / 10, self.tenths % 10, self.of))
+    }
+}
+
+/// The points of a part, and why some were lost. All amounts but `of` are tenths of a point.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct PartPoints {
+    /// The part.
+    pub part: Part,
+    /// The whole points of those of its tests that were run.
+    pub of: u64,
+    /// What it has earned.
+    pub tenths: u64,
+    /// What its failed runs cost.
+    pub lost_to_failures: u64,
+    /// What its warnings cost.
+    pub lost_to_warnings: u64,
+    /// What it lost besides, because it has a safety violation.
+    pub lost_to_safety_cap: u64,
+    /// The ids of the rules of its warnings.
+    pub warned_rules: BTreeSet<String>,
+    /// True if a run has a safety violation.
+    pub has_safety_violation: bool,
+}
+
+impl PartPoints {
+    /// `passed` is the share of the seeds that passed, and `earned` the same after each test has paid for its thrift.
+    pub(super) fn new(
+        part: Part,
+        [passed, earned]: [Points; 2],
+        warned_rules: BTreeSet<String>,
+        has_safety_violation: bool,
+        scoring: Scoring,
+    ) -> Self {
+        let of = passed.of;
+        let (mut after_warnings, mut cap) = (earned.tenths, u64::MAX);
+        if let Scoring::ByHarm(weights) = scoring {
+            // Millionths of the part are whole numbers, so that no tenth depends on floating-point rounding.
+            let share = |percent: f64| of * 10 * (percent * 10_000.0).round() as u64;
+            let percent = (weights.warning_percent * warned_rules.len() as f64).min(weights.warnings_max_percent);
+            after_warnings = earned.tenths.saturating_sub(share(percent).div_ceil(1_000_000));
+            if has_safety_violation {
+                cap = share(weights.safety_cap_percent) / 1_000_000;
+            }
+        }
+        let tenths = after_warnings.min(cap);
+        Self {
+            part,
+            of,
+            tenths,
+            lost_to_failures: of * 10 - passed.tenths,
+            lost_to_warnings: passed.tenths - after_warnings,
+            lost_to_safety_cap: after_warnings - tenths,
+            warned_rules,
+            has_safety_violation,
+        }
+    }
+
+    pub(super) fn points(&self) -> Points {
+        Points { tenths: self.tenths, of: self.of }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use grading::suites::{PART_2A, Weights};
+
+    use super::*;
+
+    fn part(tenths: u64, of: u64, rules: usize, is_unsafe: bool, scoring: Scoring) -> PartPoints {
+        let rules = (0..rules).map(|rule| rule.to_string()).collect();
+        PartPoints::new(PART_2A, [Points { tenths, of }; 2], rules, is_unsafe, scoring)
+    }
+
+    #[test]
+    fn points_follow_the_harm() {
+        let scoring = Scoring::ByHarm(Weights::default());
+        // Tenths for the seeds, points of the part, rules with warnings, a safety violation; and what is earned.
+        let rows = [
+            (300, 30, 0, false, 300),
+            (300, 30, 1, false, 294),
+            (300, 30, 4, false, 276),
+            (300, 30, 9, false, 270),
+            (200, 30, 1, false, 194),
+            (3, 30, 1, false, 0),
+            (299, 30, 0, true, 150),
+            (299, 30, 9, true, 150),
+            (152, 30, 1, true, 146),
+            (10, 1, 1, false, 9),
+            (10, 1, 9, false, 9),
+            (0, 0, 3, true, 0),
+        ];
+        for (tenths, of, rules, is_unsafe, earned) in rows {
+            let part = part(tenths, of, rules, is_unsafe, scoring);
+            assert_eq!(part.tenths, earned, "{part:?}");
+            assert_eq!(earned + part.lost_to_failures + part.lost_to_warnings + part.lost_to_safety_cap, of * 10);
+        }
+    }
+
+    #[test]
+    fn earlier_handouts_count_only_the_seeds() {
+        for scoring in [Scoring::FailuresOnly, Scoring::Thrift] {
+            assert_eq!(part(299, 30, 9, true, scoring).tenths, 299);
+        }
+    }
+
+    #[test]
+    fn the_weights_are_the_workspaces() {
+        let mut weights = Weights::default();
+        (weights.warning_percent, weights.safety_cap_percent) = (0.1, 25.0);
+        assert_eq!(part(1000, 100, 3, false, Scoring::ByHarm(weights)).tenths, 997);
+        assert_eq!(part(1000, 100, 0, true, Scoring::ByHarm(weights)).tenths, 250);
+    }
+}

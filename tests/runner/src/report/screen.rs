@@ -1,0 +1,118 @@
+//! The report of one run that fits a screen: the finding, the source lines, the story, the page and the command.
+//!
+//! Boundary: chooses what is said. `diagnostic.rs` has the form, and `text.rs` the long report.
+
+use grading::check::{Class, Finding, Kind};
+use grading::story::Story;
+
+use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
+use super::{small, text};
+use crate::run::Run;
+
+/// Details are shown while the report has at most this number of lines. The card above it needs about ten.
+const LINES_MAX: usize = 31;
+/// How many lines of the finding's further facts are shown, how many callers, and how many lines of output.
+const FACT_LINES_MAX: usize = 8;
+const CALLERS_MAX: usize = 3;
+const OUTPUT_LINES_MAX: usize = 4;
+/// The width of a moment and the space after it, by which the further lines of a step are indented.
+const MOMENT_WIDTH: usize = 6;
+
+/// The whole report of a failed run, in the style that is wanted.
+pub(crate) fn whole(run: &Run, style: Style) -> String {
+    match &run.finding {
+        Some(finding) if !style.is_verbose => screen(run, finding, false, Vec::new(), style),
+        _ => text::long_report(run),
+    }
+}
+
+/// The report of a run's finding. `elsewhere` says in which other runs and at which other lines it was found.
+pub(super) fn screen(run: &Run, finding: &Finding, is_warning: bool, elsewhere: Vec<Note>, style: Style) -> String {
+    let no_story = Story::default();
+    let story = run.story.as_ref().unwrap_or(&no_story);
+    // A long message of labsim or of a panic has more room below the source lines.
+    let (sentence, headline) = (finding.sentence(), finding.headline());
+    let is_moved = finding.quoted.is_some() && sentence != headline && !suits_as_title(finding.code.name(), &sentence);
+    let facts = is_moved
+        .then_some(&*sentence)
+        .into_iter()
+        .chain(finding.further_lines())
+        .chain(story.beside.iter().map(String::as_str))
+        .map(str::trim);
+    let mut notes = vec![
+        Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(FACT_LINES_MAX),
+        Note::of("called by", text::callers(run).1.iter().take(CALLERS_MAX), 2),
+        Note::of("rule", rule_of(finding), 0),
+        Note::of("why", (finding.class() != Class::Failure).then(|| finding.code.reason()), 0),
+        Note::of("story", text::steps(story), MOMENT_WIDTH),
+        Note::of("note", text::symptom(run), 0),
+        Note::of("possible cause", text::possible_causes(run), 2),
+        Note::of("help", &story.hint, 0),
+        Note::of("printed", last_output(run), 2).at_most(2 * OUTPUT_LINES_MAX),
+    ];
+    let details_at = notes.len();
+    notes.push(Note::of("run", [origin(run, finding)], 0));
+    notes.extend(elsewhere);
+    notes.push(Note::of("note", text::caveats(run), 0));
+    notes.push(Note::verbatim("page", text::page(run)));
+    notes.push(Note::verbatim("again", [text::command(run)]));
+
+    let mut diagnostic = Diagnostic {
+        is_warning,
+        code: finding.code.name(),
+        title: if is_moved { &headline } else { &sentence },
+        place: finding.place.as_deref(),
+        label: text::is_critical_section(finding).then_some("in the critical section that begins here"),
+        source_lines: SourceLines::Around,
+        notes,
+    };
+    let mut room = LINES_MAX.saturating_sub(diagnostic.render(style).lines().count());
+    let has_room = |note: &Note| note.fits() && room.checked_sub(note.height()).map(|left| room = left).is_some();
+    diagnostic.notes.splice(details_at..details_at, details(run, finding, story).into_iter().filter(has_room));
+    diagnostic.render(style) + &text::stacks(&run.stacks)
+}
+
+/// What is shown if there is room, the most useful first.
+fn details(run: &Run, finding: &Finding, story: &Story) -> Vec<Note> {
+    let neighbour = story.neighbour.iter().map(|step| format!("it passes without this: {}", step.text));
+    let faults = if run.saved.is_some() { small::story(run, FACT_LINES_MAX) } else { story.faults.clone() };
+    let servers = if story.servers.is_empty() { &finding.servers } else { &story.servers };
+    let last_notes = run.notes[run.notes.len().saturating_sub(3)..].iter().map(|note| {
+        let moment = text::seconds(note.at);
+        format!(
+            "{} {} {}: {}",
+            moment.trim_end_matches('s'),
+            note.node.as_deref().unwrap_or("-"),
+            note.topic,
+            note.text
+        )
+    });
+    vec![
+        Note::of("needs", neighbour, 0),
+        Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
+        Note::verbatim("servers", servers),
+        Note::of("notes", last_notes, MOMENT_WIDTH),
+    ]
+}
+
+/// The rule, its place in the paper, and its sentence.
+fn rule_of(finding: &Finding) -> Option<String> {
+    let rule = finding.rule?;
+    let place = rule.place().map_or(String::new(), |place| format!(" ({place})"));
+    Some(format!("{rule}{place}: {}", rule.summary()))
+}
+
+/// The run, and the thread at fault.
+fn origin(run: &Run, finding: &Finding) -> String {
+    let smaller = if small::is_smaller(run) { ", made smaller" } else { "" };
+    let by = run.caused_by.as_ref().filter(|_| !finding.is_omission && finding.kind != Kind::NotLinearizable);
+    let thread = by.map_or(String::new(), |by| {
+        format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
+    });
+    format!("{}, seed {}{smaller}{thread}", run.test.name, run.seed)
+}
+
+fn last_output(run: &Run) -> Vec<&String> {
+    let kept = Vec::from_iter(run.output.first.iter().chain(&run.output.last));
+    kept[kept.len().saturating_sub(OUTPUT_LINES_MAX)..].to_vec()
+}
