@@ -13,7 +13,7 @@ use tests::cli::{print, processors, progress_bar, workspace};
 use tests::run::{Job, parse_seed};
 use tests::suites::{LabTest, Registry};
 
-use course::bank::{self, Assertions, Bug, HEADING, Row, Shrunk, Workshop, block_line, block_seeds, hunt};
+use course::bank::{self, Assertions, Bug, HEADING, Harm, Row, Shrunk, Workshop, block_line, block_seeds, hunt};
 
 /// Put known bugs into a copy of the solution, and see what finds them.
 #[derive(Args)]
@@ -33,6 +33,9 @@ pub(crate) struct Bugs {
     /// Also make each failed run smaller, as a report does, and replay it a hundred times
     #[arg(long)]
     shrink: bool,
+    /// Also grade each whole block, and give a bug without a safety violation 500 further runs of the adversary
+    #[arg(long)]
+    harm: bool,
     /// How many runs at a time [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -54,10 +57,19 @@ impl Bugs {
         if !missed.is_empty() {
             eprintln!("not found in 95 of 100 blocks: {}", missed.join(", "));
         }
+        let is_untrue = |row: &&Row<'_>| row.blocks.iter().flat_map(|block| &block.harm).any(|harm| !harm.holds());
+        let untrue: Vec<&str> = rows.iter().filter(is_untrue).map(|row| row.bug.name.as_str()).collect();
+        if !untrue.is_empty() {
+            eprintln!("the points do not follow the harm: {}", untrue.join(", "));
+        }
         if rows.len() < bugs.len() {
             return Err(format!("{} bugs could not be tried", bugs.len() - rows.len()));
         }
-        Ok(if missed.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
+        Ok(if missed.is_empty() && untrue.is_empty() {
+            ExitCode::SUCCESS
+        } else {
+            ExitCode::from(Kind::Harness.exit_code())
+        })
     }
 
     fn choose<'a>(&self, bank: &'a [Bug]) -> Result<Vec<&'a Bug>, String> {
@@ -87,7 +99,8 @@ impl Bugs {
             };
             if !self.json {
                 let shrunk = row.blocks.iter().flat_map(|block| &block.shrunk).map(|shrunk| format!("  {shrunk}\n"));
-                bar.suspend(|| print(&format!("{}\n{}", row.render(), String::from_iter(shrunk))));
+                let harm = row.blocks.iter().flat_map(|block| &block.harm).map(|harm| format!("  {harm}\n"));
+                bar.suspend(|| print(&format!("{}\n{}", row.render(), String::from_iter(shrunk.chain(harm)))));
             }
             rows.push(row);
         }
@@ -125,6 +138,7 @@ impl Bugs {
             let find = block.find.as_ref().filter(|_| self.shrink);
             block.shrunk =
                 find.and_then(|find| Shrunk::of(&program, Job { test: registry.find(find.test)?, seed: find.seed }));
+            block.harm = self.harm.then(|| Harm::of(&program, &tests, first_seed, workers)).transpose()?;
             if self.json {
                 bar.suspend(|| print(&format!("{}\n", block_line(bug, &block))));
             }

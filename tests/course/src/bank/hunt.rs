@@ -1,4 +1,4 @@
-//! The graded run of a copy, up to the first failed test.
+//! The graded run of a copy, up to the first finding: the runs are strict, so a warning counts too.
 //!
 //! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
 //! tests run their first seed, then all their second, and so on, until one fails. The number of
@@ -10,10 +10,12 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
+use super::harm::Harm;
 use super::shrunk::Shrunk;
-use ::tests::check::Broken;
-use ::tests::run::{Job, Jobs, Limits, Mode, RunResult, Setting, again_alone, supervise};
+use ::tests::check::Finding;
+use ::tests::run::{Job, Jobs, Limits, Run, RunResult, Setting, supervise_runs};
 use ::tests::suites::LabTest;
+use ::tests::watch::Strictness;
 
 /// The result of a block.
 #[derive(Clone, Debug)]
@@ -26,6 +28,8 @@ pub struct Block {
     pub cpu: Duration,
     /// What a report makes of that run, if that was asked for.
     pub shrunk: Option<Shrunk>,
+    /// What the bug costs in this block, if that was asked for.
+    pub harm: Option<Harm>,
 }
 
 /// The first failed run of a block.
@@ -37,8 +41,8 @@ pub struct Find {
     pub test: &'static str,
     /// Its seed.
     pub seed: u64,
-    /// The failure in its report.
-    pub broken: Broken,
+    /// The finding in its report.
+    pub finding: Finding,
 }
 
 /// How many seeds a block of these tests has.
@@ -50,34 +54,32 @@ pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
 /// first failure, in this number of processes.
 pub fn hunt(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
     let jobs = in_order(tests, first_seed).collect::<Jobs>();
-    let setting = Setting {
-        workers,
-        mode: Mode::Simulated,
-        limits: Limits::default(),
-        shows_output: false,
-        program: Some(program.to_owned()),
-    };
-    let mut block = Block { first_seed, find: None, cpu: Duration::ZERO, shrunk: None };
+    let mut block = Block { first_seed, find: None, cpu: Duration::ZERO, shrunk: None, harm: None };
     let mut red = None;
-    let each = |result: RunResult| {
-        block.cpu += result.cpu;
-        if result.broken.is_none() {
+    let each = |run: Run| {
+        block.cpu += run.result.cpu;
+        if run.finding.is_none() {
             return ControlFlow::Continue(());
         }
-        red = Some(result);
+        red = Some(run);
         ControlFlow::Break(())
     };
-    supervise(&jobs, &setting, |_, _| {}, each)?;
+    supervise_runs(&jobs, &setting(program, workers), Strictness::Strict, |_, _| {}, each)?;
     // The report is that of a run that was made again, with its record.
-    let report = red.map(|red| again_alone(red, Limits::default(), Some(program.to_owned())));
-    if let Some(RunResult { test, seed, broken: Some(broken), .. }) = report {
-        block.find = Some(Find { seeds: seed - first_seed + 1, test: test.name, seed, broken });
+    let report = red.map(|red| red.again_alone(Limits::default(), Some(program.to_owned())));
+    if let Some(Run { result: RunResult { test, seed, .. }, finding: Some(finding), .. }) = report {
+        block.find = Some(Find { seeds: seed - first_seed + 1, test: test.name, seed, finding });
     }
     Ok(block)
 }
 
+/// This number of processes of `program`.
+pub(super) fn setting(program: &Path, workers: usize) -> Setting {
+    Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
+}
+
 /// The runs seed by seed, each seed with the tests that have it.
-fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
+pub(super) fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
     (0..block_seeds(tests)).flat_map(move |nth| {
         let has_it = move |test: &&&'static LabTest| nth < test.seeds();
         tests.iter().filter(has_it).map(move |test| Job { test, seed: first_seed + nth })

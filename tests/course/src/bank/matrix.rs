@@ -8,8 +8,10 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::bug::Bug;
+use super::harm::Harm;
 use super::hunt::Block;
 use super::shrunk::Shrunk;
+use ::tests::check::{Class, Code, Rule};
 
 /// A bug is found reliably if this number of 100 blocks find it.
 const ENOUGH_PERCENT: usize = 95;
@@ -72,7 +74,7 @@ impl Row<'_> {
     fn mostly(&self) -> String {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for find in self.blocks.iter().filter_map(|block| block.find.as_ref()) {
-            let name = find.broken.rule.unwrap_or(find.broken.kind.name());
+            let name = find.finding.rule.map_or(find.finding.kind.name(), Rule::id);
             *counts.entry(format!("{name} in {}", find.test)).or_default() += 1;
         }
         let most = counts.into_iter().max_by(|(one, a), (two, b)| a.cmp(b).then(two.cmp(one)));
@@ -81,8 +83,8 @@ impl Row<'_> {
 }
 
 fn is_named(bug: &Bug, block: &Block) -> bool {
-    let rule = block.find.as_ref().and_then(|find| find.broken.rule);
-    rule.is_some_and(|rule| bug.named_by.iter().any(|id| id == rule))
+    let rule = block.find.as_ref().and_then(|find| find.finding.rule);
+    rule.is_some_and(|rule| bug.named_by.iter().any(|id| id == rule.id()))
 }
 
 #[derive(Serialize)]
@@ -99,7 +101,11 @@ struct BlockLine<'a> {
     test: Option<&'a str>,
     seed: Option<String>,
     kind: Option<&'a str>,
-    message: Option<&'a str>,
+    message: Option<String>,
+    code: Option<Code>,
+    class: Option<Class>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    harm: Option<&'a Harm>,
     #[serde(skip_serializing_if = "Option::is_none")]
     shrunk: Option<&'a Shrunk>,
 }
@@ -114,13 +120,16 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
         seeds_to_find: find.map(|find| find.seeds),
         cpu_us: u64::try_from(block.cpu.as_micros()).unwrap_or(u64::MAX),
         rule_wanted: &bug.named_by,
-        rule_named: find.and_then(|find| find.broken.rule),
+        rule_named: find.and_then(|find| find.finding.rule).map(Rule::id),
         named: is_named(bug, block),
         first_seed: block.first_seed.to_string(),
         test: find.map(|find| find.test),
         seed: find.map(|find| find.seed.to_string()),
-        kind: find.map(|find| find.broken.kind.name()),
-        message: find.map(|find| find.broken.message.as_str()),
+        kind: find.map(|find| find.finding.kind.name()),
+        message: find.map(|find| find.finding.message()),
+        code: find.map(|find| find.finding.code),
+        class: find.map(|find| find.finding.class()),
+        harm: block.harm.as_ref(),
         shrunk: block.shrunk.as_ref(),
     };
     serde_json::to_string(&line).expect("plain data is valid JSON")
@@ -143,9 +152,9 @@ mod tests {
             seeds,
             test: "rejoin_2b",
             seed: 99 + seeds,
-            broken: Broken::new(Kind::Safety, rule, "facts"),
+            finding: (&Broken::new(Kind::Safety, rule, "facts")).into(),
         });
-        Block { shrunk: None, first_seed: 100, find, cpu: Duration::from_millis(5) }
+        Block { shrunk: None, harm: None, first_seed: 100, find, cpu: Duration::from_millis(5) }
     }
 
     #[test]
@@ -168,7 +177,7 @@ mod tests {
     #[test]
     fn a_line_has_what_a_program_wants() {
         let found = block_line(&bug(), &block(Some((3, "StaleReply"))));
-        let expected = r#"{"bug":"07-stale-reply","part":"2b","found":true,"seeds_to_find":3,"cpu_us":5000,"rule_wanted":["StaleReply"],"rule_named":"StaleReply","named":true,"first_seed":"100","test":"rejoin_2b","seed":"102","kind":"safety","message":"facts"}"#;
+        let expected = r#"{"bug":"07-stale-reply","part":"2b","found":true,"seeds_to_find":3,"cpu_us":5000,"rule_wanted":["StaleReply"],"rule_named":"StaleReply","named":true,"first_seed":"100","test":"rejoin_2b","seed":"102","kind":"safety","message":"facts","code":"test-finds-violation","class":"safety"}"#;
         assert_eq!(found, expected);
         let missed = block_line(&bug(), &block(None));
         assert!(missed.contains(r#""found":false,"seeds_to_find":null"#), "{missed}");

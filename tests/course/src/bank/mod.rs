@@ -11,6 +11,7 @@
 
 mod bug;
 mod edit;
+mod harm;
 pub(crate) mod header;
 mod hunt;
 mod matrix;
@@ -19,6 +20,7 @@ mod workshop;
 
 pub use self::bug::{Bug, load};
 pub use self::edit::Edit;
+pub use self::harm::Harm;
 pub use self::hunt::{Block, Find, block_seeds, hunt};
 pub use self::matrix::{HEADING, Row, block_line};
 pub use self::shrunk::Shrunk;

@@ -8,8 +8,10 @@ use std::path::Path;
 use labsim::decision::{Kind, Taken};
 use serde::Serialize;
 
+use ::tests::check::Finding;
 use ::tests::report::micros;
-use ::tests::run::{Job, Limits, Pool, RunResult, Setting, run_alone, smaller};
+use ::tests::run::{Job, Limits, Pool, Run, Setting};
+use ::tests::watch::Strictness;
 
 /// How often the small run is made again, each time in a new process.
 const REPLAYS: usize = 100;
@@ -24,9 +26,9 @@ pub struct Shrunk {
     /// CPU time of the trials.
     cpu_us: u64,
     minimal: bool,
-    /// The rule and the source line are those of the whole run.
+    /// The code and the source line are those of the whole run.
     same_place: bool,
-    /// In how many replays the same rule is broken.
+    /// How many replays have the same finding.
     replays: usize,
     /// Without the bug, the small run passes.
     solution_passes: bool,
@@ -39,14 +41,10 @@ impl Shrunk {
     pub fn of(program: &Path, job: Job) -> Option<Self> {
         let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
         let pool = &mut Pool::new(&setting);
-        let whole = run_alone(job, Limits::default(), setting.program.clone())?;
-        let smaller = smaller(&whole, pool)?;
-        let (small, saved) = (&smaller.result, smaller.result.saved.as_ref()?);
-        let rule = |run: &RunResult| run.broken.as_ref().map(|broken| (broken.kind, broken.rule));
-        // No line is to blame for what was not done.
-        let place = |run: &RunResult| {
-            run.broken.as_ref().filter(|broken| !broken.is_omission).and(run.caused_by.as_ref())?.place.clone()
-        };
+        let whole = Run::alone(job, Strictness::Strict, Limits::default(), setting.program.clone())?;
+        let smaller = whole.shrink(pool)?;
+        let (small, saved) = (&smaller.run.result, smaller.run.result.saved.as_ref()?);
+        let signature = |run: &Run| run.finding.as_ref().map(Finding::signature);
         let count = |is_counted: fn(Kind) -> bool| {
             [&small.taken_by_whole, &small.taken].map(|taken: &Taken| taken.count(is_counted))
         };
@@ -54,15 +52,15 @@ impl Shrunk {
             faults: count(Kind::is_fault),
             preemptions: count(Kind::is_preemption),
             decisions: count(|_| true),
-            virtual_us: [whole.elapsed, small.elapsed].map(micros),
+            virtual_us: [whole.result.elapsed, small.elapsed].map(micros),
             cpu_us: micros(smaller.cpu),
             minimal: smaller.is_minimal,
-            same_place: rule(small) == rule(&whole) && place(small) == place(&whole),
+            same_place: signature(&smaller.run) == signature(&whole),
             replays: (0..REPLAYS)
-                .filter_map(|_| pool.run_saved(job, saved))
-                .filter(|run| rule(run) == rule(&whole))
+                .filter_map(|_| pool.replay(job, Strictness::Strict, saved))
+                .filter(|run| signature(run) == signature(&whole))
                 .count(),
-            solution_passes: saved.run(job.test).0.broken.is_none(),
+            solution_passes: Pool::new(&Setting::of(0)).replay(job, Strictness::Strict, saved)?.finding.is_none(),
             file: saved.file.to_string(),
         })
     }
