@@ -8,6 +8,7 @@
 //! | [`linear`] | whether clients saw one store: a history and its verdict (a crate of its own) |
 //! | [`student`] | the programs under test, which are compiled apart from the tests |
 //! | [`check`] | what a broken promise is: its kind, its id, its words |
+//! | `model` | a mirror of a log, and what a majority is |
 //! | [`events`] | the record of a run: each event, its server, and its cause |
 //! | [`story`] | what happened in a run, in a few steps |
 //! | [`watch`] | watchers that check every step of a run, and stop it at the first wrong one |
@@ -21,6 +22,7 @@ pub mod adversary;
 pub mod check;
 pub mod events;
 pub mod harness;
+mod model;
 pub mod story;
 pub mod student;
 pub mod suites;

@@ -43,7 +43,8 @@ const SCRIPTS: [&str; 13] = [
     include_str!("scripts/main.js"),
 ];
 
-/// Writes the page of a recorded run. The header must have its `story`.
+/// Writes the page of a recorded run. The header must have its `story`, and the record of a cluster the fields of
+/// `grading::story::labelled`.
 ///
 /// # Errors
 ///

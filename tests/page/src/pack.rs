@@ -12,7 +12,7 @@ use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
 /// The kinds that the page shows or needs for the servers' states.
-const SHOWN: [&str; 37] = [
+const SHOWN: [&str; 38] = [
     "append",
     "applied",
     "apply",
@@ -50,14 +50,16 @@ const SHOWN: [&str; 37] = [
     "truncate",
     "violation",
     "vote",
+    "warning",
 ];
 /// The most events that a page has: a browser needs a second for them. Of a longer run, the end is whole, and before that
 /// the page has what follows.
 const EVENTS_MAX: usize = 30_000;
-const ALWAYS_SHOWN: [&str; 11] =
-    ["boot", "crash", "cut", "heal", "link", "pause", "restart", "resume", "role", "term", "vote"];
-/// Fields that the page does not show.
-const LEFT_OUT: [&str; 4] = ["place", "delivery", "threads", "cycle"];
+const ALWAYS_SHOWN: [&str; 13] = [
+    "boot", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote", "warning",
+];
+/// Fields that the page does not show. The `kind` of a finding would hide the kind of its event.
+const LEFT_OUT: [&str; 5] = ["kind", "place", "delivery", "threads", "cycle"];
 
 /// A run as the page contains it.
 #[derive(Serialize)]

@@ -7,6 +7,7 @@
 
 mod codes;
 mod compat;
+pub(crate) mod figures;
 mod finding;
 mod rule;
 mod text;

@@ -5,17 +5,24 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labsim::record::{Event, Field, Record, Value};
+use labsim::record::{Field, Record, Value};
+use raft::ServerId;
 
-use super::Fold;
-use super::why::origin;
+use super::{ClusterState, RaftEvent, Trace, TypedEvent};
 
 /// Links that change within this time count as one change.
-pub(crate) const TOGETHER: Duration = Duration::from_micros(200);
+const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds `groups`, `led_to`, `answered_by` and `entry` to the events that lack them.
 pub fn complete(record: &mut Record, servers: usize) {
-    for (number, (name, value)) in [groups(record, servers), timers(record), answers(record)].concat() {
+    let trace = Trace::new(record);
+    let fields = [groups(&trace, servers), timers(&trace), answers(&trace)].concat();
+    add_fields(record, fields);
+}
+
+/// Adds each field to the event with its number, unless the event has such a field.
+pub(crate) fn add_fields(record: &mut Record, fields: Vec<(u64, Field)>) {
+    for (number, (name, value)) in fields {
         let at = record.events.partition_point(|event| event.number < number);
         if record.events[at].field(name).is_none() {
             record.events[at].fields.push((name, value));
@@ -23,50 +30,79 @@ pub fn complete(record: &mut Record, servers: usize) {
     }
 }
 
-/// A partition changes many links. The last of them says which servers reach each other now.
-fn groups(record: &Record, servers: usize) -> Vec<(u64, Field)> {
-    let is_server = |node: Option<u64>| node.is_some_and(|node| node < servers as u64);
-    let is_link = |event: &&Event| {
-        matches!(event.kind, "cut" | "heal" | "link")
-            && is_server(event.number_of("from"))
-            && is_server(event.number_of("to"))
-    };
-    let links: Vec<&Event> = record.events.iter().filter(is_link).collect();
-    let mut fold = Fold::new(servers);
-    let change = |together: &[&Event]| {
-        let before = fold.groups();
-        together.iter().for_each(|event| fold.step(event));
-        let now = Some(fold.groups()).filter(|now| *now != before)?;
-        Some((together.last()?.number, ("groups", Value::List(now.into_iter().map(Value::Numbers).collect()))))
+/// A change of the network. A partition changes many links, each with an event of its own.
+pub(crate) struct LinkChange<'a> {
+    /// The last of those events.
+    pub(crate) event: &'a TypedEvent<'a>,
+    /// The links before and after all of them.
+    pub(crate) before: ClusterState,
+    pub(crate) after: ClusterState,
+}
+
+/// The changes of the links between servers, in order.
+pub(crate) fn link_changes<'a>(events: &'a [TypedEvent<'a>], servers: usize) -> Vec<LinkChange<'a>> {
+    let is_link = |event: &&TypedEvent<'_>| matches!(event.what, RaftEvent::Link { from, to, .. } if (from.max(to).0 as usize) < servers);
+    let links: Vec<_> = events.iter().filter(is_link).collect();
+    let mut cluster = ClusterState::new(servers);
+    let change = |together: &[&'a TypedEvent<'a>]| {
+        let before = cluster.clone();
+        together.iter().for_each(|event| cluster.step(event));
+        Some(LinkChange { event: together.last()?, before, after: cluster.clone() })
     };
     links.chunk_by(|one, next| next.at < one.at + TOGETHER).filter_map(change).collect()
 }
 
+/// Servers as the value of a field.
+pub(crate) fn server_numbers(servers: &[ServerId]) -> Value {
+    Value::Numbers(servers.iter().map(|server| server.0.into()).collect())
+}
+
+/// Which servers reach each other, where that changes.
+fn groups(trace: &Trace<'_>, servers: usize) -> Vec<(u64, Field)> {
+    let field = |change: LinkChange<'_>| {
+        let now = Some(change.after.groups()).filter(|now| *now != change.before.groups())?;
+        Some((change.event.number, ("groups", Value::List(now.iter().map(|group| server_numbers(group)).collect()))))
+    };
+    link_changes(&trace.events, servers).into_iter().filter_map(field).collect()
+}
+
 /// The first message or change of state that each timer has led to.
-fn timers(record: &Record) -> Vec<(u64, Field)> {
-    let timers = record.events.iter().filter(|event| event.kind == "timer");
-    let mut led_to: BTreeMap<u64, Option<u64>> = timers.map(|timer| (timer.number, None)).collect();
-    let is_effect = |event: &&Event| matches!(event.kind, "send" | "term" | "role" | "append" | "commit" | "applied");
-    for event in record.events.iter().filter(is_effect) {
-        if let Some(first) = origin(record, event).and_then(|cause| led_to.get_mut(&cause.number)) {
-            first.get_or_insert(event.number);
+fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    use RaftEvent::{Append, Applied, Commit, Role, Send, Term, Timer};
+    let mut led_to: BTreeMap<u64, Option<u64>> = BTreeMap::new();
+    for event in &trace.events {
+        match event.what {
+            Timer { .. } => drop(led_to.insert(event.number, None)),
+            Send(_) | Term { .. } | Role { .. } | Append { .. } | Commit { .. } | Applied { .. } => {
+                if let Some(first) = trace.origin(event).and_then(|cause| led_to.get_mut(&cause.number)) {
+                    first.get_or_insert(event.number);
+                }
+            }
+            _ => {}
         }
     }
     led_to.into_iter().map(|(timer, effect)| (timer, ("led_to", effect.into()))).collect()
 }
 
 /// The server whose reply ended a client's call, and the entry that it appended for the request.
-fn answers(record: &Record) -> Vec<(u64, Field)> {
-    let of_kind = |kind| record.events.iter().filter(move |event| event.kind == kind);
-    let appended: BTreeMap<u64, u64> =
-        of_kind("append").filter_map(|event| Some((origin(record, event)?.number, event.number_of("from")?))).collect();
-    let answer = |result: &Event| {
-        let is_own = |reply: &&Event| Some(reply.number) > result.number_of("invoke");
-        let reply = origin(record, result).filter(|cause| cause.text_of("leg") == Some("reply")).filter(is_own)?;
-        let entry = reply.number_of("delivery").and_then(|request| appended.get(&request)).copied();
-        Some([("answered_by", reply.number_of("from")?.into()), ("entry", entry.into())].map(|it| (result.number, it)))
+fn answers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    let appended = |event: &TypedEvent<'_>| {
+        let RaftEvent::Append { from, .. } = event.what else { return None };
+        Some((trace.origin(event)?.number, from))
     };
-    of_kind("result").filter_map(answer).flatten().collect()
+    let appended: BTreeMap<u64, u64> = trace.events.iter().filter_map(appended).collect();
+    let answer = |result: &TypedEvent<'_>| {
+        let RaftEvent::Result { invoke } = result.what else { return None };
+        let arrival = trace.origin(result).filter(|cause| cause.number > invoke)?;
+        let reply = arrival.arrived().filter(|message| !message.is_request)?;
+        let entry = reply
+            .delivery
+            .or_else(|| trace.event(*arrival.raw.causes.last()?)?.sent()?.delivery)
+            .and_then(|request| appended.get(&request))
+            .copied();
+        Some([("answered_by", reply.from.0.into()), ("entry", entry.into())].map(|field| (result.number, field)))
+    };
+    trace.events.iter().filter_map(answer).flatten().collect()
 }
 
 #[cfg(test)]

@@ -1,10 +1,13 @@
-//! Events into states: the state of every server after any event.
+//! The state of every server after any event, in plain numbers: a public view of `state.rs`.
 //!
-//! Boundary: adds up. Does not know what a state means.
+//! Boundary: converts.
 
 use labsim::record::Event;
+use raft::{EntryId, PeerProgress, ServerId};
 
-use super::words::numbers;
+use super::state::{ClusterState, ServerState};
+use super::typed::{TypedEvent, node_of, role_name, role_of, server_id};
+use crate::model::{Log, item_after};
 
 /// The servers after the events so far.
 #[derive(Clone, PartialEq, Debug)]
@@ -51,80 +54,40 @@ impl Life {
 
     /// The term and digest of the entry at an index. None if the log is shorter, or the snapshot covers it.
     pub fn entry(&self, index: u64) -> Option<(u64, u64)> {
-        self.entries.get(self.slot(index)).copied().filter(|_| index > self.base.0)
+        item_after(&self.entries, self.base.0, index).copied()
     }
 
-    /// A whole state, from a `boot` or `state` event.
-    fn whole(event: &Event) -> Self {
-        let number = |name| event.number_of(name).unwrap_or_default();
-        let mut life = Self {
-            term: number("term"),
-            role: event.text_of("role").unwrap_or_default().to_owned(),
-            vote: event.number_of("vote"),
-            base: (number("base"), number("base_term")),
-            commit: number("commit"),
-            applied: number("applied"),
-            ..Self::default()
-        };
-        life.replace_entries(event);
-        life.saved = life.last().0;
-        life.progress = progress(event);
-        life
-    }
-
-    /// Takes the next event about this server.
-    fn step(&mut self, event: &Event) {
-        let number = |name| event.number_of(name).unwrap_or_default();
-        match event.kind {
-            "term" => {
-                self.term = number("term");
-                self.vote = None;
-            }
-            "role" => self.role = event.text_of("role").unwrap_or_default().to_owned(),
-            "vote" => self.vote = event.number_of("candidate"),
-            "snapshot" => {
-                let covered = self.slot(number("index") + 1).min(self.entries.len());
-                self.entries.drain(..covered);
-                self.base = (number("index"), number("term"));
-            }
-            "truncate" | "append" => self.replace_entries(event),
-            "commit" => self.commit = number("index"),
-            "applied" => self.applied = number("index"),
-            "saved" => {
-                self.saved = number("index");
-                self.disk = event.number_of("term").map(|term| (term, event.number_of("vote")));
-            }
-            "progress" => self.progress = progress(event),
-            _ => {}
+    fn of(state: ServerState) -> Self {
+        let ServerState { term, role, vote, log, commit, applied, saved, disk, progress } = state;
+        Self {
+            term,
+            role: role_name(role).to_owned(),
+            vote: vote.map(number),
+            base: (log.base.index, log.base.term),
+            entries: log.entries,
+            commit,
+            applied,
+            saved,
+            disk: disk.map(|(term, vote)| (term, vote.map(number))),
+            progress: progress.iter().map(|peer| (number(peer.server), peer.next, peer.matched)).collect(),
         }
     }
 
-    /// Removes the entries from `from` on, and adds the new ones.
-    fn replace_entries(&mut self, event: &Event) {
-        self.entries.truncate(self.slot(event.number_of("from").unwrap_or_default()));
-        self.entries.extend(numbers(event, "terms").into_iter().zip(numbers(event, "digests")));
+    fn into_state(self) -> ServerState {
+        let Self { term, role, vote, base, entries, commit, applied, saved, disk, progress } = self;
+        let peer = |(server, next, matched)| PeerProgress { server: server_id(server), next, matched };
+        ServerState {
+            term,
+            role: role_of(&role),
+            vote: vote.map(server_id),
+            log: Log { base: EntryId { index: base.0, term: base.1 }, entries },
+            commit,
+            applied,
+            saved,
+            disk: disk.map(|(term, vote)| (term, vote.map(server_id))),
+            progress: progress.into_iter().map(peer).collect(),
+        }
     }
-
-    /// The place of an index in `entries`.
-    fn slot(&self, index: u64) -> usize {
-        usize::try_from(index.saturating_sub(self.base.0 + 1)).unwrap_or(usize::MAX)
-    }
-}
-
-/// The peers of a leader, each with its next and match index.
-pub(super) fn progress(event: &Event) -> Vec<(u64, u64, u64)> {
-    let [peers, next, matched] = ["peers", "next", "matched"].map(|name| numbers(event, name));
-    peers.into_iter().zip(next).zip(matched).map(|((peer, next), matched)| (peer, next, matched)).collect()
-}
-
-/// The node that caused an event, or that the event is about.
-pub fn node_of(event: &Event) -> Option<u64> {
-    let about = match event.kind {
-        "crash" | "restart" | "pause" | "resume" => event.number_of("target"),
-        "call" => None,
-        _ => event.number_of("server"),
-    };
-    about.or_else(|| event.node.map(|node| node.0.into()))
 }
 
 impl Fold {
@@ -140,60 +103,37 @@ impl Fold {
 
     /// The other servers that one reaches, in both directions.
     pub fn joined_to(&self, server: u64) -> Vec<u64> {
-        let is_joined = |peer: &u64| !self.cut.contains(&(server, *peer)) && !self.cut.contains(&(*peer, server));
-        (0..self.servers.len() as u64).filter(|peer| *peer != server && is_joined(peer)).collect()
+        self.links().joined_to(server_id(server)).into_iter().map(number).collect()
     }
 
     /// The servers in groups. Each is in the first group in which it reaches all others.
     pub fn groups(&self) -> Vec<Vec<u64>> {
-        let mut groups: Vec<Vec<u64>> = Vec::new();
-        for server in 0..self.servers.len() as u64 {
-            let joined = self.joined_to(server);
-            match groups.iter_mut().find(|group| group.iter().all(|peer| joined.contains(peer))) {
-                Some(group) => group.push(server),
-                None => groups.push(vec![server]),
-            }
-        }
-        groups
+        self.links().groups().into_iter().map(|group| group.into_iter().map(number).collect()).collect()
     }
 
     /// Takes the next event.
     pub fn step(&mut self, event: &Event) {
-        if matches!(event.kind, "cut" | "heal" | "link") {
-            let link = event.number_of("from").zip(event.number_of("to"));
-            self.cut.retain(|cut| Some(*cut) != link);
-            let is_cut = event.kind == "cut" || event.field("up") == Some(&false.into());
-            self.cut.extend(link.filter(|_| is_cut));
+        let (mut cluster, server) = (self.links(), self.server_of(event));
+        if let Some(server) = server {
+            cluster.servers[server] = self.servers[server].take().map(Life::into_state);
         }
-        let Some(server) = self.server_of(event) else { return };
-        match event.kind {
-            "crash" => {
-                self.down[server] = true;
-                self.servers[server] = None;
-            }
-            "restart" => self.down[server] = false,
-            // It has read this from its disk.
-            "boot" => {
-                let whole = Life::whole(event);
-                self.servers[server] = Some(Life { disk: Some((whole.term, whole.vote)), ..whole });
-            }
-            // The state of a server that is down no longer counts.
-            "state" if self.down[server] => {}
-            "state" => {
-                let whole = Life::whole(event);
-                let known = self.servers[server].as_ref();
-                let saved = event.number_of("saved").or(known.map(|life| life.saved)).unwrap_or(whole.saved);
-                let term = event.number_of("saved_term").map(|term| (term, event.number_of("saved_vote")));
-                let disk = term.or(known.and_then(|life| life.disk));
-                self.servers[server] = Some(Life { saved, disk, ..whole });
-            }
-            _ => {
-                if let Some(life) = &mut self.servers[server] {
-                    life.step(event);
-                }
-            }
+        cluster.step(&TypedEvent::decode(event));
+        if let Some(server) = server {
+            self.servers[server] = cluster.servers[server].take().map(Life::of);
         }
+        self.cut = cluster.cut.into_iter().map(|(from, to)| (number(from), number(to))).collect();
+        self.down = cluster.down;
     }
+
+    /// The cluster without the states of its servers.
+    fn links(&self) -> ClusterState {
+        let cut = self.cut.iter().map(|(from, to)| (server_id(*from), server_id(*to))).collect();
+        ClusterState { down: self.down.clone(), cut, ..ClusterState::new(self.servers.len()) }
+    }
+}
+
+fn number(server: ServerId) -> u64 {
+    server.0.into()
 }
 
 #[cfg(test)]

@@ -88,6 +88,7 @@ fn topic(event: &Event) -> Option<&'static str> {
         ("call" | "return" | "invoke" | "result", _) => "CLNT",
         ("check" | "cut" | "heal" | "link" | "crash" | "restart" | "pause" | "resume" | "boot", _) => "TEST",
         ("note", _) => "INFO",
+        ("warning", _) => "WARN",
         ("violation", _) => "ERRO",
         _ => return None,
     })

@@ -9,7 +9,8 @@
 //! |---|---|
 //! | `recorder.rs` | views and messages into events |
 //! | `complete.rs` | fields that are known only when the run is over |
-//! | `fold.rs` | events into states |
+//! | `typed.rs` | events into types |
+//! | `state.rs`, `fold.rs` | events into states, and the public view of those |
 //! | `words.rs` | an event as a line to read |
 //! | `why.rs` | each change of one thing, and its cause |
 //! | `ndjson.rs`, `read.rs` | the whole record as lines of JSON, and back |
@@ -21,13 +22,13 @@
 //!
 //! | kind | fields | when |
 //! |---|---|---|
-//! | `boot` | all of a server's state | it publishes its first view after a start |
+//! | `boot` | all of a server's state; `first_members`, if the first configuration has fewer than all servers | it publishes its first view after a start |
 //! | `state` | all of a server's state, and `saved`, `saved_term`, `saved_vote` | now and then, so that a fold can begin in the middle |
 //! | `term`, `role`, `vote` | `term`, `role`, `candidate` | the value has changed |
 //! | `truncate` | `from`, `to` | entries were removed |
 //! | `append` | `from`, `terms`, `digests` | entries were added |
 //! | `snapshot` | `index`, `term` | its snapshot now ends there |
-//! | `members` | `index`, `configuration` | another configuration is the latest in its log |
+//! | `members` | `index`, `configuration` in words; its `stage`, and its `old` and `new` servers | another configuration is the latest in its log |
 //! | `commit`, `applied` | `index` | it has risen |
 //! | `progress` | `peers`, `next`, `matched` | a leader's knowledge of its peers has changed |
 //! | `saved` | `index`, `term`, `vote` | its disk may have its log up to there, and these two, as far as the record shows |
@@ -38,7 +39,7 @@
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
-//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class` | a finding ends the run |
+//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](crate::check::Finding) | a finding ends the run |
 //! | `warning` | the same | a warning is given for the first time |
 //!
 //! [`complete()`] adds these fields:
@@ -57,21 +58,27 @@ mod logs;
 mod ndjson;
 mod read;
 mod recorder;
+mod state;
 #[cfg(test)]
 pub(crate) mod testing;
+pub(crate) mod typed;
 pub(crate) mod why;
 pub(crate) mod words;
 
 pub use self::complete::complete;
-pub use self::fold::{Fold, Life, node_of};
+pub use self::fold::{Fold, Life};
 pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
+pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson};
 pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,
     violation,
 };
 pub(crate) use self::recorder::{finding, members, warning};
+pub(crate) use self::state::{ClusterState, ServerState};
+pub use self::typed::node_of;
+pub(crate) use self::typed::{Body, Message, RaftEvent, Trace, TypedEvent};
 pub use self::why::{chain, why};
 pub use self::words::words;
 

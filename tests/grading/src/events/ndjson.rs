@@ -12,7 +12,7 @@ use labsim::record::{Event, Record, ThreadName};
 use serde::Serialize;
 
 use super::why::is_evidence;
-use crate::check::Broken;
+use crate::check::{Broken, Finding};
 
 /// The version of the format.
 ///
@@ -21,8 +21,9 @@ use crate::check::Broken;
 /// | 1 | all fields that the next row does not name |
 /// | 2 | `story` in the header; `term` and `vote` of a `saved` event; the same in `state`; `digest` of a command in `call` and `apply` |
 ///
-/// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, the last three fields of a
-/// `violation`, and what [`complete`](super::complete()) adds.
+/// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, all fields of a `violation`
+/// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, and what
+/// [`complete`](super::complete()) adds.
 pub const VERSION: u32 = 2;
 
 /// The header of a recorded run.
@@ -90,9 +91,9 @@ impl Header {
         self.kind = broken.map(|broken| broken.kind.name());
         self.rule = broken.and_then(|broken| broken.rule);
         self.message = broken.map(|broken| broken.message.clone());
-        let of =
-            |broken| record.events.iter().filter(move |event| is_evidence(event, broken)).map(|event| event.number);
-        self.evidence = broken.map_or(Vec::new(), |broken| of(broken).collect());
+        let finding = broken.map(Finding::from);
+        let is_meant = |event: &&Event| finding.as_ref().is_some_and(|finding| is_evidence(event, finding));
+        self.evidence = record.events.iter().filter(is_meant).map(|event| event.number).collect();
     }
 }
 

@@ -13,9 +13,9 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::words::{from_micros, is, numbers, time_of};
+use super::typed::{TypedEvent, from_micros, is, moment, numbers};
 use super::{VERSION, complete};
-use crate::check::{Broken, IDS, Kind};
+use crate::check::{Broken, Finding, IDS, Kind};
 
 /// A recorded run from a file.
 #[derive(Debug)]
@@ -138,7 +138,7 @@ fn whole(event: Event) -> Result<Event, String> {
 /// A count, a time or an index is lower: so sums of them have room, and a web page reads them exactly.
 const NUMBER_MAX: u64 = 1 << 53;
 
-fn valued(value: Json) -> Value {
+pub(super) fn valued(value: Json) -> Value {
     let whole = |number: &Json| number.as_u64().filter(|number| *number <= NUMBER_MAX);
     match value {
         Json::Null => Value::Nothing,
@@ -169,11 +169,32 @@ fn kept(name: String) -> &'static str {
     new
 }
 
+/// The finding of which `broken` is the view, as fully as the record has it.
+pub(crate) fn finding_of(record: &Record, broken: &Broken) -> Finding {
+    findings(record, "violation").find(|finding| finding.message() == broken.message).unwrap_or_else(|| broken.into())
+}
+
+fn findings<'a>(record: &'a Record, kind: &'a str) -> impl Iterator<Item = Finding> + 'a {
+    let events = record.events.iter().filter(move |event| event.kind == kind);
+    events.filter_map(|event| TypedEvent::decode(event).structure("finding"))
+}
+
 impl Recorded {
     /// The number of servers.
     pub fn servers(&self) -> usize {
         let servers = self.header.get("servers").and_then(Json::as_u64).unwrap_or_default();
         usize::try_from(servers).unwrap_or_default()
+    }
+
+    /// The finding that ended the run. Of a file without the field `finding`, it has only what [`broken`](Self::broken)
+    /// has.
+    pub fn finding(&self) -> Option<Finding> {
+        Some(finding_of(&self.record, &self.broken()?))
+    }
+
+    /// The warnings of the run, in order.
+    pub fn warnings(&self) -> Vec<Finding> {
+        findings(&self.record, "warning").collect()
     }
 
     /// The promise that was broken, as far as the file says it.
@@ -183,7 +204,7 @@ impl Recorded {
         let evidence: Vec<u64> =
             self.header.get("evidence").and_then(|numbers| Vec::deserialize(numbers).ok()).unwrap_or_default();
         let violation = self.record.events.iter().rfind(|event| event.kind == "violation");
-        let since = |name| time_of(violation?.field(name)?);
+        let since = |name| moment(violation?, name);
         Some(Broken {
             waited_since: since("waited_since_us"),
             sent_since: since("sent_since_us"),

@@ -8,8 +8,12 @@ use std::time::Duration;
 use labsim::record::{self, Class, Field, Value};
 use labsim::time::Instant;
 use raft::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
+use raft_config::{Configuration, Servers};
 
+use super::read::valued;
+use super::typed::role_name;
 use crate::check::{Broken, Finding, Rule};
+use crate::model::Log;
 use crate::student::Contents;
 
 /// After this number of events, the whole state of each server is recorded; later if the states are
@@ -23,8 +27,10 @@ const COMMAND_BYTES_SHOWN: usize = 24;
 /// Remembers the last view of each server.
 #[derive(Debug)]
 pub struct Recorder {
-    /// The whole log after the snapshot is in `changed`.
-    last: Vec<Option<View>>,
+    /// Each server's last view without its entries, and its log.
+    last: Vec<Option<(View, Log)>>,
+    /// The number of servers in the first configuration.
+    pub(crate) first_members: usize,
     /// The servers whose disk was synced since their last view.
     synced: Vec<bool>,
     /// For each server, what was last recorded as saved on its disk: the last index, the term, and the vote.
@@ -38,6 +44,7 @@ impl Recorder {
     pub fn new(servers: usize) -> Option<Self> {
         record::is_on().then(|| Self {
             last: vec![None; servers],
+            first_members: servers,
             synced: vec![false; servers],
             saved: vec![(0, 0, None); servers],
             states_at: 0,
@@ -53,27 +60,33 @@ impl Recorder {
     pub fn observe(&mut self, view: &View) {
         let slot = view.server.0 as usize;
         let is_synced = std::mem::take(&mut self.synced[slot]);
-        let Some(last) = &mut self.last[slot] else {
+        let kept = View { changed: Vec::new(), progress: view.progress.clone(), ..*view };
+        let Some((last, log)) = &mut self.last[slot] else {
             self.saved[slot] = on_disk(view);
-            record::emit_as(Class::Milestone, "boot", || state(view));
-            self.last[slot] = Some(view.clone());
+            let mut log = Log::default();
+            log.fold(view);
+            let mut fields = state(view, &log);
+            fields.extend((self.first_members < self.last.len()).then(|| ("first_members", self.first_members.into())));
+            record::emit_as(Class::Milestone, "boot", || fields);
+            self.last[slot] = Some((kept, log));
             return;
         };
         changes(last, view);
-        keep(last, view);
+        log.fold(view);
+        *last = kept;
         // Data that was synced since its last view may have been created in this critical section.
         if is_synced {
             self.note_saved(slot);
         }
-        let entries: usize = self.last.iter().flatten().map(|view| view.changed.len()).sum();
+        let entries: usize = self.last.iter().flatten().map(|(_, log)| log.entries.len()).sum();
         if record::last() >= self.states_at + STATE_EVERY_MIN.max(entries as u64) {
             self.states_at = record::last();
-            for (view, (index, term, vote)) in self.last.iter().zip(&self.saved) {
-                let Some(view) = view else { continue };
+            for (last, (index, term, vote)) in self.last.iter().zip(&self.saved) {
+                let Some((view, log)) = last else { continue };
                 let vote = vote.map(|candidate| candidate.0).into();
                 let saved = || vec![("saved", (*index).into()), ("saved_term", (*term).into()), ("saved_vote", vote)];
                 // No thread caused this event, and it must not become a cause.
-                record::emit_caused_by("state", &[], || [state(view), saved()].concat());
+                record::emit_caused_by("state", &[], || [state(view, log), saved()].concat());
             }
         }
     }
@@ -86,7 +99,7 @@ impl Recorder {
     }
 
     fn note_saved(&mut self, slot: usize) {
-        let now = self.last[slot].as_ref().map_or((0, 0, None), on_disk);
+        let now = self.last[slot].as_ref().map_or((0, 0, None), |(view, _)| on_disk(view));
         if now != self.saved[slot] {
             self.saved[slot] = now;
             let (index, term, vote) = now;
@@ -100,17 +113,6 @@ impl Recorder {
 /// The parts of a view that a server must save.
 fn on_disk(view: &View) -> (Index, Term, Option<ServerId>) {
     (view.last.index, view.term, view.voted_for)
-}
-
-/// Keeps a view, with the whole log after its snapshot.
-fn keep(last: &mut View, view: &View) {
-    let slot = |index: Index| index.saturating_sub(last.base.index + 1) as usize;
-    let (kept, covered) = (slot(view.changed_from), slot(view.base.index + 1));
-    let mut log = std::mem::take(&mut last.changed);
-    log.truncate(kept);
-    log.drain(..covered.min(log.len()));
-    log.extend_from_slice(&view.changed);
-    *last = View { changed: log, progress: view.progress.clone(), ..*view };
 }
 
 /// Records how a view differs from the last one of its server.
@@ -156,7 +158,7 @@ fn changes(before: &View, view: &View) {
 }
 
 /// All of a server's state.
-fn state(view: &View) -> Vec<Field> {
+fn state(view: &View, log: &Log) -> Vec<Field> {
     let mut fields = vec![
         ("server", view.server.0.into()),
         ("term", view.term.into()),
@@ -168,7 +170,7 @@ fn state(view: &View) -> Vec<Field> {
         ("applied", view.last_applied.into()),
         ("due_us", due(view)),
     ];
-    fields.extend(entries(view.base.index + 1, &view.changed));
+    fields.extend(entries(view.base.index + 1, &log.entries().map(|(_, entry)| entry).collect::<Vec<_>>()));
     fields.extend(progress(&view.progress));
     fields
 }
@@ -192,12 +194,7 @@ fn due(view: &View) -> Value {
 }
 
 fn role(role: RoleName) -> Value {
-    match role {
-        RoleName::Follower => "follower",
-        RoleName::Candidate => "candidate",
-        RoleName::Leader => "leader",
-    }
-    .into()
+    role_name(role).into()
 }
 
 fn entries(from: Index, entries: &[Shown]) -> Vec<Field> {
@@ -284,8 +281,16 @@ pub fn installs(index: Index) {
 }
 
 /// Another configuration is the latest in a server's log.
-pub(crate) fn members(server: ServerId, index: Index, configuration: &raft_config::Configuration) {
-    let fields = vec![("index", index.into()), ("configuration", configuration.to_string().into())];
+pub(crate) fn members(server: ServerId, index: Index, configuration: &Configuration) {
+    let stage = match configuration {
+        Configuration::Stable(_) => "stable",
+        Configuration::CatchingUp { .. } => "catching_up",
+        Configuration::Joint { .. } => "joint",
+    };
+    let ids = |servers: &Servers| Value::Numbers(servers.keys().map(|id| u64::from(*id)).collect());
+    let (old, new) = configuration.old_and_new();
+    let mut fields = vec![("index", index.into()), ("configuration", configuration.to_string().into())];
+    fields.extend([("stage", stage.into()), ("old", ids(old)), ("new", ids(new))]);
     shows(Class::Milestone, "members", server, fields);
 }
 
@@ -359,6 +364,7 @@ fn finding_fields(finding: &Finding) -> Vec<Field> {
         ("is_omission", finding.is_omission.into()),
         ("code", finding.code.name().into()),
         ("class", finding.class().name().into()),
+        ("finding", serde_json::to_value(finding).map_or(Value::Nothing, valued)),
     ]
 }
 
@@ -375,7 +381,7 @@ fn digested(command: &Bytes) -> Field {
 
 /// The beginning of a command, as text if it is text.
 fn shown(command: &Bytes) -> Value {
-    if let Some(configuration) = raft_config::Configuration::from_command(command) {
+    if let Some(configuration) = Configuration::from_command(command) {
         return configuration.to_string().into();
     }
     let begin = &command[..command.len().min(COMMAND_BYTES_SHOWN)];

@@ -6,9 +6,9 @@ use std::iter::successors;
 
 use labsim::record::{Event, Record};
 
-use super::fold::Fold;
+use super::typed::node_of;
 use super::words::line;
-use crate::check::{Broken, Kind};
+use crate::check::{Finding, Kind, Rule};
 
 /// How far back a chain of causes is followed.
 const CHAIN_MAX: usize = 200;
@@ -35,10 +35,11 @@ pub fn why(record: &Record, servers: usize, server: usize, field: &str) -> Resul
         let names: Vec<&str> = FIELDS.iter().map(|(name, _)| *name).collect();
         return Err(format!("no field is called `{field}`; there are {}", names.join(", ")));
     };
-    let fold = Fold::new(servers);
     let mut lines = Vec::new();
     for event in &record.events {
-        let is_meant = fold.server_of(event) == Some(server) && (kinds.contains(&event.kind) || event.kind == "boot");
+        let is_meant = server < servers
+            && node_of(event) == Some(server as u64)
+            && (kinds.contains(&event.kind) || event.kind == "boot");
         if !is_meant {
             continue;
         }
@@ -55,19 +56,19 @@ pub fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event>
 }
 
 /// Where the causes of an event begin: with a message that arrived, a timer, a client, or a machine.
-pub(crate) fn origin<'a>(record: &'a Record, event: &Event) -> Option<&'a Event> {
+pub(super) fn origin<'a>(record: &'a Record, event: &Event) -> Option<&'a Event> {
     let is_origin = |event: &&Event| matches!(event.kind, "deliver" | "timer" | "call" | "restart" | "crash");
     chain(record, event.causes.last().copied()).find(is_origin)
 }
 
-/// True if an event is evidence of `broken`: one of its facts.
-pub(crate) fn is_evidence(event: &Event, broken: &Broken) -> bool {
+/// True if an event is evidence of a finding: one of its facts.
+pub(crate) fn is_evidence(event: &Event, finding: &Finding) -> bool {
     let is_relevant = match event.kind {
-        "write" | "sync" => broken.kind == Kind::PromisedBeforePersisted,
-        "deadline" => broken.rule == Some("Followers.2"),
+        "write" | "sync" => finding.kind == Kind::PromisedBeforePersisted,
+        "deadline" => finding.rule == Some(Rule::Followers2),
         "send" | "deliver" | "call" | "invoke" | "result" | "apply" | "installed" | "crash" | "timer" => true,
         "boot" | "term" | "role" | "vote" | "truncate" | "append" | "snapshot" | "commit" => true,
         _ => false,
     };
-    is_relevant && broken.moments.contains(&event.at)
+    is_relevant && finding.moments.contains(&event.at)
 }

@@ -2,164 +2,134 @@
 //!
 //! Boundary: puts one event into words. Which events matter is decided in `story`.
 
+use std::ops::Range;
 use std::time::Duration;
 
-use labsim::record::{Event, Record, Value};
+use labsim::record::{Event, Record};
+use raft::{Index, PeerProgress, ServerId, Term};
 
-use super::fold::{node_of, progress};
+use super::typed::{Body, Message, RaftEvent, TypedEvent, node_of, numbers, role_name, server_id};
 
 /// An event without its time, node and thread.
 pub fn words(record: &Record, event: &Event) -> String {
-    let number = |name| event.number_of(name).unwrap_or_default();
+    match TypedEvent::decode(event).what {
+        RaftEvent::Send(sent) => format!("{} to {}", message(&sent), machine(record, sent.to)),
+        RaftEvent::Deliver(arrived) => format!("{} from {}", message(&arrived), machine(record, arrived.from)),
+        RaftEvent::Boot(whole) => {
+            let (term, log) = (whole.state.term, &whole.state.log);
+            let vote = whole.state.vote.map_or("none".to_owned(), |candidate| candidate.to_string());
+            format!(
+                "starts: term {term}, vote {vote}, log up to {}, snapshot up to {}",
+                log.last().index,
+                log.base.index
+            )
+        }
+        RaftEvent::State(whole) => {
+            format!("term {}, {}, commit index {}", whole.state.term, role_name(whole.state.role), whole.state.commit)
+        }
+        RaftEvent::Term { term, before } => format!("term {before} -> {term}"),
+        RaftEvent::Role { role, before, term } => {
+            format!("{} -> {} in term {term}", role_name(before), role_name(role))
+        }
+        RaftEvent::Vote { candidate: Some(candidate), term } => format!("votes for {candidate} in term {term}"),
+        RaftEvent::Vote { term, .. } => format!("withdraws its vote of term {term}"),
+        RaftEvent::Truncate(gone) => {
+            format!("{} {} gone", span(&gone), if gone.end == gone.start + 1 { "is" } else { "are" })
+        }
+        RaftEvent::Append { from, entries } => {
+            let terms: Vec<Term> = entries.iter().map(|entry| entry.term).collect();
+            format!("{} appended, of {}", span(&(from..from + terms.len() as Index)), of_terms(&terms))
+        }
+        RaftEvent::Snapshot(base) => format!("its snapshot goes up to {}, of term {}", base.index, base.term),
+        RaftEvent::Commit { index, before } => format!("commit index {before} -> {index}"),
+        RaftEvent::Applied { index, before } => format!("applied {before} -> {index}"),
+        RaftEvent::Saved { index, .. } => format!("its log is on disk up to {index}"),
+        RaftEvent::Progress(all) => {
+            let one = |PeerProgress { server, next, matched }| format!("{server} match {matched} next {next}");
+            all.into_iter().map(one).collect::<Vec<_>>().join(", ")
+        }
+        RaftEvent::Apply { index, command, .. } => format!("applies `{command}` at index {index}"),
+        RaftEvent::Members { index, text, .. } => format!("counts by {text} of index {index}"),
+        RaftEvent::Installed { index } => format!("installs a snapshot up to index {index}"),
+        RaftEvent::Call { server, command, .. } => format!("a client offers `{command}` to {server}"),
+        RaftEvent::Invoke { what, .. } => what.to_owned(),
+        RaftEvent::Write { file, before, after } => format!("writes {file}: {before} -> {after} bytes"),
+        RaftEvent::Sync { files } if files.is_empty() => "its disk is synced, and nothing was written".to_owned(),
+        RaftEvent::Sync { files } => format!("its disk is synced: {}", files.join(", ")),
+        RaftEvent::Link { from, to, .. } => {
+            let how = if event.kind == "link" { " changes".to_owned() } else { format!(": {}", event.kind) };
+            format!("link from {} to {}{how}", machine(record, from), machine(record, to))
+        }
+        RaftEvent::Kill => "the test calls `kill`".to_owned(),
+        RaftEvent::Crash => "crashes".to_owned(),
+        RaftEvent::Restart | RaftEvent::Pause | RaftEvent::Resume => format!("{}s", event.kind),
+        RaftEvent::Deadline(None) => "its election timer is off".to_owned(),
+        RaftEvent::Deadline(Some(due)) => format!("its election timer will ring at {}", exactly(due)),
+        RaftEvent::Timer { waited } => format!("a timer rings after {} ms", waited.as_millis()),
+        RaftEvent::ThreadEnd => "ends".to_owned(),
+        _ => fields_in_words(event),
+    }
+}
+
+/// An event whose fields are needed for nothing but this line.
+fn fields_in_words(event: &Event) -> String {
     let text = |name| event.text_of(name).unwrap_or_default();
-    let first_line = || text("message").lines().next().unwrap_or_default();
-    let node = |name| machine(record, number(name));
-    let (term, index, before, from) = (number("term"), number("index"), number("before"), number("from"));
-    let terms = numbers(event, "terms");
+    let call = event.number_of("call").unwrap_or_default();
+    let first_line = text("message").lines().next().unwrap_or_default();
     match event.kind {
-        "send" => format!("{} to {}", message(event), node("to")),
-        "deliver" => format!("{} from {}", message(event), node("from")),
-        "loss" => format!("{} {} of call {} is lost: {}", text("method"), text("leg"), number("call"), text("why")),
-        "duplicate" => format!("{} of call {} comes twice", text("method"), number("call")),
-        "boot" => {
-            let vote = event.number_of("vote").map_or("none".to_owned(), |candidate| format!("S{candidate}"));
-            let (base, last) = (number("base"), number("base") + terms.len() as u64);
-            format!("starts: term {term}, vote {vote}, log up to {last}, snapshot up to {base}")
-        }
-        "state" => format!("term {term}, {}, commit index {}", text("role"), number("commit")),
-        "term" => format!("term {before} -> {term}"),
-        "role" => format!("{} -> {} in term {term}", text("before"), text("role")),
-        "vote" => match event.number_of("candidate") {
-            Some(candidate) => format!("votes for S{candidate} in term {term}"),
-            None => format!("withdraws its vote of term {term}"),
-        },
-        "truncate" => match (number("to") + 1).saturating_sub(from) as usize {
-            1 => format!("{} is gone", span(from, 1)),
-            count => format!("{} are gone", span(from, count)),
-        },
-        "append" => format!("{} appended, of {}", span(from, terms.len()), of_terms(&terms)),
-        "snapshot" => format!("its snapshot goes up to {index}, of term {term}"),
-        "commit" => format!("commit index {before} -> {index}"),
-        "applied" => format!("applied {before} -> {index}"),
-        "saved" => format!("its log is on disk up to {index}"),
-        "progress" => {
-            let one = |(peer, next, matched)| format!("S{peer} match {matched} next {next}");
-            progress(event).into_iter().map(one).collect::<Vec<_>>().join(", ")
-        }
-        "apply" => format!("applies `{}` at index {index}", text("command")),
-        "members" => format!("counts by {} of index {index}", event.text_of("configuration").unwrap_or_default()),
-        "installed" => format!("installs a snapshot up to index {index}"),
-        "call" => format!("a client offers `{}` to S{}", text("command"), number("server")),
-        "return" => match event.number_of("index") {
-            Some(index) => format!("taken: index {index}, term {term}"),
+        "loss" => format!("{} {} of call {call} is lost: {}", text("method"), text("leg"), text("why")),
+        "duplicate" => format!("{} of call {call} comes twice", text("method")),
+        "return" => match event.number_of("index").zip(event.number_of("term")) {
+            Some((index, term)) => format!("taken: index {index}, term {term}"),
             None => "not taken".to_owned(),
         },
         "order" => format!("one order explains {} calls of clients, and no order more", numbers(event, "calls").len()),
-        "invoke" | "check" => text("what").to_owned(),
+        "check" => text("what").to_owned(),
         "decision" => text("text").to_owned(),
         "result" => format!("is answered: {}", text("outcome")),
         "note" => format!("{}: {}", text("topic"), text("text")),
-        "write" => format!("writes {}: {before} -> {} bytes", text("file"), number("after")),
-        "sync" => match &texts(event, "files")[..] {
-            [] => "its disk is synced, and nothing was written".to_owned(),
-            files => format!("its disk is synced: {}", files.join(", ")),
-        },
-        "cut" | "heal" => format!("link from {} to {}: {}", node("from"), node("to"), event.kind),
-        "link" => format!("link from {} to {} changes", node("from"), node("to")),
-        "kill" => "the test calls `kill`".to_owned(),
-        "crash" => "crashes".to_owned(),
-        "deadline" if event.field("due_us") == Some(&Value::Nothing) => "its election timer is off".to_owned(),
-        "deadline" => format!("its election timer will ring at {}", exactly(moment(event, "due_us"))),
         "thread" => format!("begins `{}`", text("name")),
-        "thread_end" => "ends".to_owned(),
         "preempt" => format!("others run first, at {}", text("place")),
-        "restart" | "pause" | "resume" => format!("{}s", event.kind),
-        "fail" => first_line().to_owned(),
-        "timer" => format!("a timer rings after {} ms", number("waited_us") / 1000),
         "lock_wait" => format!("waits for the lock at {}, which `{}` has", text("place"), text("holder")),
-        "violation" => format!("{}: {}", event.text_of("rule").unwrap_or("violation"), first_line()),
+        "fail" => first_line.to_owned(),
+        "violation" => format!("{}: {first_line}", event.text_of("rule").unwrap_or("violation")),
+        "warning" => format!("warning {}: {first_line}", text("code")),
         kind => kind.to_owned(),
     }
 }
 
-/// The contents of a message.
-pub(crate) fn message(event: &Event) -> String {
-    let number = |name| event.number_of(name).unwrap_or_default();
-    let method = event.text_of("method").unwrap_or_default();
-    let Some(term) = event.number_of("term") else {
-        let leg = event.text_of("leg").unwrap_or_default();
-        return event.text_of("says").map_or(format!("{method} {leg}"), |says| format!("{method} {leg}: {says}"));
-    };
-    let (last, last_term) = (number("last"), number("last_term"));
-    match (method, event.text_of("leg").unwrap_or_default()) {
-        ("RequestVote", "request") => format!("RequestVote: term {term}, last entry {last} of term {last_term}"),
-        ("RequestVote", _) if is(event, "granted") => format!("a vote: term {term}"),
-        ("RequestVote", _) => format!("no vote: term {term}"),
-        ("AppendEntries", "request") => {
-            let (prev, prev_term, commit) = (number("prev"), number("prev_term"), number("leader_commit"));
-            let terms = numbers(event, "terms");
-            let what = match terms.len() {
-                0 => "no entries".to_owned(),
-                count => format!("{} of {}", span(prev + 1, count), of_terms(&terms)),
+/// The contents of a message, as a line of a log has them.
+pub(crate) fn message(message: &Message<'_>) -> String {
+    let Message { method, term, .. } = *message;
+    match message.body {
+        Body::VoteRequest { last } => format!("{method}: term {term}, last entry {} of term {}", last.index, last.term),
+        Body::VoteReply { granted } => format!("{} vote: term {term}", if granted { "a" } else { "no" }),
+        Body::AppendRequest { prev, terms, commit } => {
+            let what = match terms {
+                [] => "no entries".to_owned(),
+                _ => format!("{} of {}", span(&message.indexes()), of_terms(terms)),
             };
-            format!("AppendEntries: term {term}, prev {prev} of term {prev_term}, {what}, commit {commit}")
+            format!("{method}: term {term}, prev {} of term {}, {what}, commit {commit}", prev.index, prev.term)
         }
-        ("AppendEntries", _) if is(event, "success") => format!("yes to AppendEntries: term {term}"),
-        ("AppendEntries", _) => format!("no to AppendEntries: term {term}"),
-        ("InstallSnapshot", "request") => {
-            format!("InstallSnapshot: term {term}, up to entry {last} of term {last_term}")
+        Body::AppendReply { success } => format!("{} to {method}: term {term}", if success { "yes" } else { "no" }),
+        Body::SnapshotRequest { last } => {
+            format!("{method}: term {term}, up to entry {} of term {}", last.index, last.term)
         }
-        (method, _) => format!("answer to {method}: term {term}"),
+        Body::SnapshotReply => format!("answer to {method}: term {term}"),
+        Body::Other(says) => {
+            let leg = if message.is_request { "request" } else { "reply" };
+            says.map_or_else(|| format!("{method} {leg}"), |says| format!("{method} {leg}: {says}"))
+        }
     }
 }
 
-pub(crate) fn numbers(event: &Event, name: &str) -> Vec<u64> {
-    match event.field(name) {
-        Some(Value::Numbers(numbers)) => numbers.clone(),
-        _ => Vec::new(),
-    }
+/// The entries at some indexes: `entry 4`, or `entries 4 to 7`.
+pub(crate) fn span(indexes: &Range<Index>) -> String {
+    let (first, last) = (indexes.start, indexes.end.saturating_sub(1));
+    if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") }
 }
 
-/// True if the field `name` is a true flag.
-pub(crate) fn is(event: &Event, name: &str) -> bool {
-    event.field(name) == Some(&Value::Flag(true))
-}
-
-/// The moment in the field `name`; zero if it has none.
-pub(crate) fn moment(event: &Event, name: &str) -> Duration {
-    event.field(name).and_then(time_of).unwrap_or_default()
-}
-
-/// The moment that a value has in microseconds.
-pub(crate) fn time_of(value: &Value) -> Option<Duration> {
-    match value {
-        Value::Fraction(micros) => from_micros(*micros),
-        Value::Number(micros) => from_micros(*micros as f64),
-        _ => None,
-    }
-}
-
-/// Moments are written in microseconds, and are exact to the nanosecond.
-pub(crate) fn from_micros(micros: f64) -> Option<Duration> {
-    let nanos = (micros * 1000.0).round();
-    (0.0..u64::MAX as f64).contains(&nanos).then(|| Duration::from_nanos(nanos as u64))
-}
-
-pub(crate) fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
-    let Some(Value::List(all)) = event.field(name) else { return Vec::new() };
-    let text = |value: &'a Value| match value {
-        Value::Text(text) => Some(&**text),
-        _ => None,
-    };
-    all.iter().filter_map(text).collect()
-}
-
-/// This number of entries from `from` on.
-fn span(from: u64, count: usize) -> String {
-    if count == 1 { format!("entry {from}") } else { format!("entries {from} to {}", from + count as u64 - 1) }
-}
-
-fn of_terms(terms: &[u64]) -> String {
+fn of_terms(terms: &[Term]) -> String {
     match (terms.first(), terms.last()) {
         (Some(first), Some(last)) if first == last => format!("term {first}"),
         (Some(first), Some(last)) => format!("terms {first} to {last}"),
@@ -202,18 +172,25 @@ pub(crate) fn source_line(place: &str) -> String {
 
 /// The node of an event.
 pub(crate) fn node(record: &Record, event: &Event) -> String {
-    node_of(event).map_or("-".to_owned(), |node| machine(record, node))
+    node_of(event).map_or("-".to_owned(), |node| machine(record, server_id(node)))
 }
 
 /// The name of a node, by its number.
-pub(crate) fn machine(record: &Record, node: u64) -> String {
-    let name = usize::try_from(node).ok().and_then(|node| record.nodes.get(node));
-    name.map_or_else(|| format!("S{node}"), String::clone)
+pub(crate) fn machine(record: &Record, node: ServerId) -> String {
+    record.nodes.get(node.0 as usize).map_or_else(|| node.to_string(), String::clone)
 }
 
 /// Servers by their names.
-pub(crate) fn names<'a>(servers: impl IntoIterator<Item = &'a u64>, between: &str) -> String {
-    servers.into_iter().map(|server| format!("S{server}")).collect::<Vec<_>>().join(between)
+pub(crate) fn names(servers: &[ServerId], between: &str) -> String {
+    servers.iter().map(ServerId::to_string).collect::<Vec<_>>().join(between)
+}
+
+/// Servers in a sentence: `S0, S1 and S2`.
+pub(crate) fn listed(servers: &[ServerId]) -> String {
+    match servers {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", names(others, ", ")),
+        _ => names(servers, ""),
+    }
 }
 
 /// The beginning of a text, up to this number of characters.

@@ -35,9 +35,6 @@ const ANSWER_TIME: Duration = Duration::from_secs(20);
 /// How many of the last calls are timed for a client that is not done in time.
 const CALLS_TIMED: usize = 20;
 
-/// How many of the threads that keep clients waiting are named.
-const THREADS_NAMED: usize = 3;
-
 /// How often a waiting client is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -159,11 +156,7 @@ impl Lab {
             }
             let message =
                 format!("client {} has had no answer to {call} for {} s", client.number, ANSWER_TIME.as_secs());
-            let (servers, mut threads) = (self.connected(), self.serving_threads());
-            if !threads.is_empty() {
-                threads.push("a call has to end when its server stops leading, or after a time limit".to_owned());
-            }
-            self.fail_waiting_beside("NoProgress", since, &servers, &message, &threads, &[called_at])
+            self.end(self.waited_in_vain(false, since, &self.connected(), &message, Some(called_at)))
         }
     }
 
@@ -174,14 +167,9 @@ impl Lab {
         (last.returned_at == 0).then(|| (Duration::from_nanos(last.called_at), last.call.to_string()))
     }
 
-    /// The threads of servers that wait for ever while they serve a client; if several wait at one
-    /// place, only the first of them.
-    fn serving_threads(&self) -> Vec<String> {
-        let methods = self.shared.clients.methods.lock();
-        let mut places = BTreeSet::new();
-        let all = (0..self.count()).flat_map(|server| labsim::watch::waiting_thread_infos(self.node(server).id()));
-        let first = all.filter(|thread| methods.contains(&*thread.name) && places.insert(thread.place));
-        first.take(THREADS_NAMED).map(|thread| thread.to_string()).collect()
+    /// True if clients have called a method of this name.
+    pub(super) fn is_served_method(&self, name: &str) -> bool {
+        self.shared.clients.methods.lock().contains(name)
     }
 
     /// Records the methods that clients call: a thread that serves them has the method's name.

@@ -46,6 +46,7 @@ mod servers;
 mod setup;
 mod thrift;
 mod verdicts;
+mod waiting;
 mod ways;
 
 pub use self::agreement::Retry;

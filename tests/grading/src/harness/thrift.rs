@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::sync::atomic::Ordering;
 
 use super::{Lab, Service};
-use crate::check::{Code, Finding, Spent};
+use crate::check::{Code, Finding, Spent, figures};
 use crate::student::student;
 
 /// The leaders in a run whose network only loses messages: one is expected. Several lost heartbeats in a row may cost
@@ -25,17 +25,13 @@ const SNAPSHOTS: u64 = 10;
 /// The bytes that a server writes to its disk for each command, if it makes snapshots.
 const DISK_BYTES: u64 = 2000;
 
-/// The figures, as the card names them.
-const LEADERS_SEEN: &str = "leaders in a run where no server failed and no link was cut";
+/// One more figure, as the card names it.
 const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendEntries";
-const CALLS: &str = "ms from a call to its answer, in the mean, where several clients call at once";
-const SNAPSHOTS_MADE: &str = "snapshots of one server for a hundred commands";
-const WRITTEN: &str = "bytes written to one disk for each command";
 
 /// Advice for a program that uses more than the usual amount of `what`.
 pub fn advice(what: &str) -> Option<String> {
     let helps = match what {
-        LEADERS_SEEN => {
+        figures::LEADERS => {
             let Range { start, end } = student().election_timeout();
             let (start, end) = (start.as_millis(), end.as_millis());
             return Some(format!(
@@ -43,12 +39,12 @@ pub fn advice(what: &str) -> Option<String> {
             ));
         }
         EXCESS => "send no more at a time, and the rest when the answer comes",
-        CALLS => "wake the call whose command is applied, and not just one of those that wait",
-        SNAPSHOTS_MADE => {
+        figures::CALL_MS => "wake the call whose command is applied, and not just one of those that wait",
+        figures::SNAPSHOTS => {
             "count the bytes of the commands since your last snapshot, and make the next one when they reach the limit; Raft's \
              files also have entries that are not applied yet, and may stay above it"
         }
-        WRITTEN => {
+        figures::DISK_BYTES => {
             "each snapshot writes the whole store, so make fewer; a Raft of your own should append new entries to a file, and \
              write a snapshot only when it is new"
         }
@@ -82,18 +78,18 @@ impl Lab {
         let is_disturbed = self.shared.is_disturbed.load(Ordering::Relaxed);
         if !is_disturbed {
             let leaders = self.shared.trail.sights.lock().leaders();
-            self.thrift(leaders, LEADERS, LEADERS_SEEN);
+            self.thrift(leaders, LEADERS, figures::LEADERS);
         }
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         if let Some(mean) = self.shared.clients.mean_of_several().filter(|_| self.shared.is_reliable && !is_disturbed) {
             let millis = u64::try_from(mean.as_millis()).unwrap_or(u64::MAX);
-            self.thrift(millis, CALL_MS, CALLS);
+            self.thrift(millis, CALL_MS, figures::CALL_MS);
         }
         let (commands, snapshots) = self.shared.watchers.lock().commands_and_snapshots();
         if max_raft_state.is_some() && commands > 0 {
             let written = (0..self.count()).map(|server| self.node(server).disk().written_bytes()).max().unwrap_or(0);
-            self.thrift(snapshots * 100 / commands, SNAPSHOTS, SNAPSHOTS_MADE);
-            self.thrift(written / commands, DISK_BYTES, WRITTEN);
+            self.thrift(snapshots * 100 / commands, SNAPSHOTS, figures::SNAPSHOTS);
+            self.thrift(written / commands, DISK_BYTES, figures::DISK_BYTES);
         }
     }
 }

@@ -5,10 +5,9 @@
 use std::sync::atomic::Ordering;
 
 use labsim::time::Duration;
-use raft::{Index, ServerId};
 
-use super::{Lab, Service, servers};
-use crate::check::{Broken, Code, Finding, Kind, Rule, Spent};
+use super::Lab;
+use crate::check::{Broken, Code, Finding, Rule, Spent};
 use crate::watch;
 
 impl Lab {
@@ -41,47 +40,6 @@ impl Lab {
         if let Err(denied) = self.shared.findings.admit(warning) {
             self.end(denied);
         }
-    }
-
-    /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`,
-    /// and `message` is what the test waited for. The watchers add what `servers` have been doing
-    /// instead since that moment.
-    pub fn fail_waiting(&self, rule: &'static str, since: Duration, servers: &[usize], message: &str) -> ! {
-        self.fail_waiting_beside(rule, since, servers, message, &[], &[])
-    }
-
-    /// As [`fail_waiting`](Self::fail_waiting), with `threads` that wait, and the moments of the
-    /// test's calls.
-    pub(super) fn fail_waiting_beside(
-        &self,
-        rule: &'static str,
-        since: Duration,
-        servers: &[usize],
-        message: &str,
-        threads: &[String],
-        moments: &[Duration],
-    ) -> ! {
-        let among: Vec<ServerId> = servers.iter().map(|server| ServerId(*server as u32)).collect();
-        // It is not known which commands a student's own service has received.
-        let is_known = matches!(self.shared.service, Service::Recorder { .. });
-        let received: Vec<Index> = (0..self.count()).filter(|_| is_known).map(|server| self.applied(server)).collect();
-        let reason = self.shared.watchers.lock().why_no_progress(since, &among, &received);
-        // A test that waits for a leader needs nothing else.
-        let rule = Rule::from_id(if rule == "NoLeader" { rule } else { reason.rule });
-        let kind = if rule == Some(Rule::Stuck) { Kind::Stuck } else { Kind::Liveness };
-        let code = if rule == Some(Rule::NoLeader) { Code::NoLeader } else { Code::NoProgress };
-        // The threads come first: the servers may have nothing to do with the failure.
-        let mut notes = threads.to_vec();
-        notes.extend(reason.text.lines().map(str::to_owned));
-        // If no server has done anything, a thread sleeps that should not.
-        if let Some(idle) = servers.first().filter(|_| reason.is_idle) {
-            notes.push(format!("threads of S{idle} that wait until they are woken:"));
-            notes.extend(watch::threads::of_raft(servers::server_id(*idle)).map(|thread| format!("  {thread}")));
-        }
-        let servers = self.describe().lines().map(str::to_owned).collect();
-        let finding =
-            Finding::quoting(code, message).since(since).evidence(reason.moments.iter().chain(moments).copied());
-        self.end(Finding { rule, kind, notes, servers, waited_since: Some(since), ..finding }.by_omission());
     }
 
     /// The servers that the test has not cut off.

@@ -1,58 +1,35 @@
-//! Answers that come too late.
+//! Replies that come too late.
 //!
 //! Boundary: as `mod.rs`.
 
-use labsim::record::Event;
+use super::failed::fact;
+use super::{Failed, Field, Story, step};
+use crate::events::Message;
 
-use super::{Fact, Failed, Field, Story, named, step};
-use crate::events::node_of;
-
-/// An answer from an earlier term is counted in a later one.
+/// A reply to a request of an earlier term is counted in a later term.
 pub(super) fn stale(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let is_answer = |event: &Event| event.kind == "deliver" && event.text_of("leg") == Some("reply");
-    // A wrong match index may be noticed only after further answers.
-    let (named, now) = (named(&failed.broken.message, "match index for "), failed.life(server, failed.end)?.term);
-    let is_old = |event: &Event| event.number_of("from") == named && event.number_of("term") < Some(now);
-    let answer =
-        failed.last(server, |event| is_answer(event) && is_old(event)).or_else(|| failed.last(server, is_answer))?;
-    let (call, peer) = (answer.number_of("call")?, answer.number_of("from")?);
-    let asked = failed.before.iter().find(|event| {
-        event.kind == "send"
-            && event.text_of("leg") == Some("request")
-            && event.number_of("call") == Some(call)
-            && node_of(event) == Some(server)
+    let now = failed.now(server)?.term;
+    // A wrong match index may be noticed only after further replies.
+    let is_meant = |reply: &Message<'_>| !reply.is_request && failed.peer().is_none_or(|peer| reply.from == peer);
+    let (arrival, asked, request) = failed.events_of(server).rev().find_map(|arrival| {
+        let asked = failed.request_of(arrival.arrived().filter(|reply| is_meant(reply) && !reply.is_refusal())?)?;
+        Some((arrival, asked, asked.sent().filter(|request| (1..now).contains(&request.term))?))
     })?;
-    let then = asked.number_of("term")?;
-    if then >= now {
-        return None;
-    }
-    let mut steps =
-        vec![step(asked, format!("S{server} calls {} on S{peer} in term {then}", asked.text_of("method")?))];
-    steps.extend(failed.end_of_office(server, asked).map(|over| match over.kind {
-        "crash" => step(over, format!("S{server} crashes")),
-        _ => step(over, format!("S{server} gives up term {then}")),
-    }));
-    let role = failed.last(server, |event| event.kind == "role" && event.number_of("term") == Some(now));
-    steps.extend(role.and_then(|role| {
-        let what = match role.text_of("role")? {
-            "leader" => "leads",
-            "candidate" => "is a candidate in",
-            _ => "follows in",
-        };
-        Some(step(role, format!("S{server} {what} term {now}")))
-    }));
-    steps.push(step(answer, format!("S{peer}'s answer arrives")));
-    let counts = if failed.end.at.saturating_sub(answer.at).as_millis() > 50 { "has counted" } else { "counts" };
-    steps.push(failed.last_step(format!("S{server} {counts} it in term {now}")));
-    let fact = |event: u64, text| Fact { event, server, field: Field::Role, index: None, text };
+    let (peer, then) = (request.to, request.term);
+    let counts = if failed.end.at.saturating_sub(arrival.at).as_millis() > 50 { "has counted" } else { "counts" };
+    let steps = [
+        Some(step(asked, format!("{server} calls {} on {peer} in term {then}", request.method))),
+        failed.end_of_office(server, asked, &format!("gives up term {then}")),
+        failed.role(server, arrival).filter(|role| role.event > asked.number),
+        Some(step(arrival, format!("{peer}'s answer arrives"))),
+    ];
     Some(Story {
-        headline: format!("S{server} counts an answer of term {then} in term {now}"),
+        headline: format!("{server} counts an answer of term {then} in term {now}"),
         facts: vec![
-            fact(asked.number, format!("asked in term {then}")),
-            fact(answer.number, format!("counted in term {now}")),
+            fact(asked, Field::Role, format!("asked in term {then}")),
+            fact(arrival, Field::Role, format!("counted in term {now}")),
         ],
-        steps,
-        ..Story::default()
+        ..failed.story_until(steps, failed.last_step(format!("{server} {counts} it in term {now}")))
     })
 }

@@ -2,77 +2,46 @@
 //!
 //! Boundary: as `mod.rs`.
 
-use labsim::record::Event;
+use super::failed::{Event, entry_fact};
+use super::{Failed, STEPS_MAX, Story};
+use crate::events::RaftEvent::{Applied, Apply, Boot, Commit, Crash, Installed, Restart};
 
-use super::causes::contradiction;
-use super::failed::fact;
-use super::sentences::{self, sentence};
-use super::{Fact, Failed, Field, STEPS_MAX, Step, Story, headline, step};
-use crate::events::node_of;
-
-/// The last things that the service received, or the two commands at one index. None if the record has none of them.
+/// The two commands at one index, or else the last things that the service received.
 pub(super) fn received(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let last = failed.last(server, |event| event.kind == "apply");
-    let other = last.and_then(|last| {
-        let is_other = |event: &&Event| {
-            let differs = event.field("digest") != last.field("digest") && node_of(event) != Some(server);
-            event.kind == "apply" && event.number_of("index") == last.number_of("index") && differs
-        };
-        Some((failed.before.iter().find(is_other)?, last))
+    let command =
+        |event: Event<'_>| if let Apply { index, digest, .. } = event.what { Some((index, digest)) } else { None };
+    let both = failed.last(server, is!(Apply { .. })).and_then(|last| {
+        let (index, digest) = command(last)?;
+        let differs = |other: &Event<'_>| command(other).is_some_and(|other| other.0 == index && other.1 != digest);
+        Some([failed.before.iter().find(differs)?, last])
     });
-    let mut steps: Vec<Step> = match other {
-        Some((one, another)) => [one, another].into_iter().filter_map(received_by).collect(),
-        None => {
-            let is_of_service = |event: &&Event| {
-                matches!(event.kind, "apply" | "installed" | "crash" | "restart") && node_of(event) == Some(server)
-            };
-            failed.before.iter().rev().filter(is_of_service).take(STEPS_MAX - 1).filter_map(received_by).collect()
-        }
+    let Some(both) = both else {
+        let own = failed.events_of(server).rev().filter(is!(Apply { .. } | Installed { .. } | Crash | Restart));
+        return Some(failed.story(own.take(STEPS_MAX - 1).map(|event| failed.said(event))));
     };
-    if steps.is_empty() {
-        return None;
-    }
-    steps.sort_by_key(|step| step.event);
-    steps.push(failed.last_step(headline(failed.broken)));
-    let fact = |event: &Event| {
-        let (server, index) = (node_of(event)?, event.number_of("index"));
-        let text = format!("S{server} executes {}", event.text_of("command")?);
-        Some(Fact { event: event.number, server, field: Field::Entry, index, text })
+    let fact = |event: Event<'_>| {
+        let (server, Apply { index, command, .. }) = (event.node?, &event.what) else { return None };
+        Some(entry_fact(event, server, *index, format!("{server} executes {command}")))
     };
-    let facts = other
-        .and_then(|(one, another)| Some(vec![fact(one)?, fact(another)?]))
-        .unwrap_or_else(|| contradiction(failed));
-    Some(Story { facts, steps, ..Story::default() })
+    Some(Story {
+        facts: both.into_iter().filter_map(fact).collect(),
+        ..failed.story(both.map(|event| failed.said(event)))
+    })
 }
 
-/// The entry, the commit index, the last applied index, and what the service has received: one of them does not fit.
+/// The entry, the commit index, the last applied index, and what the service has received, since the server's start.
 pub(super) fn not_as_committed(failed: &Failed<'_>) -> Option<Story> {
-    let server = failed.server_of_service().or(failed.server())?;
-    let life = failed.now(server)?;
-    let [commit, applied, received] = ["commit", "applied", "apply"].map(|kind| {
-        failed.last(server, |event| event.kind == kind || event.kind == "boot").filter(|event| event.kind == kind)
-    });
-    let given = received.and_then(|event| event.number_of("index"));
-    let other = match given {
-        _ if life.applied > life.commit => Some(format!("its commit index is {}", life.commit)),
-        Some(given) if given < life.applied && failed.broken.is_omission => {
-            Some(format!("its service has entries up to {given}"))
-        }
-        _ => None,
-    };
-    let own = format!("S{server}'s last applied index is {}", life.applied);
-    let both = |(event, other)| vec![fact(event, Field::Message, own), fact(event, Field::Message, other)];
-    let index = given.filter(|_| failed.just(server, &["apply"]).is_some()).unwrap_or(life.applied);
-    let steps = [commit, applied, received].map(|event| received_by(event?));
-    Some(failed.story(
-        steps.into_iter().chain([failed.stored(server, index, failed.end)]),
-        applied.zip(other).map_or_else(|| contradiction(failed), both),
-    ))
-}
-
-fn received_by(event: &Event) -> Option<Step> {
-    Some(step(event, sentence(event).or_else(|| sentences::evidence(event))?))
+    let server = failed.server()?;
+    let index = failed.finding.index.unwrap_or(failed.now(server)?.applied);
+    let started = failed.last(server, is!(Boot(_)))?.number;
+    let steps = [
+        failed.said_last(server, is!(Commit { .. })),
+        failed.said_last(server, is!(Applied { .. })),
+        failed.said_last(server, is!(Apply { .. })),
+        failed.stored(server, index, failed.end),
+    ];
+    Some(failed.story(steps.map(|step| step.filter(|step| step.event > started))))
 }
 
 #[cfg(test)]

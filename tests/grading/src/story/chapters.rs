@@ -4,69 +4,63 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use labsim::record::{Event, Record};
+use raft::{RoleName, ServerId, Term};
 
 use super::{Step, step};
-use crate::events::words::names;
-use crate::events::{Fold, node_of};
+use crate::events::words::{names, span};
+use crate::events::{ClusterState, RaftEvent, Trace, TypedEvent};
 
-/// The most chapters. Of more, partitions are left out first, and then all but leaders.
+/// The most chapters.
 const CHAPTERS_MAX: usize = 40;
 
-pub(super) fn chapters(record: &Record, servers: usize) -> Vec<Step> {
-    let mut fold = Fold::new(servers);
-    let is_won = |event: &&Event| event.kind == "role" && event.text_of("role") == Some("leader");
-    let won: BTreeSet<Option<u64>> = record.events.iter().filter(is_won).map(|event| event.number_of("term")).collect();
-    let mut candidates: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-    let mut chapter = |event: &Event| {
-        fold.step(event);
-        if event.field("groups").is_some() {
-            return Some(step(event, partition(&fold)));
+/// The sorts of chapters. If there are too many, the first sort is left out first.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Topic {
+    Partition,
+    Change,
+    Leader,
+}
+
+pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
+    let mut cluster = ClusterState::new(servers);
+    let won: BTreeSet<Term> = trace.events.iter().filter_map(TypedEvent::won_term).collect();
+    let mut candidates: BTreeMap<Term, Vec<ServerId>> = BTreeMap::new();
+    let chapter = |event: &TypedEvent<'_>| {
+        cluster.step(event);
+        if event.raw.field("groups").is_some() {
+            return Some((Topic::Partition, step(event, partition(&cluster))));
         }
-        let server = node_of(event)?;
-        let text = match event.kind {
-            "role" if is_won(&event) => format!("S{server} leads term {}", event.number_of("term")?),
-            "members" if fold.servers[server as usize].as_ref()?.role == "leader" => {
-                format!("S{server} appends {}", event.text_of("configuration")?)
+        let server = event.node?;
+        if let Some(term) = event.won_term() {
+            return Some((Topic::Leader, step(event, format!("{server} leads term {term}"))));
+        }
+        let text = match &event.what {
+            RaftEvent::Members { text, .. } if cluster.server(server)?.role == RoleName::Leader => {
+                format!("{server} appends {text}")
             }
-            "crash" => format!("S{server} crashes"),
-            // A candidate that reaches no majority takes no votes from another one.
-            "vote" if event.number_of("candidate") == Some(server) && has_majority(&fold, server) => {
-                let term = event.number_of("term")?;
+            RaftEvent::Crash => format!("{server} crashes"),
+            RaftEvent::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),
+            _ => {
+                // A candidate that reaches no majority takes no votes from another candidate.
+                let term =
+                    event.candidacy().filter(|term| !won.contains(term) && !cluster.isolated().contains(&server))?;
                 let all = candidates.entry(term).or_default();
                 all.push(server);
-                if all.len() != 2 || won.contains(&Some(term)) {
-                    return None;
-                }
-                format!("{} split the votes of term {term}", names(&*all, " and "))
+                (all.len() == 2).then(|| format!("{} split the votes of term {term}", names(all, " and ")))?
             }
-            "truncate" => {
-                let (from, to) = (event.number_of("from")?, event.number_of("to")?);
-                let which = if from == to { format!("entry {from}") } else { format!("entries {from} to {to}") };
-                format!("S{server} removes {which}, which its leader does not have")
-            }
-            _ => return None,
         };
-        Some(step(event, text))
+        Some((Topic::Change, step(event, text)))
     };
-    let mut all: Vec<Step> = record.events.iter().filter_map(&mut chapter).collect();
-    if all.len() > CHAPTERS_MAX {
-        all.retain(|step| record.event(step.event).is_some_and(|event| event.field("groups").is_none()));
+    let mut all: Vec<(Topic, Step)> = trace.events.iter().filter_map(chapter).collect();
+    for left_out in [Topic::Partition, Topic::Change] {
+        if all.len() > CHAPTERS_MAX {
+            all.retain(|(topic, _)| *topic != left_out);
+        }
     }
-    if all.len() > CHAPTERS_MAX {
-        all.retain(|step| step.text.contains(" leads "));
-    }
-    all.truncate(CHAPTERS_MAX);
-    all
+    all.into_iter().take(CHAPTERS_MAX).map(|(_, step)| step).collect()
 }
 
-fn partition(fold: &Fold) -> String {
-    let groups: Vec<String> = fold.groups().iter().map(|group| names(group, " ")).collect();
+fn partition(cluster: &ClusterState) -> String {
+    let groups: Vec<String> = cluster.groups().iter().map(|group| names(group, " ")).collect();
     if groups.len() == 1 { "All links are up".to_owned() } else { format!("A partition: {}", groups.join(" | ")) }
-}
-
-/// True if a server could be elected: with itself, it reaches more than half of all.
-fn has_majority(fold: &Fold, server: u64) -> bool {
-    let up = fold.joined_to(server).into_iter().filter(|peer| !fold.down[*peer as usize]).count();
-    (up + 1) * 2 > fold.servers.len()
 }

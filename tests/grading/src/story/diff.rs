@@ -11,8 +11,8 @@ use std::time::Duration;
 use labsim::record::{Event, Record};
 
 use super::sentences;
-use crate::events::node_of;
 use crate::events::words::{exactly, node, seconds, source_line, thread, words};
+use crate::events::{TypedEvent, node_of};
 
 /// The changes that a record never drops.
 const LASTING: [&str; 7] = ["boot", "term", "role", "vote", "members", "result", "violation"];
@@ -60,11 +60,7 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
         [Some(own), other] if other.is_none_or(|other| own.at <= other.at) => ("with", failed, own),
         [_, other] => ("without", passed, other?),
     };
-    let what = if is_end(event) {
-        "the rule is broken".to_owned()
-    } else {
-        sentence(record, event).replacen("The ", "the ", 1)
-    };
+    let what = if is_end(event) { "the rule is broken".to_owned() } else { sentence(record, event) };
     Some(format!("the runs part at {}s: only {run} it, {what}", seconds(event.at)))
 }
 
@@ -124,6 +120,7 @@ fn sentence(record: &Record, event: &Event) -> String {
             format!("{node} {words}")
         }
         "cut" | "heal" | "link" | "loss" | "duplicate" | "call" | "kill" | "violation" | "fail" => words,
-        _ => sentences::sentence(event).unwrap_or_else(|| format!("{node}: {words}")),
+        "members" => format!("{node} {words}"),
+        _ => sentences::sentence(record, &TypedEvent::decode(event)).unwrap_or_else(|| format!("{node}: {words}")),
     }
 }

@@ -1,90 +1,143 @@
-//! A failed run, and the steps that stories of many rules have in common.
+//! A failed run, and the steps that the stories of many codes have in common.
 //!
-//! Boundary: finds events. Which of them explain a rule is decided in the other files.
+//! Boundary: finds events. Which of them explain a finding is decided in the other files.
 
-use labsim::record::{Event, Record};
+use raft::{EntryId, Index, RoleName, ServerId};
 
-use super::contacts::Contacts;
-use super::sentences::{contents, entry};
-use super::{Fact, Field, Step, Story, at_most, headline, named, step};
-use crate::check::Broken;
-use crate::events::why::origin;
-use crate::events::words::{node, numbers, thread};
-use crate::events::{Fold, Life, node_of};
+use super::sentences::{entry, sentence};
+use super::{Fact, Field, Step, Story, at_most, headline, step};
+use crate::check::Finding;
+use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Role, Term, Timer, Warning};
+use crate::events::words::{node, thread};
+use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 
-/// A failed run.
+/// The longest text that is shown as a fact.
+const FACT_CHARS_MAX: usize = 100;
+
+/// An event of a failed run.
+pub(super) type Event<'a> = &'a TypedEvent<'a>;
+
+/// A run up to a finding.
 pub(super) struct Failed<'a> {
-    pub(super) record: &'a Record,
+    pub(super) trace: &'a Trace<'a>,
     pub(super) servers: usize,
-    pub(super) broken: &'a Broken,
-    /// The events before the failure.
-    pub(super) before: &'a [Event],
-    /// The failure.
-    pub(super) end: &'a Event,
-    /// The servers at the failure, and their messages.
-    pub(super) fold: Fold,
-    pub(super) contacts: Contacts,
-    /// The state of each server when it last crashed.
-    pub(super) crashed: Vec<Option<Life>>,
+    pub(super) finding: &'a Finding,
+    /// The events before the finding.
+    pub(super) before: &'a [TypedEvent<'a>],
+    /// The event of the finding.
+    pub(super) end: Event<'a>,
+    /// The servers at that moment.
+    pub(super) cluster: ClusterState,
 }
 
 impl<'a> Failed<'a> {
     /// None if nothing was recorded.
-    pub(super) fn new(record: &'a Record, servers: usize, broken: &'a Broken) -> Option<Self> {
-        let is_end = |event: &Event| event.kind == "violation" || event.kind == "fail";
-        let at = record.events.iter().rposition(is_end).or(record.events.len().checked_sub(1))?;
-        let (before, end) = (&record.events[..at], &record.events[at]);
-        let (mut fold, mut contacts) = (Fold::new(servers), Contacts::new(servers));
-        let mut crashed = vec![None; servers];
-        for event in before {
-            contacts.step(record, &fold, event);
-            if let Some(server) = fold.server_of(event).filter(|_| event.kind == "crash") {
-                crashed[server] = fold.servers[server].clone();
-            }
-            fold.step(event);
-        }
-        Some(Self { record, servers, broken, before, end, fold, contacts, crashed })
+    pub(super) fn new(trace: &'a Trace<'a>, servers: usize, finding: &'a Finding) -> Option<Self> {
+        let events = &trace.events;
+        let is_its_warning = |event: Event<'_>| {
+            matches!(event.what, Warning) && event.structure::<Finding>("finding").as_ref() == Some(finding)
+        };
+        let at = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
+        let at = at.or(events.len().checked_sub(1))?;
+        let (before, end) = (&events[..at], &events[at]);
+        Some(Self { trace, servers, finding, before, end, cluster: folded(servers, before) })
     }
 
-    /// The servers right after an event.
-    pub(super) fn fold_after(&self, event: &Event) -> Fold {
-        let mut fold = Fold::new(self.servers);
-        let events = self.record.events.iter().take_while(|other| other.number <= event.number);
-        events.for_each(|event| fold.step(event));
-        fold
+    /// The server at fault. If the finding names none, it is the server whose thread was running, unless that thread
+    /// has only noticed that something was not done.
+    pub(super) fn server(&self) -> Option<ServerId> {
+        let running = self.end.node.filter(|_| !self.finding.is_omission);
+        self.finding.node.map(ServerId).or(running).filter(|node| self.cluster.is_server(*node))
+    }
+
+    /// The other server that the finding is about.
+    pub(super) fn peer(&self) -> Option<ServerId> {
+        self.finding.peer.map(ServerId)
+    }
+
+    /// The events of a server before the finding.
+    pub(super) fn events_of(&self, server: ServerId) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        self.before.iter().filter(move |event| event.node == Some(server))
+    }
+
+    /// The last event of a server for which `is_it` holds.
+    pub(super) fn last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.events_of(server).rfind(|event| is_it(event))
+    }
+
+    /// The same, before another event.
+    pub(super) fn last_before(
+        &self,
+        server: ServerId,
+        until: Event<'_>,
+        is_it: impl Fn(Event<'a>) -> bool,
+    ) -> Option<Event<'a>> {
+        self.last(server, |event| event.number < until.number && is_it(event))
+    }
+
+    /// The same, at the very moment of the finding.
+    pub(super) fn just(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.last(server, is_it).filter(|event| event.at == self.end.at)
+    }
+
+    /// The last message that has reached a server, and for which `is_it` holds.
+    pub(super) fn last_arrival(&self, server: ServerId, is_it: impl Fn(Message<'a>) -> bool) -> Option<Event<'a>> {
+        self.last(server, |event| event.arrived().is_some_and(&is_it))
+    }
+
+    /// The event with which the request of a call left.
+    pub(super) fn request_of(&self, reply: Message<'_>) -> Option<Event<'a>> {
+        self.last(reply.to, |event| event.sent().is_some_and(|sent| sent.is_request && sent.call == reply.call))
+    }
+
+    /// The reply with which a server has answered a request that reached it.
+    pub(super) fn reply_to(&self, arrival: Event<'_>) -> Option<Message<'a>> {
+        let later = self.before.get(self.before.partition_point(|event| event.number <= arrival.number)..)?;
+        later.iter().filter_map(TypedEvent::sent).find(|reply| reply.delivery == Some(arrival.number))
+    }
+
+    /// The servers after the events for which `is_before` holds, which are the first ones.
+    pub(super) fn cluster_after(&self, is_before: impl Fn(&TypedEvent<'_>) -> bool) -> ClusterState {
+        folded(self.servers, &self.before[..self.before.partition_point(is_before)])
     }
 
     /// The state of a server right after an event.
-    pub(super) fn life(&self, server: u64, after: &Event) -> Option<Life> {
-        self.fold_after(after).servers.get_mut(usize::try_from(server).ok()?)?.take()
+    pub(super) fn state_after(&self, server: ServerId, event: Event<'_>) -> Option<ServerState> {
+        self.cluster_after(|other| other.number <= event.number).server(server).cloned()
     }
 
-    /// The server that caused the failure. Any thread may notice that something was not done: then the message begins
-    /// with the server.
-    pub(super) fn server(&self) -> Option<u64> {
-        let node = self.end.node.map(|node| node.0.into());
-        let is_server = |server: &u64| (*server as usize) < self.servers;
-        node.filter(is_server)
-            .filter(|_| !self.broken.is_omission)
-            .or_else(|| named(&self.broken.message, "").filter(is_server))
+    /// The state of a server before the critical section that made `change`.
+    pub(super) fn state_before(&self, change: Event<'_>) -> Option<ServerState> {
+        self.cluster_after(|other| other.at < change.at).server(change.node?).cloned()
     }
 
-    /// The server whose service the message speaks of.
-    pub(super) fn server_of_service(&self) -> Option<u64> {
-        self.broken.message.lines().filter(|line| line.contains(" its service ")).find_map(|line| named(line, ""))
+    /// The state of a server when it last crashed.
+    pub(super) fn state_at_crash(&self, server: ServerId) -> Option<ServerState> {
+        let crash = self.last(server, is!(Crash))?;
+        self.cluster_after(|other| other.number < crash.number).server(server).cloned()
     }
 
-    /// The last event of a server before the failure for which `is_it` holds.
-    pub(super) fn last(&self, server: u64, is_it: impl Fn(&Event) -> bool) -> Option<&'a Event> {
-        self.before.iter().rev().find(|event| node_of(event) == Some(server) && is_it(event))
+    /// The state of a server at the finding. None if it is down.
+    pub(super) fn now(&self, server: ServerId) -> Option<&ServerState> {
+        self.cluster.server(server)
     }
 
-    /// When the leader of a term lost its office: it crashed or gave up.
-    pub(super) fn end_of_office(&self, server: u64, since: &Event) -> Option<&'a Event> {
-        self.before.iter().find(|event| {
-            let is_end = event.kind == "crash" || event.kind == "role" && event.text_of("role") != Some("leader");
-            event.number > since.number && node_of(event) == Some(server) && is_end
-        })
+    /// When a leader or candidate lost its office after an event: it crashed or gave up.
+    pub(super) fn end_of_office(&self, server: ServerId, since: Event<'_>, gives_up: &str) -> Option<Step> {
+        let mut later = self.events_of(server).filter(|event| event.number > since.number);
+        let end = later
+            .find(|event| matches!(event.what, Crash | Role { role: RoleName::Follower | RoleName::Candidate, .. }))?;
+        Some(step(end, format!("{server} {}", if matches!(end.what, Crash) { "crashes" } else { gives_up })))
+    }
+
+    /// A step for a change of state, or for a message.
+    pub(super) fn said(&self, event: Event<'_>) -> Option<Step> {
+        Some(step(event, sentence(self.trace.record, event)?))
+    }
+
+    /// A step for the last event of a server for which `is_it` holds.
+    pub(super) fn said_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
+        self.said(self.last(server, is_it)?)
     }
 
     /// The step that breaks the rule.
@@ -92,74 +145,82 @@ impl<'a> Failed<'a> {
         Step { place: None, ..step(self.end, text) }
     }
 
-    /// The state of a server at the failure. None if it is down.
-    pub(super) fn now(&self, server: u64) -> Option<&Life> {
-        self.fold.servers.get(usize::try_from(server).ok()?)?.as_ref()
-    }
-
-    /// The state of a server before the critical section that made `change`.
-    pub(super) fn life_before(&self, change: &Event) -> Option<Life> {
-        self.life(node_of(change)?, self.before.iter().rfind(|event| event.at < change.at)?)
-    }
-
-    /// An event of one of these kinds at the very moment of the failure.
-    pub(super) fn just(&self, server: u64, kinds: &[&str]) -> Option<&'a Event> {
-        self.last(server, |event| kinds.contains(&event.kind)).filter(|event| event.at == self.end.at)
-    }
-
     /// How a server came to the role and term that it had before the moment of `until`.
-    pub(super) fn role(&self, server: u64, until: &Event) -> Option<Step> {
-        let event = self.last(server, |event| matches!(event.kind, "role" | "term" | "boot") && event.at < until.at)?;
-        let Life { role, term, .. } = self.life(server, event).filter(|life| life.term > 0)?;
-        let does = match (&*role, event.kind) {
-            (_, "boot") => "starts in",
-            ("leader", "role") => "becomes the leader of",
-            ("leader", _) => "stays a leader in",
-            ("candidate", _) => "becomes a candidate in",
-            _ => "is a follower in",
+    pub(super) fn role(&self, server: ServerId, until: Event<'_>) -> Option<Step> {
+        let event = self
+            .last(server, |event| matches!(event.what, Role { .. } | Term { .. } | Boot(_)) && event.at < until.at)?;
+        let ServerState { role, term, .. } = self.state_after(server, event).filter(|state| state.term > 0)?;
+        let does = match (role, &event.what) {
+            (_, Boot(_)) => "starts in",
+            (RoleName::Leader, Role { .. }) => "becomes the leader of",
+            (RoleName::Leader, _) => "stays a leader in",
+            (RoleName::Candidate, _) => "becomes a candidate in",
+            (RoleName::Follower, _) => "is a follower in",
         };
-        Some(step(event, format!("S{server} {does} term {term}")))
+        Some(step(event, format!("{server} {does} term {term}")))
     }
 
     /// When a server stored the entry that it had at this index before an event.
-    pub(super) fn stored(&self, server: u64, index: u64, before: &Event) -> Option<Step> {
-        let term = |event: &Event| {
-            let at = usize::try_from(index.checked_sub(event.number_of("from")?)?).ok()?;
-            numbers(event, "terms").get(at).copied()
-        };
-        let is_it = |event: &Event| event.kind == "append" && event.number < before.number && term(event).is_some();
-        let append = self.last(server, is_it)?;
-        Some(step(append, format!("S{server} adds {} to its log", entry(index, term(append)?))))
+    pub(super) fn stored(&self, server: ServerId, index: Index, before: Event<'_>) -> Option<Step> {
+        let append = self.last_before(server, before, |event| event.appended(index).is_some())?;
+        let id = EntryId { index, term: append.appended(index)?.term };
+        Some(step(append, format!("{server} adds {} to its log", entry(id))))
     }
 
     /// The message, timer or client that led to an event.
-    pub(super) fn occasion(&self, event: &Event) -> Option<Step> {
-        let cause = origin(self.record, event)?;
-        let text = match cause.kind {
-            "deliver" => contents(self.record, cause)?,
-            "call" => format!("A client offers S{} a command", cause.number_of("server")?),
-            "timer" => {
-                let (name, node) = (thread(self.record, cause), node(self.record, cause));
-                format!("A wait of `{name}` of {node} times out after {} ms", cause.number_of("waited_us")? / 1000)
+    pub(super) fn occasion(&self, event: Event<'_>) -> Option<Step> {
+        let cause = self.trace.origin(event)?;
+        match cause.what {
+            Deliver(_) => self.said(cause),
+            Call { server, .. } => Some(step(cause, format!("A client offers {server} a command"))),
+            Timer { waited } => {
+                let (name, node) = (thread(self.trace.record, cause.raw), node(self.trace.record, cause.raw));
+                Some(step(cause, format!("A wait of `{name}` of {node} times out after {} ms", waited.as_millis())))
             }
-            _ => return None,
-        };
-        Some(step(cause, text))
+            _ => None,
+        }
     }
 
-    /// A story of the steps that the record shows, and then the failure in the words of its message.
-    pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>, facts: Vec<Fact>) -> Story {
-        let last = self.last_step(headline(self.broken));
+    /// The steps that the record shows, then the finding, with its two facts.
+    pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
+        self.story_until(steps, self.last_step(headline(self.finding)))
+    }
+
+    /// The same with a last step of the caller's.
+    pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
+        let texts =
+            self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));
+        let facts = texts.map_or_else(Vec::new, |texts| self.facts(Field::Message, texts));
         Story { steps: at_most(steps.into_iter().flatten().chain([last]).collect()), facts, ..Story::default() }
     }
+
+    /// Two facts about the server at fault, at the moment of the finding.
+    pub(super) fn facts(&self, field: Field, texts: [String; 2]) -> Vec<Fact> {
+        let server = self.server().map_or(0, |server| server.0.into());
+        texts.map(|text| Fact { event: self.end.number, server, field, index: None, text }).into()
+    }
+}
+
+fn folded(servers: usize, events: &[TypedEvent<'_>]) -> ClusterState {
+    let mut cluster = ClusterState::new(servers);
+    events.iter().for_each(|event| cluster.step(event));
+    cluster
 }
 
 /// A fact that an event shows of its server.
-pub(super) fn fact(event: &Event, field: Field, text: String) -> Fact {
-    Fact { event: event.number, server: node_of(event).unwrap_or_default(), field, index: None, text }
+pub(super) fn fact(event: Event<'_>, field: Field, text: String) -> Fact {
+    Fact { event: event.number, server: event.node.map_or(0, |node| node.0.into()), field, index: None, text }
 }
 
 /// A fact about the entry that a server has, or lacks, at an index.
-pub(super) fn entry_fact(event: &Event, server: u64, index: u64, text: String) -> Fact {
-    Fact { event: event.number, server, field: Field::Entry, index: Some(index), text }
+pub(super) fn entry_fact(event: Event<'_>, server: ServerId, index: Index, text: String) -> Fact {
+    Fact { event: event.number, server: server.0.into(), field: Field::Entry, index: Some(index), text }
+}
+
+/// Lets a page mark the entry at an index, for the second of a story's facts.
+pub(super) fn about_entry(mut story: Story, index: Option<Index>) -> Story {
+    if let (Some(fact), Some(_)) = (story.facts.last_mut(), index) {
+        (fact.field, fact.index) = (Field::Entry, index);
+    }
+    story
 }

@@ -2,122 +2,115 @@
 //!
 //! Boundary: as `mod.rs`.
 
-use labsim::record::Event;
+use raft::{EntryId, Index, ServerId};
 
-use super::causes::contradiction;
-use super::failed::{entry_fact, fact};
-use super::sentences::{entry, log, said};
-use super::{Failed, Field, Story, number_after, step};
-use crate::events::words::numbers;
-use crate::events::{Life, node_of};
+use super::failed::{Event, entry_fact, fact};
+use super::sentences::{entry, log, standing};
+use super::{Failed, Field, Story, step};
+use crate::check::Code;
+use crate::events::RaftEvent::{Append, Apply, Call, Commit, Snapshot, Truncate};
+use crate::events::{Body, ServerState};
 
 /// The critical section that ends the run has changed a log.
 pub(super) fn changed(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let [snapshot, removal, append] = ["snapshot", "truncate", "append"].map(|kind| failed.just(server, &[kind]));
-    let change = snapshot.or(removal).or(append)?;
-    let (then, now) = (failed.life_before(change)?, failed.now(server)?);
-    let index = change.number_of("from").unwrap_or(now.base.0);
-    let had = then.entry(index).map(|(term, _)| entry(index, term));
-    let role = fact(change, Field::Role, format!("S{server} is a {} in term {}", now.role, now.term));
-    let (one, other) = match (snapshot, removal) {
-        (Some(_), _) => {
-            let ends = format!("the snapshot ends with {}", entry(index, now.base.1));
-            let does = if removal.is_some() { "removes" } else { "keeps" };
-            (fact(change, Field::Message, ends), format!("S{server} had {}, and {does} those after it", had.as_ref()?))
-        }
-        (None, Some(_)) => (role, format!("it removes {}", had.as_ref()?)),
-        (None, None) => (role, format!("it adds {}", entry(index, now.entry(index)?.0))),
+    let (snapshot, removal) = (failed.just(server, is!(Snapshot(_))), failed.just(server, is!(Truncate(_))));
+    let change = snapshot.or(removal).or(failed.just(server, is!(Append { .. })))?;
+    let (then, now) = (failed.state_before(change)?, failed.now(server)?);
+    let index = match &change.what {
+        Truncate(indexes) => indexes.start,
+        Append { from, .. } => *from,
+        _ => now.log.base.index,
     };
+    let had = entry_at(&then, index);
     let steps = [
-        snapshot.map_or_else(|| failed.role(server, change), |snapshot| said(failed.record, snapshot)),
-        had.and_then(|_| failed.stored(server, index, change)),
+        snapshot.map_or_else(|| failed.role(server, change), |snapshot| failed.said(snapshot)),
+        had.as_ref().and_then(|_| failed.stored(server, index, change)),
         failed.occasion(change),
     ];
-    Some(failed.story(steps, vec![one, entry_fact(change, server, index, other)]))
+    let role = fact(change, Field::Role, standing(server, now));
+    let both = match (snapshot, removal) {
+        (Some(_), _) => had.map(|had| {
+            let ends = fact(change, Field::Message, format!("the snapshot ends with {}", entry(now.log.base)));
+            let does = if removal.is_some() { "removes" } else { "keeps" };
+            (ends, format!("{server} had {had}, and {does} those after it"))
+        }),
+        (None, Some(_)) => had.map(|had| (role, format!("it removes {had}"))),
+        (None, None) => entry_at(now, index).map(|new| (role, format!("it adds {new}"))),
+    };
+    let facts = both.map_or_else(Vec::new, |(one, other)| vec![one, entry_fact(change, server, index, other)]);
+    Some(Story { facts, ..failed.story(steps) })
 }
 
-/// Two servers have different entries at an index, though both have committed it, or share a later entry's term.
+/// Two servers have committed different entries at an index.
 pub(super) fn differ(failed: &Failed<'_>) -> Option<Story> {
-    let server = failed.server()?;
-    let own = failed.now(server)?;
-    let (peer, theirs, index) = (0..failed.servers as u64).find_map(|peer| {
-        let theirs = failed.now(peer).or(failed.crashed[peer as usize].as_ref())?;
-        Some((peer, theirs, first_difference(own, theirs)?))
-    })?;
-    let (mut steps, mut facts) = (Vec::new(), Vec::new());
-    for (server, life) in [(peer, theirs), (server, own)] {
-        let (term, digest) = life.entry(index)?;
-        let command = failed.before.iter().find(|event| event.number_of("digest") == Some(digest));
-        let command = command.and_then(|event| event.text_of("command"));
-        let command = command.map_or_else(|| format!("digest {:04x}", digest & 0xffff), |text| format!("`{text}`"));
-        facts.push(entry_fact(failed.end, server, index, format!("S{server} has {}: {command}", entry(index, term))));
-        let commit = failed.last(server, |event| commits(event, index) && event.at < failed.end.at);
-        steps.extend([failed.stored(server, index, failed.end), commit.and_then(|commit| said(failed.record, commit))]);
+    let (server, peer, index) = (failed.server()?, failed.peer()?, failed.finding.index?);
+    let (mut steps, mut facts) = (vec![failed.occasion(failed.end)], Vec::new());
+    let theirs = first_commit(failed, peer, index)?;
+    for (server, moment) in [(peer, theirs), (server, failed.end)] {
+        let own = failed.state_after(server, moment)?.log.at(index)?;
+        let command = failed.before.iter().find_map(|event| match event.what {
+            Call { command, digest, .. } | Apply { command, digest, .. } if digest == Some(own.digest) => {
+                Some(format!("`{command}`"))
+            }
+            _ => None,
+        });
+        let command = command.unwrap_or_else(|| format!("digest {:04x}", own.digest & 0xffff));
+        let has = format!("{server} has {}: {command}", entry(EntryId { index, term: own.term }));
+        facts.push(entry_fact(failed.end, server, index, has));
+        steps.push(failed.stored(server, index, moment));
     }
-    steps.push(failed.occasion(failed.end));
-    Some(failed.story(steps, facts))
+    steps.push(failed.said(theirs));
+    Some(Story { facts, ..failed.story(steps) })
 }
 
 /// Two requests carry different entries with one index and term.
 pub(super) fn sent_twice(failed: &Failed<'_>) -> Option<Story> {
-    let message = &failed.broken.message;
-    let (term, index) = (number_after(message, "two entries of term ")?, number_after(message, " at index ")?);
-    let carries = |event: &&Event| {
-        let first = event.number_of("prev").unwrap_or_default() + 1;
-        event.kind == "send" && (first..).zip(numbers(event, "terms")).any(|carried| carried == (index, term))
+    let (term, index) = (failed.finding.term?, failed.finding.index?);
+    let carries = |event: &Event<'_>| {
+        let Some(Body::AppendRequest { prev, terms, .. }) = event.sent().map(|sent| sent.body) else { return false };
+        (prev.index + 1..).zip(terms).any(|carried| carried == (index, &term))
     };
     let sent = [failed.before.iter().find(carries)?, failed.before.iter().rfind(carries)?];
-    let steps =
-        sent.map(|sent| [node_of(sent).and_then(|by| failed.stored(by, index, sent)), said(failed.record, sent)]);
-    Some(failed.story(steps.concat(), contradiction(failed)))
+    let steps = sent.map(|sent| [sent.node.and_then(|by| failed.stored(by, index, sent)), failed.said(sent)]);
+    Some(failed.story(steps.concat()))
 }
 
-/// The first index at which two logs differ, and must not.
-fn first_difference(one: &Life, other: &Life) -> Option<u64> {
-    let mut both =
-        (one.base.0 + 1..=one.last().0).filter_map(|index| Some((index, one.entry(index)?, other.entry(index)?)));
-    let shared = both.clone().rfind(|(_, own, theirs)| own.0 == theirs.0).map_or(0, |(index, ..)| index);
-    let (index, ..) = both.find(|(_, own, theirs)| own != theirs)?;
-    (index <= shared.max(one.commit.min(other.commit))).then_some(index)
-}
-
-/// True if the event raises a commit index to this index, or past it.
-fn commits(event: &Event, index: u64) -> bool {
-    event.kind == "commit" && event.number_of("before") < Some(index) && event.number_of("index") >= Some(index)
-}
-
-/// A new leader lacks a committed entry; or the most up-to-date server that lacks it could be elected.
+/// A new leader lacks a committed entry, or a server that lacks it could be elected.
 pub(super) fn incomplete(failed: &Failed<'_>) -> Option<Story> {
-    let all = failed.before.iter().filter(|event| event.kind == "commit");
-    let commit = all.rev().max_by_key(|event| event.number_of("index"))?;
-    let (by, index) = (node_of(commit)?, commit.number_of("index")?);
-    let committed = failed.life(by, commit)?.entry(index)?;
-    let lives = (0..failed.servers as u64).filter_map(|server| Some((server, failed.now(server)?)));
-    let lacking = lives.filter(|(_, life)| life.base.0 < index && life.entry(index) != Some(committed));
-    let (server, life) =
-        lacking.max_by_key(|(server, life)| (Some(*server) == failed.server(), life.last().1, life.last().0))?;
-    let has = match life.entry(index) {
-        Some((term, _)) => format!("S{server} has {}", entry(index, term)),
-        None => format!("S{server} has {}", log(life.last())),
-    };
-    let text = format!("S{by} commits {}", entry(index, committed.0));
+    let (server, peer, index) = (failed.server()?, failed.peer()?, failed.finding.index?);
+    let (by, lacking) =
+        if failed.finding.code == Code::ElectableWithoutEntry { (server, peer) } else { (peer, server) };
+    let commit = first_commit(failed, by, index)?;
+    let commits = format!("{by} commits {}", entry_at(&failed.state_after(by, commit)?, index)?);
+    let state = failed.now(lacking).cloned().or_else(|| failed.state_at_crash(lacking))?;
+    let has = format!("{lacking} has {}", entry_at(&state, index).unwrap_or_else(|| log(state.log.last())));
     let steps = [
         failed.stored(by, index, commit),
-        Some(step(commit, text.clone())).filter(|step| step.at < failed.end.at),
-        failed.stored(server, index.min(life.last().0), failed.end),
+        Some(step(commit, commits.clone())).filter(|step| step.at < failed.end.at),
+        failed.stored(lacking, index.min(state.log.last().index), failed.end),
         failed.occasion(failed.end),
     ];
-    Some(failed.story(steps, vec![entry_fact(commit, by, index, text), entry_fact(failed.end, server, index, has)]))
+    let facts = vec![entry_fact(commit, by, index, commits), entry_fact(failed.end, lacking, index, has)];
+    Some(Story { facts, ..failed.story(steps) })
 }
 
 /// What the last leader did with the last command that it appended.
 pub(super) fn offered(failed: &Failed<'_>) -> Option<Story> {
-    let won = failed.before.iter().rfind(|event| event.kind == "role" && event.text_of("role") == Some("leader"))?;
-    let leader = node_of(won)?;
-    let append = failed.last(leader, |event| event.kind == "append" && event.number > won.number)?;
-    let index = append.number_of("from")?;
-    let commit = failed.last(leader, |event| commits(event, index) && event.number > append.number);
-    let steps = [Some(won), Some(append), commit].map(|event| said(failed.record, event?));
-    Some(failed.story(steps.into_iter().chain([failed.occasion(append)]), Vec::new()))
+    let won = failed.before.iter().rfind(|event| event.won_term().is_some())?;
+    let append = failed.last(won.node?, is!(Append { .. })).filter(|append| append.number > won.number)?;
+    let Append { from, .. } = append.what else { return None };
+    let commit = first_commit(failed, won.node?, from).filter(|commit| commit.number > append.number);
+    let steps = [Some(won), Some(append), commit].map(|event| failed.said(event?));
+    Some(failed.story(steps.into_iter().chain([failed.occasion(append)])))
+}
+
+/// The event with which a server first commits an index.
+fn first_commit<'a>(failed: &Failed<'a>, server: ServerId, wanted: Index) -> Option<Event<'a>> {
+    failed.events_of(server).find(is!(Commit { index, before } if before < wanted && wanted <= index))
+}
+
+/// The entry that a server has at an index after its snapshot, in words.
+fn entry_at(state: &ServerState, index: Index) -> Option<String> {
+    state.log.at(index).map(|own| entry(EntryId { index, term: own.term }))
 }

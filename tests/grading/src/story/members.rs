@@ -2,38 +2,35 @@
 //!
 //! Boundary: as `mod.rs`.
 
-use labsim::record::Event;
-
-use super::sentences::said;
-use super::{Failed, Story, causes, step};
-use crate::events::node_of;
+use super::{Failed, Story, step};
+use crate::check::Rule;
+use crate::events::RaftEvent::{Boot, Deliver, Members, Snapshot, Term};
+use crate::events::{Body, Message};
 
 /// How many of a server's configurations are shown.
 const SHOWN: usize = 2;
 
 pub(super) fn acted(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let changes = failed.before.iter().rev().filter(|event| event.kind == "members" && node_of(event) == Some(server));
-    let changes = changes.filter(|event| event.at < failed.end.at);
-    let mut steps: Vec<_> = changes.take(SHOWN).map(|event| said(failed.record, event)).collect();
+    let changes = failed.events_of(server).rev().filter(|event| event.at < failed.end.at).filter(is!(Members { .. }));
+    let mut steps: Vec<_> = changes.take(SHOWN).map(|event| failed.said(event)).collect();
     steps.push(failed.role(server, failed.end));
-    steps.push(match failed.broken.rule? {
-        "Membership.6" => failed.last(server, |event| event.kind == "term").and_then(|term| failed.occasion(term)),
-        "Membership.7" => failed.last(server, |event| event.kind == "boot" || is_install(event)).map(|event| {
-            let how = if event.kind == "boot" { "starts from its disk" } else { "is sent a snapshot" };
-            step(event, format!("S{server} {how}"))
-        }),
-        _ if failed.broken.is_omission => None,
+    steps.push(match failed.finding.rule? {
+        Rule::Membership6 => failed.last(server, is!(Term { .. })).and_then(|term| failed.occasion(term)),
+        Rule::Membership7 => {
+            let last = failed
+                .last(server, is!(Boot(_) | Snapshot(_) | Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
+            last.map(|event| {
+                failed.said(event).unwrap_or_else(|| step(event, format!("{server} starts from its disk")))
+            })
+        }
+        _ if failed.finding.is_omission => None,
         _ => failed.occasion(failed.end),
     });
-    Some(failed.story(steps, causes::contradiction(failed)))
+    Some(failed.story(steps))
 }
 
-/// The same for a rule whose usual story counts all servers, in a run where not all are members.
+/// The same for a majority that was miscounted, in a run whose members have changed.
 pub(super) fn counted(failed: &Failed<'_>) -> Option<Story> {
-    failed.before.iter().any(|event| event.kind == "members").then(|| acted(failed))?
-}
-
-fn is_install(event: &Event) -> bool {
-    (event.kind, event.text_of("method"), event.text_of("leg")) == ("deliver", Some("InstallSnapshot"), Some("request"))
+    failed.before.iter().any(is!(Members { .. })).then(|| acted(failed))?
 }

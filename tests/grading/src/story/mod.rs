@@ -3,53 +3,61 @@
 //!
 //! | file | has |
 //! |---|---|
-//! | `rules.rs` | for each rule, the functions that find its steps |
+//! | `explainers.rs` | for each code, the functions that find its steps |
 //! | `failed.rs`, `sentences.rs` | what those have in common: questions to the record, and events in words |
-//! | `entries.rs` | the steps to an entry that is committed without the right to |
-//! | `logs.rs` | a log that changes wrongly, or differs from another one |
+//! | `entries.rs` | an entry that is committed without the right to |
+//! | `logs.rs` | a log that changes wrongly, or differs from another log |
 //! | `roles.rs` | a wrong change of role, and a request that does not fit its sender |
 //! | `disks.rs` | a promise that is not on disk, or is forgotten |
 //! | `threads.rs` | locks, and threads that wait in vain or never |
-//! | `progress.rs` | an entry that does not get to a follower |
-//! | `answers.rs` | those to an answer that comes too late |
+//! | `answers.rs` | a reply that comes too late |
 //! | `votes.rs` | a second vote, a leader with too few votes, two leaders of one term |
 //! | `requests.rs` | a request that was answered wrongly |
-//! | `elections.rs` | those of a wait for a leader |
+//! | `waits.rs` | a test that has waited in vain |
 //! | `calls.rs` | how the servers handled a client's call |
 //! | `snapshots.rs` | what a server did with its snapshots |
-//! | `indexes.rs` | how a leader's index for a peer changed, and impossible states |
+//! | `indexes.rs` | how a term or an index changed, and impossible states |
 //! | `terms.rs` | a message that a server should have followed |
+//! | `members.rs` | the configurations that a server had |
 //! | `applied.rs` | what a service has received from Raft |
 //! | `timers.rs` | how an election timer was set |
-//! | `traffic.rs` | the messages that were sent, how many bytes, and on which occasion |
+//! | `traffic.rs` | messages that were sent too often, too late or never |
 //! | `causes.rs` | the steps to any other failure: its evidence, and back along the causes |
 //! | `chapters.rs` | what there is to see in a run that passed |
-//! | `contacts.rs` | the last message that each server received and refused, and how elections went |
 //! | `diff.rs` | where two runs part |
 //! | `table.rs` | the state of each server |
 //! | `faults.rs` | faults of machines and links |
+//! | `labels.rs` | the words in a page's picture |
 //!
-//! Boundary: chooses events, and says what they are. Each sentence is said only if the record shows it.
+//! A [`Finding`] says what is wrong, and of which server, peer, term and index. Its code chooses the story, which adds the
+//! events that led there. A story has a hint only if the record shows the hint's condition.
+//!
+//! Boundary: chooses events, and says what they are. Judges nothing, and reads no sentence.
+
+/// A predicate that holds for the events that match a pattern of [`RaftEvent`](crate::events::RaftEvent).
+macro_rules! is {
+    ($pattern:pat $(if $guard:expr)?) => {
+        |event| matches!(event.what, $pattern $(if $guard)?)
+    };
+}
 
 mod answers;
 mod applied;
 mod calls;
 mod causes;
 mod chapters;
-mod contacts;
 mod diff;
 mod disks;
-mod elections;
 mod entries;
+mod explainers;
 mod failed;
 mod faults;
 mod indexes;
+mod labels;
 mod logs;
 mod members;
-mod progress;
 mod requests;
 mod roles;
-mod rules;
 mod sentences;
 mod snapshots;
 mod table;
@@ -60,6 +68,7 @@ mod threads;
 mod timers;
 mod traffic;
 mod votes;
+mod waits;
 
 use std::time::Duration;
 
@@ -69,16 +78,15 @@ use serde::{Deserialize, Serialize};
 pub use self::diff::{diff, first_effect};
 use self::failed::Failed;
 pub use self::faults::{between_faults, repairs};
-use self::stepped as step;
-use crate::check::{Broken, Finding, Kind, often, says};
+pub use self::labels::labelled;
+use crate::check::{Broken, Code, Finding, Kind, says};
 use crate::events::words::{seconds, source_line};
+use crate::events::{Trace, TypedEvent, finding_of};
 
 /// The most steps to a failure.
 const STEPS_MAX: usize = 5;
-/// The longest headline that is taken from a message.
-const HEADLINE_CHARS_MAX: usize = 130;
-/// A longer headline loses its explanation, if it has one.
-const CLAUSE_CHARS_MAX: usize = 110;
+/// The longest headline: a panic's message may have any length.
+const HEADLINE_CHARS_MAX: usize = 200;
 
 /// What happened, in short.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -87,7 +95,7 @@ pub struct Story {
     pub headline: String,
     /// The sentence of the broken rule.
     pub rule: Option<String>,
-    /// What is usually wrong in the program, or what this failure says of it.
+    /// What this failure says of the program, if the record shows it.
     pub hint: Option<String>,
     /// Two facts that must not both be true; or none.
     pub facts: Vec<Fact>,
@@ -215,34 +223,32 @@ impl Story {
         }
     }
 
-    /// The story of a recorded run with this number of servers, which has ended with this finding or has passed.
-    pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
-        Self::of(record, servers, finding.map(Broken::from).as_ref())
+    /// As [`of_finding`](Self::of_finding), for the view of a finding.
+    pub fn of(record: &Record, servers: usize, broken: Option<&Broken>) -> Self {
+        Self::of_finding(record, servers, broken.map(|broken| finding_of(record, broken)).as_ref())
     }
 
-    /// The story of a recorded run with this number of servers.
-    pub fn of(record: &Record, servers: usize, broken: Option<&Broken>) -> Self {
-        let Some(broken) = broken else {
-            return Self {
-                headline: "Every promise held".to_owned(),
-                steps: chapters::chapters(record, servers),
-                ..Self::default()
-            };
+    /// The story of a recorded run with this number of servers, up to a finding or one of its warnings. Without a
+    /// finding, it has the chapters of a run that passed.
+    pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
+        let trace = Trace::new(record);
+        let Some(finding) = finding else {
+            let steps = chapters::chapters(&trace, servers);
+            return Self { headline: "Every promise held".to_owned(), steps, ..Self::default() };
         };
-        let Some(failed) = Failed::new(record, servers, broken) else {
-            return Self { headline: headline(broken), ..Self::default() };
+        let Some(failed) = Failed::new(&trace, servers, finding) else {
+            return Self { headline: headline(finding), ..Self::default() };
         };
-        let mut story = rules::outline(&failed);
+        let mut story = explainers::explain(&failed);
         if story.headline.is_empty() {
-            story.headline = headline(broken);
+            story.headline = headline(finding);
         }
-        story.rule = broken.rule.map(says).filter(|sentence| !sentence.is_empty()).map(str::to_owned);
-        story.hint = story.hint.or_else(|| often(broken.rule?));
-        story.since_us = story.since_us.or_else(|| u64::try_from(broken.waited_since?.as_micros()).ok());
-        let is_late = broken.waited_since.is_some() || matches!(broken.kind, Kind::Liveness | Kind::Stuck);
+        story.rule = finding.rule.map(|rule| says(rule.id())).filter(|rule| !rule.is_empty()).map(str::to_owned);
+        story.since_us = story.since_us.or_else(|| micros(finding.waited_since?));
+        let is_late = finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck);
         story.servers = table::table(&failed, is_late);
         if is_late {
-            story.faults = faults::last_faults(record, failed.before, servers);
+            story.faults = faults::last_faults(&trace, failed.before, servers);
             // One fault is a step already.
             if story.faults.len() == 1 {
                 story.faults.clear();
@@ -252,49 +258,20 @@ impl Story {
     }
 }
 
-/// The server that a message names right after these words.
-fn named(message: &str, words: &str) -> Option<u64> {
-    number_after(message, &format!("{words}S"))
+fn step(event: &TypedEvent<'_>, text: impl Into<String>) -> Step {
+    stepped(event.raw, text)
 }
 
-/// The number right after these words.
-fn number_after(message: &str, words: &str) -> Option<u64> {
-    let (_, rest) = message.split_once(words)?;
-    rest.split(|other: char| !other.is_ascii_digit()).next()?.parse().ok()
+fn micros(moment: Duration) -> Option<u64> {
+    moment.as_micros().try_into().ok()
 }
 
-/// The first clause of a message, without its times.
-fn headline(broken: &Broken) -> String {
-    let line = broken.message.lines().next().unwrap_or_default();
-    let is_name = |word: &str| word.eq_ignore_ascii_case(broken.kind.name());
-    let line = line.split_once(": ").filter(|(first, _)| is_name(first)).map_or(line, |(_, rest)| rest);
-    let clause = line.split("; ").next().and_then(|clause| clause.split(", taken at ").next()).unwrap_or(line);
-    let whole = without_times(clause);
-    // What follows a colon explains it, and a step has the place in the source.
-    let is_long = whole.chars().count() > CLAUSE_CHARS_MAX;
-    let text =
-        whole.split_once(": ").or(whole.split_once(", at ")).filter(|_| is_long).map_or(&*whole, |(text, _)| text);
+/// The headline of a finding, as a sentence of its own.
+fn headline(finding: &Finding) -> String {
+    let text = if finding.code == Code::Panic { finding.sentence() } else { finding.headline() };
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
     shortened(&(first + chars.as_str()), HEADLINE_CHARS_MAX)
-}
-
-/// A text without its `at 3.153s`.
-fn without_times(text: &str) -> String {
-    let mut words: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        let time = word.trim_end_matches([',', ':']);
-        let is_time = time.strip_suffix('s').is_some_and(|time| time.parse::<f64>().is_ok());
-        if is_time && words.last().is_some_and(|last| last == "at") {
-            words.pop();
-            // What the time ended with is the end of the word before it.
-            let last = words.last_mut().filter(|last| !last.ends_with([',', ':']));
-            last.into_iter().for_each(|last| last.push_str(&word[time.len()..]));
-        } else {
-            words.push(word.to_owned());
-        }
-    }
-    words.join(" ").trim_end_matches([',', ':']).to_owned()
 }
 
 /// The beginning of a text, if it is longer than this.

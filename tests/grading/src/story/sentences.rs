@@ -2,148 +2,103 @@
 //!
 //! Boundary: one event at a time.
 
-use labsim::record::{Event, Record};
+use labsim::record::Record;
+use raft::{EntryId, Index, RoleName, ServerId};
 
-use super::{Step, step};
-use crate::events::node_of;
-use crate::events::words::{is, machine, names, numbers};
+use crate::events::words::{machine, span};
+use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::role_name};
 
-/// An event that matters only if it is evidence, in words.
-pub(super) fn evidence(event: &Event) -> Option<String> {
-    match event.kind {
-        "apply" => {
-            let (server, index) = (node_of(event)?, event.number_of("index")?);
-            Some(format!("S{server}'s service executes entry {index}: {}", event.text_of("command")?))
+/// An event that matters to a reader, in words.
+pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
+    if let Some(message) = event.sent().or(event.arrived()) {
+        return Some(contents(record, message));
+    }
+    let server = event.node?;
+    Some(match &event.what {
+        RaftEvent::Crash => format!("{server} crashes"),
+        RaftEvent::Kill => format!("The test calls `kill` on {server}"),
+        RaftEvent::Restart => format!("{server} starts again"),
+        RaftEvent::Role { role, term, .. } => match role {
+            RoleName::Leader => format!("{server} becomes the leader of term {term}"),
+            RoleName::Candidate => format!("{server} becomes a candidate in term {term}"),
+            RoleName::Follower => format!("{server} is a follower in term {term}"),
+        },
+        RaftEvent::Term { term, .. } => format!("{server} is in term {term} now"),
+        RaftEvent::Vote { candidate: Some(candidate), term } => {
+            format!("{server} votes for {} in term {term}", whom(server, *candidate))
         }
-        "deliver" => heard(event),
-        _ => None,
+        RaftEvent::Vote { term, .. } => format!("{server} withdraws its vote of term {term}"),
+        RaftEvent::Append { from, entries } => {
+            format!("{server} adds {} to its log", span(&(*from..from + entries.len() as Index)))
+        }
+        RaftEvent::Truncate(indexes) => format!("{server} removes {} from its log", span(indexes)),
+        RaftEvent::Snapshot(base) => format!("{server}'s snapshot covers its log up to entry {}", base.index),
+        RaftEvent::Members { text, .. } => format!("The latest configuration of {server} is now {text}"),
+        RaftEvent::Installed { index } => format!("{server}'s service takes over a snapshot up to entry {index}"),
+        RaftEvent::Apply { index, command, .. } => format!("{server}'s service executes entry {index}: {command}"),
+        RaftEvent::Commit { index, .. } => format!("{server} commits up to entry {index}"),
+        RaftEvent::Applied { index, .. } => format!("{server} sets its last applied index to {index}"),
+        RaftEvent::Invoke { client, what } => format!("Client {client} calls {what}"),
+        _ => return None,
+    })
+}
+
+/// A message that leaves or arrives, with what its receiver has to compare.
+fn contents(record: &Record, message: Message<'_>) -> String {
+    let (from, to, term) = (machine(record, message.from), machine(record, message.to), message.term);
+    match message.body {
+        Body::VoteRequest { last } => {
+            format!("{from} asks {to} for its vote in term {term}, and says that it has {}", log(last))
+        }
+        Body::VoteReply { granted: true } => format!("{from} grants {to} its vote in term {term}"),
+        Body::VoteReply { .. } => format!("{from} refuses {to} its vote, in term {term}"),
+        Body::AppendRequest { prev, terms, .. } => {
+            let what = if terms.is_empty() { "a heartbeat".to_owned() } else { span(&message.indexes()) };
+            let after = if prev.index == 0 { String::new() } else { format!(", after {}", entry(prev)) };
+            format!("{from} sends {to} {what}{after}")
+        }
+        Body::AppendReply { success: true } => format!("{from} accepts a request of {to}, in term {term}"),
+        Body::AppendReply { .. } => format!("{from} refuses a request of {to}, in term {term}"),
+        Body::SnapshotRequest { last } => format!("{from} sends {to} a snapshot up to entry {}", last.index),
+        Body::SnapshotReply => format!("{from} answers the snapshot of {to}, in term {term}"),
+        Body::Other(_) => {
+            format!(
+                "{from} sends {to} a {} of {}",
+                if message.is_request { "request" } else { "reply" },
+                message.method
+            )
+        }
     }
 }
 
-/// What a server hears from another one, in words.
-pub(super) fn heard(arrival: &Event) -> Option<String> {
-    let (from, to, term) = (arrival.number_of("from")?, arrival.number_of("to")?, arrival.number_of("term")?);
-    Some(match (arrival.text_of("method")?, arrival.text_of("leg")?) {
-        ("RequestVote", "request") => format!("S{from} asks S{to} for its vote in term {term}"),
-        ("RequestVote", _) if is(arrival, "granted") => format!("S{from}'s vote for S{to} arrives"),
-        (_, "request") => format!("S{to} hears from S{from}, the leader of term {term}"),
-        _ => format!("S{from} answers S{to} in term {term}"),
-    })
+/// A message that arrives, where only its sender and its term matter.
+pub(super) fn heard(message: Message<'_>) -> String {
+    let Message { from, to, term, method, .. } = message;
+    match message.body {
+        Body::VoteRequest { .. } => format!("{from} asks {to} for its vote in term {term}"),
+        Body::VoteReply { granted: true } => format!("{from}'s vote for {to} arrives, in term {term}"),
+        _ if message.is_of_leader() => format!("{to} receives an {method} from {from}, the leader of term {term}"),
+        Body::Other(_) => format!("{to} receives {method} from {from}"),
+        _ => format!("{from} replies to the {method} of {to} with term {term}"),
+    }
 }
 
-/// An event that matters to a reader, in words.
-pub(super) fn sentence(event: &Event) -> Option<String> {
-    let server = node_of(event).map(|server| format!("S{server}"))?;
-    let number = |name| event.number_of(name);
-    let count = numbers(event, "terms").len() as u64;
-    let entries = |first: u64, count: u64| {
-        if count == 1 { format!("entry {first}") } else { format!("entries {first} to {}", first + count - 1) }
-    };
-    Some(match event.kind {
-        "crash" => format!("{server} crashes"),
-        "kill" => format!("The test calls `kill` on {server}"),
-        "restart" => format!("{server} starts again"),
-        "role" => match event.text_of("role")? {
-            "leader" => format!("{server} becomes the leader of term {}", number("term")?),
-            "candidate" => format!("{server} becomes a candidate in term {}", number("term")?),
-            _ => format!("{server} is a follower in term {}", number("term")?),
-        },
-        "term" => format!("{server} is in term {} now", number("term")?),
-        // That a candidate votes for itself goes without saying.
-        "vote" if number("candidate") == node_of(event) => return None,
-        "vote" => match number("candidate") {
-            Some(candidate) => format!("{server} votes for S{candidate} in term {}", number("term")?),
-            None => format!("{server} withdraws its vote of term {}", number("term")?),
-        },
-        "append" if count > 0 => format!("{server} adds {} to its log", entries(number("from")?, count)),
-        "truncate" => {
-            format!(
-                "{server} removes {} from its log",
-                entries(number("from")?, number("to")?.checked_sub(number("from")?)? + 1)
-            )
-        }
-        "snapshot" => format!("{server}'s snapshot covers its log up to entry {}", number("index")?),
-        "members" => format!("The latest configuration of {server} is now {}", event.text_of("configuration")?),
-        "installed" => format!("{server}'s service takes over a snapshot up to entry {}", number("index")?),
-        "commit" => format!("{server} commits up to entry {}", number("index")?),
-        "applied" => format!("{server} sets its last applied index to {}", number("index")?),
-        "invoke" => format!("Client {} calls {}", number("client")?, event.text_of("what")?),
-        "send" | "deliver" if event.text_of("leg") == Some("request") => {
-            let (from, to, term) = (number("from")?, number("to")?, number("term")?);
-            let verb = if event.kind == "send" { "sends" } else { "has sent" };
-            match event.text_of("method")? {
-                "RequestVote" => format!("S{from} asks S{to} for its vote in term {term}"),
-                "AppendEntries" if count > 0 => format!("S{from} {verb} S{to} {}", entries(number("prev")? + 1, count)),
-                "InstallSnapshot" => format!("S{from} {verb} S{to} a snapshot up to entry {}", number("last")?),
-                _ => return None,
-            }
-        }
-        _ => return None,
-    })
+/// The candidate for which a server votes.
+pub(super) fn whom(server: ServerId, candidate: ServerId) -> String {
+    if candidate == server { "itself".to_owned() } else { candidate.to_string() }
 }
 
-/// A message that leaves or arrives, with its contents.
-pub(super) fn contents(record: &Record, message: &Event) -> Option<String> {
-    let (from, to) = (machine(record, message.number_of("from")?), machine(record, message.number_of("to")?));
-    let (method, leg) = (message.text_of("method")?, message.text_of("leg")?);
-    let does = match (method, leg, message.number_of("term")) {
-        (.., None) => format!("sends {to} a {leg} of {method}"),
-        (_, "request", _) => return asked(message).or_else(|| heard(message)),
-        ("RequestVote", _, Some(term)) if is(message, "granted") => format!("grants {to} its vote in term {term}"),
-        ("RequestVote", _, Some(term)) => format!("refuses {to} its vote, in term {term}"),
-        ("AppendEntries", _, Some(term)) if is(message, "success") => {
-            format!("accepts a request of {to}, in term {term}")
-        }
-        ("AppendEntries", _, Some(term)) => format!("refuses a request of {to}, in term {term}"),
-        (.., Some(term)) => format!("answers the snapshot of {to}, in term {term}"),
-    };
-    Some(format!("{from} {does}"))
-}
-
-/// A step for a change of state, or for a message.
-pub(super) fn said(record: &Record, event: &Event) -> Option<Step> {
-    Some(step(event, contents(record, event).or_else(|| sentence(event))?))
-}
-
-/// A request of Raft, with what its receiver has to compare.
-fn asked(arrival: &Event) -> Option<String> {
-    let number = |name| arrival.number_of(name);
-    let (from, to, term) = (number("from")?, number("to")?, number("term")?);
-    let count = numbers(arrival, "terms").len() as u64;
-    Some(match arrival.text_of("method")? {
-        "RequestVote" => {
-            let log = log((number("last")?, number("last_term")?));
-            format!("S{from} asks S{to} for its vote in term {term}, and says that it has {log}")
-        }
-        "AppendEntries" => {
-            let (prev, prev_term) = (number("prev")?, number("prev_term")?);
-            let what = match count {
-                0 => "a heartbeat".to_owned(),
-                1 => format!("entry {}", prev + 1),
-                _ => format!("entries {} to {}", prev + 1, prev + count),
-            };
-            let after = if prev == 0 { String::new() } else { format!(", after {}", entry(prev, prev_term)) };
-            format!("S{from} sends S{to} {what}{after}")
-        }
-        "InstallSnapshot" => format!("S{from} sends S{to} a snapshot up to entry {}", number("last")?),
-        _ => return None,
-    })
+/// The role and the term of a server.
+pub(super) fn standing(server: ServerId, state: &ServerState) -> String {
+    format!("{server} is a {} in term {}", role_name(state.role), state.term)
 }
 
 /// An entry by its index and term; index 0 is none.
-pub(super) fn entry(index: u64, term: u64) -> String {
+pub(super) fn entry(EntryId { index, term }: EntryId) -> String {
     if index == 0 { "no entry".to_owned() } else { format!("entry {index} of term {term}") }
 }
 
-/// A log by the index and term of its last entry.
-pub(super) fn log((index, term): (u64, u64)) -> String {
-    if index == 0 { "an empty log".to_owned() } else { format!("a log that ends with {}", entry(index, term)) }
-}
-
-/// Servers in a sentence: `S0, S1 and S2`.
-pub(super) fn listed(servers: &[u64]) -> String {
-    match servers {
-        [others @ .., last] if !others.is_empty() => format!("{} and S{last}", names(others, ", ")),
-        _ => names(servers, ""),
-    }
+/// A log by its last entry.
+pub(super) fn log(last: EntryId) -> String {
+    if last.index == 0 { "an empty log".to_owned() } else { format!("a log that ends with {}", entry(last)) }
 }

@@ -1,26 +1,51 @@
-//! A snapshot that is not what it should be.
+//! A snapshot that is not what it should be, is not delivered, or is never made.
 //!
 //! Boundary: as `mod.rs`.
 
-use labsim::record::Event;
+use super::disks::on_disk;
+use super::{Failed, STEPS_MAX, Story, step};
+use crate::events::RaftEvent::{Append, Apply, Boot, Crash, Deliver, Installed, Restart, Snapshot, Write};
+use crate::events::words::span;
+use crate::events::{Body, Message};
 
-use super::causes::contradiction;
-use super::sentences::sentence;
-use super::{Failed, STEPS_MAX, Step, Story, headline, step};
-use crate::events::node_of;
-
-/// What the server did with snapshots until then, and its crashes between. If the failure names no server, it is the one
+/// What the server did with snapshots until then, and its crashes between. If the finding names no server, it is the one
 /// that made the last snapshot.
-pub(super) fn wrong_snapshot(failed: &Failed<'_>) -> Option<Story> {
-    let server = failed.server().or_else(|| node_of(failed.before.iter().rfind(|event| event.kind == "snapshot")?))?;
-    let is_meant = |event: &&Event| {
-        let has_come = event.kind == "deliver" && event.text_of("method") == Some("InstallSnapshot");
-        let is_own = matches!(event.kind, "snapshot" | "installed" | "crash" | "restart");
-        node_of(event) == Some(server) && (is_own || has_come)
-    };
-    let told = failed.before.iter().rev().filter(is_meant).filter_map(|event| Some(step(event, sentence(event)?)));
-    let mut steps: Vec<Step> = told.take(STEPS_MAX - 1).collect();
-    steps.reverse();
-    steps.push(failed.last_step(headline(failed.broken)));
-    (steps.len() > 1).then(|| Story { steps, facts: contradiction(failed), ..Story::default() })
+pub(super) fn history(failed: &Failed<'_>) -> Option<Story> {
+    let server = failed.server().or_else(|| failed.before.iter().rfind(is!(Snapshot(_)))?.node)?;
+    let events = failed.events_of(server).rev().filter(is!(Snapshot(_)
+        | Installed { .. }
+        | Crash
+        | Restart
+        | Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
+    Some(failed.story(events.take(STEPS_MAX - 1).map(|event| failed.said(event)))).filter(|story| story.steps.len() > 1)
+}
+
+/// The snapshot with which a server has restarted, and the first thing that its service has received instead.
+pub(super) fn not_delivered(failed: &Failed<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let boot = failed.last(server, is!(Boot(_)))?;
+    let base = failed.state_after(server, boot)?.log.base.index;
+    let first = failed.events_of(server).filter(|event| event.number > boot.number).find(is!(Apply { .. }));
+    Some(failed.story([
+        failed.last_before(server, boot, is!(Snapshot(_))).and_then(|snapshot| failed.said(snapshot)),
+        failed.said_last(server, is!(Crash)),
+        Some(step(boot, format!("{server} starts from its disk, with a snapshot up to entry {base}"))),
+        first.and_then(|first| failed.said(first)),
+    ]))
+}
+
+/// A limit on disks or memory: the longest log, and the last snapshot of its server.
+pub(super) fn longest_log(failed: &Failed<'_>) -> Option<Story> {
+    let (longest, _) = failed.cluster.states().max_by_key(|(_, state)| state.log.entries.len())?;
+    let server = failed.server().unwrap_or(longest);
+    let state = failed.now(server)?;
+    let (base, applied) = (state.log.base.index, state.applied);
+    let held = Some(base + 1..state.log.last().index + 1).filter(|held| !held.is_empty());
+    let grown = failed.last(server, is!(Append { .. })).zip(held).map(|(append, held)| {
+        step(append, format!("{server} has {} in its log, and applies up to entry {applied}", span(&held)))
+    });
+    let steps =
+        [failed.said_last(server, is!(Snapshot(_))), grown, failed.last(server, is!(Write { .. })).and_then(on_disk)];
+    let hint = format!("{server} has applied {applied} entries, and has made no snapshot: its log can only grow");
+    Some(Story { hint: (base == 0 && applied > 0).then_some(hint), ..failed.story(steps) })
 }

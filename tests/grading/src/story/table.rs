@@ -1,15 +1,19 @@
 //! The state of the servers when a run failed: a row for each.
 //!
-//! Boundary: columns. Their contents come from [`Fold`] and the servers' last messages.
+//! Boundary: columns. Their contents come from the servers' states and their last messages.
 
 use std::ops::Range;
 
-use labsim::record::{Event, Record, Value};
+use raft::{RoleName, ServerId};
 
 use super::Failed;
-use super::contacts::Contact;
-use crate::events::words::{moment, names, seconds};
-use crate::events::{Fold, Life, node_of};
+use super::failed::Event;
+use super::timers::due;
+use crate::events::RaftEvent::{Boot, Deadline};
+use crate::events::typed::role_name;
+use crate::events::words::{names, seconds};
+use crate::events::{Body, ClusterState, ServerState};
+use crate::model::Log;
 
 /// How many terms at the end of a log are shown, if they differ.
 const TERMS_SHOWN: usize = 4;
@@ -24,14 +28,14 @@ const OF_TIME: Range<usize> = 8..11;
 
 /// The servers at the failure: a heading, and a line for each. Nothing if no server has ever published a view.
 pub(super) fn table(failed: &Failed<'_>, is_late: bool) -> Vec<String> {
-    let Failed { record, before, fold, contacts, .. } = failed;
-    if fold.servers.iter().all(Option::is_none) && !fold.down.contains(&true) {
+    let cluster = &failed.cluster;
+    if cluster.ids().all(|server| cluster.server(server).is_none() && !cluster.is_down(server)) {
         return Vec::new();
     }
-    let has_logs = fold.servers.iter().flatten().any(|life| life.last().0 > 0);
+    let has_logs = cluster.states().any(|(_, state)| state.log.last().index > 0);
     let is_shown = |column: usize| (has_logs || !OF_LOGS.contains(&column)) && (is_late || !OF_TIME.contains(&column));
     let mut rows = vec![HEADING.map(str::to_owned).to_vec()];
-    rows.extend((0..fold.servers.len()).map(|server| row(record, before, fold, &contacts.servers[server], server)));
+    rows.extend(cluster.ids().map(|server| row(failed, server)));
     // A server that is down has two cells, and the second may have any length.
     for row in rows.iter_mut().filter(|row| row.len() > 2) {
         let mut column = 0..;
@@ -46,58 +50,66 @@ pub(super) fn table(failed: &Failed<'_>, is_late: bool) -> Vec<String> {
         line.trim_end().to_owned()
     };
     let mut lines: Vec<String> = rows.iter().map(line).collect();
-    lines.extend(progress(fold).filter(|_| has_logs));
+    lines.extend(progress(cluster).filter(|_| has_logs));
     lines
 }
 
 /// The progress of the other servers, as the leader of the highest term knows it.
-fn progress(fold: &Fold) -> Option<String> {
-    let lives = fold.servers.iter().enumerate().filter_map(|(server, life)| Some((server, life.as_ref()?)));
-    let leaders = lives.filter(|(_, life)| !life.progress.is_empty());
-    let (leader, life) = leaders.max_by_key(|(_, life)| life.term)?;
-    let one = |(peer, next, matched): &(u64, u64, u64)| format!("S{peer} {matched} and {next}");
-    let all: Vec<String> = life.progress.iter().map(one).collect();
-    Some(format!("match and next index at S{leader}: {}", all.join(", ")))
+fn progress(cluster: &ClusterState) -> Option<String> {
+    let leaders = cluster.states().filter(|(_, state)| !state.progress.is_empty());
+    let (leader, state) = leaders.max_by_key(|(_, state)| state.term)?;
+    let all: Vec<String> =
+        state.progress.iter().map(|peer| format!("{} {} and {}", peer.server, peer.matched, peer.next)).collect();
+    Some(format!("match and next index at {leader}: {}", all.join(", ")))
 }
 
-fn row(record: &Record, before: &[Event], fold: &Fold, contact: &Contact, server: usize) -> Vec<String> {
-    let name = format!("S{server}");
-    let Some(life) = &fold.servers[server] else {
-        let what = if fold.down[server] { "down" } else { "shows nothing" };
-        let links = links(fold, server).map_or(String::new(), |links| format!(", {links}"));
-        return vec![name, format!("{what}{links}")];
+fn row(failed: &Failed<'_>, server: ServerId) -> Vec<String> {
+    let links = links(&failed.cluster, server);
+    let Some(ServerState { term, role, vote, log, commit, applied, saved, .. }) = failed.now(server) else {
+        let what = if failed.cluster.is_down(server) { "down" } else { "shows nothing" };
+        return vec![server.to_string(), links.map_or(what.to_owned(), |links| format!("{what}, {links}"))];
     };
-    let Life { term, role, vote, commit, applied, saved, .. } = life;
-    let leads = role == "leader";
-    let none = || "-".to_owned();
-    let mut row = vec![
-        name,
-        role.clone(),
-        term.to_string(),
-        vote.map_or_else(none, |candidate| format!("S{candidate}")),
-        log(life),
-        saved.to_string(),
-        commit.to_string(),
-        applied.to_string(),
-        timer(record, before, server, leads),
-        contact.heard.filter(|_| !leads).map_or_else(none, |(at, leader)| format!("S{leader} {}", seconds(at))),
-        contact.refused.clone().unwrap_or_else(none),
+    let started = failed.last(server, is!(Boot(_))).map_or(0, |boot| boot.number);
+    let events = || failed.events_of(server).rev().take_while(|event| event.number >= started);
+    // A reply in a higher term goes to a leader that has been deposed.
+    let heard = events().filter(|_| *role != RoleName::Leader).find_map(|event| {
+        let request = event.arrived().filter(|request| request.is_of_leader())?;
+        let is_current = failed.reply_to(event).map_or(*term, |reply| reply.term) <= request.term;
+        is_current.then(|| format!("{} {}", request.from, seconds(event.at)))
+    });
+    let refused = events().find_map(|event| {
+        let reply = event.sent().filter(|reply| reply.is_refusal())?;
+        let what = if matches!(reply.body, Body::VoteReply { .. }) { "vote for" } else { "entries of" };
+        Some(format!("{what} {} {}", reply.to, seconds(event.at)))
+    });
+    let settings: Vec<Event<'_>> = events().filter(is!(Boot(_) | Deadline(_))).collect();
+    let cells = [
+        Some(server.to_string()),
+        Some(role_name(*role).to_owned()),
+        Some(term.to_string()),
+        vote.map(|candidate| candidate.to_string()),
+        Some(log_in_short(log)),
+        Some(saved.to_string()),
+        Some(commit.to_string()),
+        Some(applied.to_string()),
+        timer(failed, &settings, *role),
+        heard,
+        refused,
     ];
-    row.extend(links(fold, server));
-    row
+    cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).chain(links).collect()
 }
 
 /// Its first and last index, and the term at its end, or the last few if they differ.
-fn log(life: &Life) -> String {
-    let (first, (last, term)) = (life.base.0 + 1, life.last());
+fn log_in_short(log: &Log) -> String {
+    let (first, last, term) = (log.base.index + 1, log.last().index, log.last().term);
     if last == 0 {
         return "empty".to_owned();
     }
     if last < first {
         return format!("snapshot to {last}");
     }
-    let before = life.entries.len().saturating_sub(TERMS_SHOWN);
-    let terms: Vec<String> = life.entries[before..].iter().map(|(term, _)| term.to_string()).collect();
+    let before = log.entries.len().saturating_sub(TERMS_SHOWN);
+    let terms: Vec<String> = log.entries().skip(before).map(|(_, entry)| entry.term.to_string()).collect();
     if terms.iter().all(|other| *other == terms[0]) {
         return format!("{first}-{last}, term {term}");
     }
@@ -105,62 +117,27 @@ fn log(life: &Life) -> String {
     format!("{first}-{last}, terms {more}{}", terms.join(" "))
 }
 
-/// The election timer of a server, as far as it has published it since its start.
-fn timer(record: &Record, before: &[Event], server: usize, leads: bool) -> String {
-    let is_set = |event: &Event| matches!(event.field("due_us"), Some(Value::Fraction(_)));
-    let own = before.iter().filter(|event| node_of(event) == Some(server as u64));
-    let mut shown: Vec<&Event> = own.filter(|event| matches!(event.kind, "boot" | "deadline")).collect();
-    shown.drain(..shown.iter().rposition(|event| event.kind == "boot").unwrap_or(0));
-    let last = shown.last().filter(|_| shown.iter().any(|event| is_set(event)));
-    let Some(last) = last else { return "not shown".to_owned() };
-    if is_set(last) {
-        let due = moment(last, "due_us");
-        let is_over = record.events.last().is_some_and(|end| due < end.at);
-        return format!("{} {}", if is_over { "was due" } else { "rings" }, seconds(due));
-    }
-    // When details were dropped, the timer may have been set again before the first one that is left.
-    let first_detail = before.iter().find(|event| event.kind == "deadline" && is_set(event));
-    let is_known = record.dropped == 0 || first_detail.is_some_and(|detail| detail.at <= last.at);
-    if leads {
-        "-".to_owned()
-    } else if is_known {
-        format!("OFF since {}", seconds(last.at))
-    } else {
-        "not recorded".to_owned()
+/// The election timer of a server, by its settings since its start, of which the last comes first.
+fn timer(failed: &Failed<'_>, settings: &[Event<'_>], role: RoleName) -> Option<String> {
+    let Some(last) = settings.first().filter(|_| settings.iter().any(|setting| due(setting).is_some())) else {
+        return Some("not shown".to_owned());
+    };
+    // A long record drops its settings from the first one on, so the timer may have been set again unseen.
+    let first_kept = failed.before.iter().find(is!(Deadline(Some(_))));
+    let is_last = failed.trace.record.dropped == 0 || first_kept.is_some_and(|first| first.at <= last.at);
+    match due(last) {
+        None if role == RoleName::Leader => None,
+        _ if !is_last => Some("not recorded".to_owned()),
+        None => Some(format!("OFF since {}", seconds(last.at))),
+        Some(due) => Some(format!("{} {}", if due < failed.end.at { "was due" } else { "rings" }, seconds(due))),
     }
 }
 
 /// The other servers that it reaches, if it does not reach all.
-fn links(fold: &Fold, server: usize) -> Option<String> {
-    let joined = fold.joined_to(server as u64);
+fn links(cluster: &ClusterState, server: ServerId) -> Option<String> {
+    let joined = cluster.joined_to(server);
     if joined.is_empty() {
         return Some("cut off".to_owned());
     }
-    (joined.len() + 1 < fold.servers.len()).then(|| format!("reaches {}", names(&joined, " ")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::testing::Written;
-
-    /// Details are the first events to be dropped from a long record, and the setting of a timer is a detail.
-    #[test]
-    fn a_timer_is_off_only_if_it_was_not_set_again() {
-        let mut written = Written::default();
-        let mut shows = |server: u32, kind, due: Value| {
-            written.add(server, kind, 0, &[("server", server.into()), ("due_us", due)]);
-        };
-        for server in [0, 1, 2] {
-            shows(server, "boot", Value::Fraction(1000.0));
-        }
-        shows(0, "deadline", Value::Nothing);
-        shows(2, "deadline", Value::Fraction(9000.0));
-        shows(1, "deadline", Value::Nothing);
-        let mut record = written.record();
-        let timers = |record: &Record| [0, 1, 2].map(|server| timer(record, &record.events, server, false));
-        assert_eq!(timers(&record), ["OFF since 0.004", "OFF since 0.006", "rings 0.009"]);
-        record.dropped = 1;
-        assert_eq!(timers(&record), ["not recorded", "OFF since 0.006", "rings 0.009"]);
-    }
+    (joined.len() + 1 < cluster.ids().count()).then(|| format!("reaches {}", names(&joined, " ")))
 }

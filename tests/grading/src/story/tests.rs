@@ -2,13 +2,21 @@
 //!
 //! Boundary: which events are chosen, and what is said of them.
 
+mod of_calls;
 mod of_servers;
 mod of_threads;
+mod of_timers;
+mod of_waits;
 
 use labsim::record::Value;
+use raft::{EntryId, ServerId};
 
 use super::*;
+use crate::check::figures;
 use crate::events::testing::Written;
+
+const S1: ServerId = ServerId(1);
+const S2: ServerId = ServerId(2);
 
 /// Three servers, before any term.
 fn begun() -> Written {
@@ -24,16 +32,25 @@ fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) ->
     written.add(server, "role", 0, &[("role", role.into()), ("term", term.into())])
 }
 
-/// The story if `broken` ends the run here.
-fn end(mut written: Written, node: u32, cause: u64, broken: &Broken) -> Story {
+/// The story if a finding ends the run here.
+fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
     written.add(node, "violation", cause, &[]);
-    let story = Story::of(&written.record(), 3, Some(broken));
+    let story = Story::of_finding(&written.record(), 3, Some(finding));
     assert!(story.steps.len() <= STEPS_MAX, "{story:?}");
     story
 }
 
-fn broken(rule: &'static str) -> Broken {
-    Broken::new(Kind::Safety, rule, "the message at 0.001s")
+fn finding(code: Code, server: u32) -> Finding {
+    Finding::of(code, ServerId(server), Duration::ZERO)
+}
+
+fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> [(&'static str, Value); COUNT] {
+    fields.map(|(name, number)| (name, number.into()))
+}
+
+/// The steps before the last one, which is the finding.
+fn lead_up(story: &Story) -> Vec<&str> {
+    texts(story)[..story.steps.len() - 1].to_vec()
 }
 
 fn texts(story: &Story) -> Vec<&str> {
@@ -60,9 +77,15 @@ fn an_entry_of_an_older_term_is_followed_from_its_client_to_its_commit() {
                 becomes(&mut written, 1, "leader", 4);
             }
         }
-        let confirmed = written.message("deliver", (2, 1), ("AppendEntries", "reply", 1), 0, &[]);
+        let confirmed = written.message(
+            "deliver",
+            (2, 1),
+            ("AppendEntries", "reply", 1),
+            0,
+            &[("term", 4_u64.into()), ("success", true.into())],
+        );
         written.add(1, "commit", confirmed, &[("index", 1_u64.into()), ("place", "raft/src/a.rs:7:3".into())]);
-        end(written, 1, 0, &broken("Leaders.4"))
+        end(written, 1, 0, &finding(Code::CommitOfOldTerm, 1).term(4).index(1))
     };
     let story = written(2, true);
     assert_eq!(story.headline, "S1 leads term 4 and commits an entry of term 2");
@@ -78,9 +101,8 @@ fn an_entry_of_an_older_term_is_followed_from_its_client_to_its_commit() {
     );
     assert_eq!(story.steps[4].place.as_deref(), Some("raft/src/a.rs:7"));
     assert_eq!(facts(&story), ["S1 leads term 4", "entry 1 is of term 2"]);
-    assert!(story.hint.is_some_and(|hint| hint.starts_with("common mistakes: the term is not checked; the term of")));
+    assert_eq!(story.hint, None, "nothing was checked that a hint could rest on");
     // What is not so is not said.
-    assert_eq!(written(4, true).headline, "The message");
     assert_eq!(texts(&written(2, false))[2], "S1 becomes the leader of term 4");
 }
 
@@ -92,12 +114,12 @@ fn two_votes_of_a_term_contradict_each_other() {
         written.add(0, "vote", 0, &vote(1));
         written.add(0, "crash", 0, &[]);
         written.add(0, "vote", 0, &vote(second));
-        end(written, 0, 0, &broken("OneVotePerTerm"))
+        end(written, 0, 0, &finding(Code::SecondVote, 0))
     };
     let story = written(2);
     assert_eq!(story.headline, "S0 votes twice in term 5");
     assert_eq!(texts(&story), ["S0 votes for S1 in term 5", "S0 crashes, and starts again", "S0 votes for S2 too"]);
-    assert_eq!(written(1).headline, "The message", "one vote, said twice");
+    assert_ne!(written(1).headline, story.headline, "one vote, said twice");
 }
 
 #[test]
@@ -110,128 +132,15 @@ fn an_answer_of_an_earlier_term_is_late() {
     becomes(&mut written, 0, "leader", 4);
     written.message("deliver", (1, 0), answers, 0, &of);
     assert_eq!(
-        texts(&end(written, 0, 0, &broken("StaleReply"))),
+        texts(&end(written, 0, 0, &finding(Code::StaleMatchIndex, 0).peer(S1))),
         [
             "S0 calls Ask on S1 in term 2",
             "S0 gives up term 2",
-            "S0 leads term 4",
+            "S0 becomes the leader of term 4",
             "S1's answer arrives",
             "S0 counts it in term 4",
         ]
     );
-}
-
-/// S0 is cut off; the other two become candidates at once, term after term.
-#[test]
-fn candidates_at_equal_intervals_never_win() {
-    let mut written = begun();
-    let mut since = 0;
-    for (from, to) in [(0, 1), (1, 0), (0, 2), (2, 0)] {
-        since = written.add(0, "cut", 0, &[("from", Value::Number(from)), ("to", Value::Number(to))]);
-    }
-    for term in 2..=5_u64 {
-        for server in [0, 1, 2] {
-            written.add(server, "vote", 0, &[("candidate", server.into()), ("term", term.into())]);
-        }
-    }
-    let waited_since = Some(Duration::from_millis(since));
-    let broken = Broken { waited_since, ..Broken::new(Kind::Liveness, "NoLeader", "none") };
-    let story = end(written, 0, 0, &broken);
-    assert_eq!(
-        texts(&story),
-        [
-            "S0 is cut off from the others",
-            "S1 and S2 become candidates in term 2; each votes for itself",
-            "S1 and S2 become candidates in term 3; each votes for itself",
-            "S1 and S2 become candidates in term 5; each votes for itself",
-            "Nobody has won, in 4 terms since 0.0 s",
-        ]
-    );
-    assert_eq!(facts(&story), ["S1 asks for votes every 3 ms", "S2 asks for votes every 3 ms"]);
-    assert_eq!(story.faults.last().map(String::as_str), Some("0.007 S0 | S1 S2"));
-    let nobody = end(begun(), 0, 0, &broken);
-    assert_eq!(nobody.headline, "No connected server becomes a candidate for 0.0 s");
-}
-
-/// S0 is a candidate twice. In its second term S1 votes for it, and S2 has the longer log.
-#[test]
-fn each_election_has_its_votes_and_refusals_2a() {
-    let mut written = Written::default();
-    for server in 0..3 {
-        written.boots(server, 1, 0);
-    }
-    written.appends(2, 0, 1, &[1]);
-    let term = |term: u64| ("term", Value::Number(term));
-    written.message("deliver", (1, 0), ("AppendEntries", "request", 1), 0, &[term(1)]);
-    for candidacy in [2, 3] {
-        written.add(0, "vote", 0, &[("candidate", 0_u64.into()), term(candidacy)]);
-        let log = [term(candidacy), ("last", 0_u64.into()), ("last_term", 0_u64.into())];
-        for voter in [1, 2] {
-            let vote = |leg| ("RequestVote", leg, 10 * candidacy + u64::from(voter));
-            written.message("send", (0, voter), vote("request"), 0, &log);
-            if candidacy == 3 {
-                let asked = written.message("deliver", (0, voter), vote("request"), 0, &log);
-                let granted = [term(3), ("granted", (voter == 1).into()), ("delivery", asked.into())];
-                let sent = written.message("send", (voter, 0), vote("reply"), 0, &granted);
-                written.message("deliver", (voter, 0), vote("reply"), sent, &granted);
-            }
-        }
-    }
-    let broken = Broken { waited_since: Some(Duration::ZERO), ..Broken::new(Kind::Liveness, "NoLeader", "none") };
-    let story = end(written, 0, 0, &broken);
-    assert_eq!(
-        texts(&story),
-        [
-            "S0 becomes a candidate in term 2, 2 ms after it heard S1: no server answers",
-            "S0 becomes a candidate in term 3, 5 ms after it heard S1: S1 votes for it; S2 refuses it, having a more \
-             up-to-date log",
-            "Nobody has won, in 2 terms since 0.0 s",
-        ]
-    );
-    let row = |server: usize| story.servers[server + 1].split_whitespace().collect::<Vec<_>>().join(" ");
-    assert_eq!(row(0), "S0 follower 1 S0 empty 0 0 0 not shown S1 0.005 -");
-    assert_eq!(row(2), "S2 follower 1 - 1-1, term 1 0 0 0 not shown - vote for S0 0.016");
-    // One leader that lasts is not reported by its election.
-    let lasting = Broken { rule: Some("NoProgress"), ..broken };
-    assert_eq!(end(begun(), 0, 0, &lasting).headline, "None");
-}
-
-/// The client's write is entry 1. S2 does not have it, and answers.
-#[test]
-fn a_read_that_misses_a_write_has_both_calls_and_the_election_between_3a() {
-    let mut written = begun();
-    let mut invoked = Vec::new();
-    for (server, call, what) in [(0, 1, "Append"), (1, 2, "Get")] {
-        let invoke = written.add(2, "invoke", 0, &[("client", 6_u64.into()), ("what", what.into())]);
-        let sent = written.message("send", (2, server), (what, "request", call), 0, &[]);
-        let arrival = written.message("deliver", (2, server), (what, "request", call), sent, &[]);
-        if server == 0 {
-            written.appends(0, arrival, 1, &[1]);
-            written.add(0, "applied", 0, &[("server", 0_u64.into()), ("index", 1_u64.into())]);
-        } else {
-            becomes(&mut written, 1, "leader", 4);
-        }
-        let fields = [("delivery", arrival.into()), ("says", "Ok".into())];
-        let sent = written.message("send", (server, 2), (what, "reply", call), arrival, &fields);
-        written.message("deliver", (server, 2), (what, "reply", call), sent, &fields);
-        written.add(2, "result", sent, &[("invoke", invoke.into())]);
-        invoked.push(Duration::from_millis(invoke));
-    }
-    let broken = Broken::new(Kind::NotLinearizable, "Linearizable", "it misses the write").since(invoked);
-    let story = end(written, 2, 0, &broken);
-    assert_eq!(story.headline, "S1 answers a read without entry 1, whose client had its answer already");
-    assert_eq!(
-        texts(&story),
-        [
-            "client 6 calls Append; S0 appends it as entry 1 of term 1",
-            "S0 has applied up to 1, and answers Ok",
-            "client 6 calls Get",
-            "S1 becomes the leader of term 4",
-            "S1 has applied up to 0, and answers Ok, and has appended nothing for it",
-        ]
-    );
-    assert_eq!(facts(&story), ["S0 has applied up to 1", "S1 answers later, and has applied up to 0"]);
-    assert!(story.hint.is_some_and(|hint| hint.contains("asks a majority whether it still leads")));
 }
 
 #[test]
@@ -248,10 +157,12 @@ fn an_unsaved_promise_is_reported_with_its_causes_2c() {
     written.add(0, "vote", news, &[("candidate", 1_u64.into()), ("term", 4_u64.into())]);
     written.add(1, "term", 0, &term(7));
     let sent = written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &term(4));
-    let broken = Broken::new(Kind::PromisedBeforePersisted, "PersistedBeforePromised", "S0 promises");
     assert_eq!(
-        texts(&end(written, 0, sent, &broken.since([Duration::from_millis(sent)]))),
-        ["S1 asks S0 for its vote in term 4", "S0 votes for S1 in term 4, in memory only", "S0 promises"]
+        lead_up(&end(written, 0, sent, &finding(Code::VoteNotSaved, 0))),
+        [
+            "S1 asks S0 for its vote in term 4, and says that it has an empty log",
+            "S0 votes for S1 in term 4, in memory only"
+        ]
     );
 }
 
@@ -264,9 +175,9 @@ fn a_wrong_snapshot_has_what_its_server_did_2d() {
     written.add(2, "crash", 0, &[]);
     written.add(2, "restart", 0, &[]);
     written.add(1, "installed", 0, &index);
-    let broken = Broken::new(Kind::Safety, "SnapshotMatches", "the snapshot up to index 9 on S2 is none, at 2.354s");
+    let found = finding(Code::SnapshotDiffers, 2).index(9).subject("is none");
     assert_eq!(
-        texts(&end(written, 2, 0, &broken)),
+        texts(&end(written, 2, 0, &found)),
         [
             "S2's snapshot covers its log up to entry 9",
             "S2 crashes",
@@ -289,9 +200,9 @@ fn too_many_messages_are_summed_up_2b() {
     send(0, 1, "request", 20);
     send(0, 2, "request", 40);
     send(1, 0, "reply", 5000);
-    let broken = Broken::new(Kind::Limit, "Economy", "100 bytes, where 10 are allowed");
+    let found = Finding::new(Code::LimitExceeded);
     assert_eq!(
-        texts(&end(written, 0, 0, &Broken { sent_since: Some(Duration::from_millis(begun)), ..broken })),
+        texts(&end(written, 0, 0, &Finding { sent_since: Some(Duration::from_millis(begun)), ..found })),
         [
             "S0 sends 3 messages to S1, 60 bytes in all; the largest: Ask request: 30 bytes long",
             "S0 sends 1 message to S2, 40 bytes in all; the largest: Ask request: 40 bytes long",
@@ -310,28 +221,27 @@ fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
             written.message("deliver", (peer, 0), ("AppendEntries", "reply", call), 0, &[]);
         }
     }
-    let message = "S0 leads term 2, and up to 0.900s it has sent S2 nothing since 0.011s";
-    let story = end(written, 9, 0, &Broken::new(Kind::Liveness, "Leaders.1", message).by_omission());
+    let story = end(written, 9, 0, &finding(Code::HeartbeatLate, 0).peer(S2).by_omission());
     assert_eq!(
         texts(&story),
         [
             "S0 becomes the leader of term 2",
             "S0 sends S2 its last message",
-            "S0 calls S1, and has no answer yet",
+            "S0 calls AppendEntries on S1, and has no reply yet",
             "S0 has sent S2 nothing for 3 ms",
         ]
     );
 }
 
 #[test]
-fn other_failures_have_their_causes_and_the_halves_of_their_message() {
+fn other_failures_have_their_causes_and_their_whole_message() {
     let mut written = begun();
     let crash = written.add(1, "crash", 0, &[]);
     let vote = written.add(1, "vote", crash, &[("candidate", 0_u64.into()), ("term", 3_u64.into())]);
-    let broken = Broken::new(Kind::Safety, "Figure4", "S1's term was 3 at 0.002s, and is 2 at 0.004s");
-    let story = end(written, 1, 0, &broken.since([Duration::from_millis(vote)]));
-    assert_eq!(texts(&story), ["S1 crashes", "S1 votes for S0 in term 3", "S1's term was 3, and is 2"]);
-    assert_eq!(facts(&story), ["S1's term was 3", "is 2"]);
+    let found = Finding::quoting(Code::TestFails, "its term was 3; now it is 2");
+    let story = end(written, 1, 0, &found.evidence([Duration::from_millis(vote)]));
+    assert_eq!(texts(&story), ["S1 crashes", "S1 votes for S0 in term 3", "Its term was 3; now it is 2"]);
+    assert_eq!(story.facts, []);
 }
 
 #[test]
@@ -343,24 +253,9 @@ fn a_message_that_has_arrived_is_one_step() {
     let arrived = written.message("deliver", (0, 1), append, sent, &fields);
     let added = written.appends(1, arrived, 1, &[1]);
     assert_eq!(
-        texts(&end(written, 1, added, &Broken::new(Kind::Safety, "Figure4", "it is wrong"))),
-        ["S0 has sent S1 entry 1", "S1 adds entry 1 to its log", "It is wrong"]
+        texts(&end(written, 1, added, &Finding::quoting(Code::TestFails, "it is wrong"))),
+        ["S0 sends S1 entry 1", "S1 adds entry 1 to its log", "It is wrong"]
     );
-}
-
-#[test]
-fn a_headline_is_a_clause_without_times() {
-    let of = |message: &str| headline(&Broken::unnamed(Kind::Safety, message.to_owned()));
-    assert_eq!(
-        of("S4 leads term 8 and commits index 2 at 3.153s; the last\nmore"),
-        "S4 leads term 8 and commits index 2"
-    );
-    assert_eq!(of("Safety: a term has two leaders"), "A term has two leaders");
-    assert_eq!(of("no server at home"), "No server at home");
-    assert_eq!(of("it is wrong, at 1.500s"), "It is wrong");
-    assert_eq!(of(""), "");
-    let long = of(&"\u{e4}".repeat(300));
-    assert!(long.starts_with('\u{c4}') && long.ends_with("..") && long.chars().count() == HEADLINE_CHARS_MAX);
 }
 
 #[test]
@@ -394,6 +289,52 @@ fn a_run_that_passed_has_chapters() {
 #[test]
 #[allow(deprecated, reason = "programs use these names")]
 fn a_story_has_its_deprecated_fields() {
-    let story = crate::events::Story::tell(&begun().record(), 3, &broken("Figure4"));
+    let story = crate::events::Story::tell(&begun().record(), 3, &Broken::new(Kind::Safety, "Figure4", "the message"));
     assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
+}
+
+/// Records a finding or a warning as a run does, and reads the record back from its file.
+#[test]
+fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
+    use crate::events::{self, Header, read_ndjson, write_ndjson};
+    let warning = finding(Code::RetryLate, 0).peer(S1).since(Duration::from_nanos(1234));
+    let fatal = finding(Code::VoteTakenBack, 1).peer(S2).term(3).since(Duration::ZERO);
+    let both = (warning.clone(), fatal.clone());
+    let outcome = labsim::simulate(labsim::Config::seed(1).record(true), move || {
+        let _nodes = ["S0", "S1", "S2"].map(labsim::node::Node::new);
+        events::warning(&both.0);
+        events::finding(&both.1);
+    });
+    let (mut header, mut file) = (Header { version: events::VERSION, servers: 3, ..Header::default() }, Vec::new());
+    header.take(&outcome.record, Some(&Broken::from(&fatal)));
+    write_ndjson(&header, &outcome.record, &mut file).unwrap();
+    let read = read_ndjson(&file[..]).unwrap();
+    assert_eq!((read.finding(), read.warnings()), (Some(fatal.clone()), vec![warning.clone()]));
+    let story = |finding| Story::of_finding(&read.record, 3, Some(finding));
+    assert_eq!(Story::of(&read.record, 3, read.broken().as_ref()), story(&fatal));
+    let last_kind = |finding| read.record.event(story(finding).steps.last().unwrap().event).unwrap().kind;
+    assert_eq!([last_kind(&warning), last_kind(&fatal)], ["warning", "violation"]);
+
+    let page = labelled(&read.record, 3);
+    let mark = page.events.iter().find(|event| event.kind == "warning").unwrap();
+    assert_eq!(labels(mark), ["warning: retry-late", "retry-late", "warning"]);
+}
+
+fn labels(event: &Event) -> Vec<String> {
+    TypedEvent::decode(event).structure("labels").unwrap_or_default()
+}
+
+#[test]
+fn a_mark_has_the_changes_of_one_critical_section_in_several_lengths() {
+    let mut written = begun();
+    let first = written.appends(1, 0, 1, &[1, 1]) as usize;
+    written.add(1, "commit", 0, &numbers([("index", 1)]));
+    written.0[first].at = written.0[first - 1].at;
+    becomes(&mut written, 0, "leader", 2);
+    (1..=3).for_each(|index| _ = written.appends(0, 0, index, &[2]));
+    let all: Vec<_> =
+        labelled(&written.record(), 3).events.iter().map(labels).filter(|forms| !forms.is_empty()).collect();
+    assert_eq!(all[0], ["stores 1\u{2013}2, commits 1", "stores 1\u{2013}2", "1\u{2013}2"]);
+    assert_eq!(all[2], ["leads term 2", "leads 2", "leads"]);
+    assert_eq!(all[3..], [["receives 1\u{2013}3", "1\u{2013}3"]]);
 }

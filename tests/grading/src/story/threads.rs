@@ -4,14 +4,15 @@
 
 use std::time::Duration;
 
-use labsim::record::{Event, Value};
+use raft::ServerId;
 use serde::Deserialize;
 
-use super::failed::fact;
-use super::sentences::said;
-use super::{Failed, Field, LockOrder, NamedLock, Step, Story, at_most, step};
-use crate::events::node_of;
-use crate::events::words::{from_micros, machine, source_line, thread};
+use super::failed::{Event, fact};
+use super::{Failed, Field, LockOrder, NamedLock, Step, Story, at_most, micros, step};
+use crate::check::{Code, Rule};
+use crate::events::RaftEvent::{Append, Applied, Commit, Kill, Note, Role, Snapshot, ThreadBegin, ThreadEnd};
+use crate::events::typed::from_micros;
+use crate::events::words::{machine, source_line, thread};
 
 /// How many waiting threads have a step.
 const WAITING_SHOWN: usize = 3;
@@ -20,12 +21,25 @@ const WAITING_SHOWN: usize = 3;
 #[derive(Clone, Deserialize)]
 struct Thread {
     name: String,
-    node: Option<u64>,
+    node: Option<ServerId>,
     at_us: f64,
     holds: Vec<Held>,
-    waits_for: Option<String>,
+    waits_for: Option<Wait>,
     lock: Option<u64>,
     place: Option<String>,
+}
+
+/// What a thread waits for.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Wait {
+    Lock,
+    Condvar,
+    Receive,
+    Send,
+    Thread,
+    #[serde(other)]
+    Time,
 }
 
 #[derive(Clone, Deserialize)]
@@ -78,94 +92,96 @@ fn waits_in_a_circle(all: &[Thread], first: &Thread) -> Option<Vec<Thread>> {
     None
 }
 
-/// Since when the threads that the message names have waited, and a commit that should have woken one of them.
+/// Since when the thread that is stuck has waited; in a deadlock, the threads of the servers. None if the thread that
+/// fails is running.
 pub(super) fn waiting(failed: &Failed<'_>) -> Option<Story> {
-    let (all, message) = (listed(failed, "threads"), &failed.broken.message);
-    let is_named = |thread: &&Thread| message.contains(&format!("{} waits at ", thread.full_name(failed)));
-    let mut waiters: Vec<&Thread> = all.iter().filter(is_named).collect();
-    let server = failed.server_of_service();
-    let behind =
-        server.and_then(|server| Some((server, failed.now(server).filter(|life| life.applied < life.commit)?)));
-    let (mut steps, mut facts) = (Vec::new(), Vec::new());
-    if let Some((server, life)) = behind {
-        let [applied, commit] = ["applied", "commit"].map(|kind| failed.last(server, |event| event.kind == kind));
-        // The other threads of a follower wait with good reason.
-        if let Some(applier) = applied.map(|event| thread(failed.record, event)) {
-            waiters = all.iter().filter(|thread| thread.node == Some(server) && thread.name == applier).collect();
-            let has_ended =
-                |event: &Event| event.kind == "thread_end" && Some(event.thread) == applied.map(|it| it.thread);
-            steps.push(
-                failed.last(server, has_ended).map(|end| step(end, format!("Thread `{applier}` of S{server} ends"))),
-            );
-        }
-        steps.extend([applied, commit].map(|event| said(failed.record, event?)));
-        let texts = [
-            format!("S{server} has committed up to {}", life.commit),
-            format!("it has applied up to {}", life.applied),
-        ];
-        facts = texts.map(|text| fact(failed.end, Field::Message, text)).into();
+    let all = listed(failed, "threads");
+    let is_stuck = failed.finding.code == Code::ThreadStuck;
+    if !is_stuck && all.first().is_some_and(|own| own.waits_for.is_none() && !own.holds.is_empty()) {
+        return None;
     }
-    let killed = waiters.first().and_then(|thread| failed.last(thread.node?, |event| event.kind == "kill"));
-    steps.push(killed.and_then(|event| said(failed.record, event)));
-    steps.extend(waiters.iter().take(WAITING_SHOWN).map(|thread| thread.wait(failed, &all)));
-    let since = steps.iter().flatten().map(|step| step.at).max()?;
-    Some(Story { since_us: u64::try_from(since.as_micros()).ok(), ..failed.story(steps, facts) })
+    let mut waiters: Vec<&Thread> = all.iter().filter(|thread| !is_stuck || thread.is_blamed(failed)).collect();
+    waiters.sort_by_key(|thread| thread.node.is_none());
+    let steps: Vec<Step> = waiters.iter().filter_map(|thread| thread.wait(failed, &all)).take(WAITING_SHOWN).collect();
+    let since = steps.iter().map(|step| step.at).max()?;
+    Some(Story { since_us: micros(since), ..failed.story(steps.into_iter().map(Some)) })
+}
+
+/// A commit that no apply follows, and what has become of the thread that applied the last entry.
+pub(super) fn not_applied(failed: &Failed<'_>) -> Option<Story> {
+    let (server, all) = (failed.server()?, listed(failed, "threads"));
+    let applied = failed.last(server, is!(Applied { .. }));
+    let applier = applied.and_then(|applied| {
+        let name = thread(failed.trace.record, applied.raw);
+        let end =
+            failed.last(server, |event| matches!(event.what, ThreadEnd) && event.raw.thread == applied.raw.thread);
+        let wait = || all.iter().find(|thread| thread.node == Some(server) && thread.name == name)?.wait(failed, &all);
+        end.map(|end| step(end, format!("Thread `{name}` of {server} ends"))).or_else(wait)
+    });
+    let steps =
+        [applied.and_then(|applied| failed.said(applied)), applier, failed.said_last(server, is!(Commit { .. }))];
+    Some(Story { since_us: failed.finding.since.and_then(micros), ..failed.story(steps) })
+}
+
+/// A thread that began to wait, and the `kill` that has not ended it.
+pub(super) fn left_after_kill(failed: &Failed<'_>) -> Option<Story> {
+    let mut story = failed.story([blamed_wait(failed), failed.said_last(failed.server()?, is!(Kill))]);
+    story.steps.last_mut()?.place = failed.finding.place.as_deref().map(source_line);
+    Some(story)
+}
+
+/// The step with which the thread that the finding names began to wait.
+pub(super) fn blamed_wait(failed: &Failed<'_>) -> Option<Step> {
+    let all = listed(failed, "threads");
+    all.iter().find(|thread| thread.is_blamed(failed))?.wait(failed, &all)
 }
 
 /// The thread that fails: what set it going, the lock that it holds, and a thread that waits for that lock.
 pub(super) fn running(failed: &Failed<'_>) -> Option<Story> {
-    let Failed { record, end, .. } = *failed;
-    let (all, name) = (listed(failed, "threads"), thread(record, end));
+    let (record, end, rule) = (failed.trace.record, failed.end, failed.finding.rule);
+    let (all, name) = (listed(failed, "threads"), thread(record, end.raw));
     // A thread that was stopped from outside has only its names.
-    let by_name = || record.nodes.iter().position(|node| Some(&**node) == end.text_of("node_name"));
-    let node = node_of(end).or_else(|| Some(by_name()? as u64));
-    let is_own = |event: &&Event| match end.field("threads") {
-        Some(_) => event.thread == end.thread,
-        None => thread(record, event) == name && event.node.map(|node| node.0.into()) == node,
+    let by_name = || (0..).zip(&record.nodes).find(|(_, node)| Some(node.as_str()) == end.raw.text_of("node_name"));
+    let node = end.node.or_else(|| Some(ServerId(by_name()?.0)));
+    let is_own = |event: &Event<'_>| match all[..] {
+        [] => thread(record, event.raw) == name && event.node == node,
+        _ => event.raw.thread == end.raw.thread,
     };
-    let who = full_name(failed, name, node);
-    let begun = failed.before.iter().filter(is_own).rfind(|event| event.kind == "thread");
-    let did = failed.before.iter().rev().filter(is_own).find_map(|event| said(record, event));
-    let begun = || begun.map(|event| step(event, format!("{who} begins")));
-    let mut steps = vec![failed.occasion(end).or_else(begun), did];
-    // Its condition has come true: the last change of its server may be the one that needs a notification.
-    if let Some(server) = node.filter(|_| failed.broken.rule == Some("Stuck")) {
-        let change =
-            failed.last(server, |event| matches!(event.kind, "kill" | "commit" | "role" | "append" | "snapshot"));
-        steps.push(change.and_then(|change| said(record, change)));
-    }
-    let place = end.text_of("place").map(source_line);
+    let (own, who) = (|| failed.before.iter().rev().filter(is_own), full_name(failed, name, node));
+    let begun = || own().find(is!(ThreadBegin)).map(|event| step(event, format!("{who} begins")));
+    let mut steps = vec![failed.occasion(end).or_else(begun), own().find_map(|event| failed.said(event))];
+    let place = failed.finding.place.as_deref().or(end.raw.text_of("place")).map(source_line);
     let mut facts = Vec::new();
-    // A thread that checks its condition in vain holds the lock only for that.
-    let holder = all.first().filter(|_| failed.broken.rule != Some("Stuck"));
-    if let Some(held) = holder.and_then(|thread| thread.holds.last()) {
+    if rule == Some(Rule::Stuck) {
+        // The thread's condition has come true, and this is the last change of its server.
+        steps.push(node.and_then(|server| {
+            failed.said_last(server, is!(Kill | Commit { .. } | Role { .. } | Append { .. } | Snapshot(_)))
+        }));
+    } else if let Some(held) = all.first().and_then(|thread| thread.holds.last()) {
         let waiter = all.iter().find(|thread| thread.lock == Some(held.lock));
         let holds = format!("{who} holds the lock that it took at {}", source_line(&held.place));
         steps.extend([waiter.and_then(|thread| thread.wait(failed, &all)), Some(failed.last_step(holds.clone()))]);
-        let does = match failed.broken.rule {
-            Some("LockHeld") => Some("it is about to wait"),
-            Some("Deadlock") if all[0].holds.len() == 1 && failed.broken.message.contains(" locks again") => {
-                Some("it takes that lock again")
-            }
+        let does = match rule {
+            Some(Rule::LockHeld) => Some("it is about to wait"),
+            Some(Rule::Deadlock) if all[0].holds.len() == 1 => Some("it takes that lock again"),
             _ => None,
         };
         if let Some((does, place)) = does.zip(place.as_ref()) {
             facts = [holds, format!("{does}, at {place}")].map(|text| fact(end, Field::Message, text)).into();
         }
     }
-    let mut story = failed.story(steps, facts);
+    let mut story = Story { facts, ..failed.story(steps) };
     story.steps.last_mut()?.place = place;
     Some(story)
 }
 
 /// The threads in a field of the `fail` event. An older file has none.
 fn listed(failed: &Failed<'_>, field: &str) -> Vec<Thread> {
-    let read = |list: &Value| serde_json::from_value(serde_json::to_value(list).ok()?).ok();
-    failed.end.field(field).and_then(read).unwrap_or_default()
+    failed.end.structure(field).unwrap_or_default()
 }
 
-fn full_name(failed: &Failed<'_>, name: &str, node: Option<u64>) -> String {
-    node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", machine(failed.record, node)))
+fn full_name(failed: &Failed<'_>, name: &str, node: Option<ServerId>) -> String {
+    node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", machine(failed.trace.record, node)))
 }
 
 impl Thread {
@@ -173,8 +189,17 @@ impl Thread {
         from_micros(self.at_us).unwrap_or_default()
     }
 
-    fn full_name(&self, failed: &Failed<'_>) -> String {
-        full_name(failed, &self.name, self.node)
+    /// True if the finding is about this thread.
+    fn is_blamed(&self, failed: &Failed<'_>) -> bool {
+        let finding = failed.finding;
+        let line = |place: &Option<String>| place.as_deref().map(source_line);
+        let is_there = finding.node.is_none_or(|node| self.node == Some(ServerId(node)));
+        let is_it = if finding.place.is_some() {
+            line(&finding.place) == line(&self.place)
+        } else {
+            finding.thread.as_ref() == Some(&self.name)
+        };
+        is_there && is_it
     }
 
     /// The thread that holds the lock for which this one waits.
@@ -186,26 +211,26 @@ impl Thread {
     fn step(&self, failed: &Failed<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || failed.before.iter().chain([failed.end]).rev().filter(|event| event.at <= self.at());
         let event = until()
-            .find(|event| node_of(event) == self.node && event.kind != "note")
+            .find(|event| event.node == self.node && !matches!(event.what, Note))
             .or_else(|| until().next())?
             .number;
         Some(Step {
             event,
             at: self.at(),
-            text: format!("{} {does}", self.full_name(failed)),
+            text: format!("{} {does}", full_name(failed, &self.name, self.node)),
             place: place.map(source_line),
         })
     }
 
     fn wait(&self, failed: &Failed<'_>, all: &[Self]) -> Option<Step> {
-        let what = match (self.waits_for.as_deref()?, self.blocked_by(all)) {
+        let what = match (self.waits_for?, self.blocked_by(all)) {
             (_, Some((holder, _))) => &format!("for a lock that `{}` holds", holder.name),
-            ("lock", _) => "for a lock",
-            ("condvar", _) => "on a Condvar",
-            ("receive", _) => "for a message",
-            ("send", _) => "for room in a channel",
-            ("thread", _) => "for another thread",
-            _ => return None,
+            (Wait::Lock, _) => "for a lock",
+            (Wait::Condvar, _) => "on a Condvar",
+            (Wait::Receive, _) => "for a message",
+            (Wait::Send, _) => "in a send on a channel",
+            (Wait::Thread, _) => "for another thread",
+            (Wait::Time, _) => return None,
         };
         self.step(failed, &format!("begins to wait {what}, and still waits at the end"), self.place.as_deref())
     }

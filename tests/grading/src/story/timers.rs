@@ -1,109 +1,121 @@
-//! An election timer that rings too early, too late or never: each time that the server has set it.
+//! An election timer that rings too early, too late or never: the reasons to wait, and each time that it was set.
 //!
-//! Boundary: as `mod.rs`. Which reasons count is judged elsewhere.
+//! Boundary: as `mod.rs`. Whether the election was in time is judged elsewhere.
 
-use labsim::record::{Event, Value};
+use std::time::Duration;
 
-use super::failed::fact;
-use super::requests::is_refusal;
+use raft::ServerId;
+
+use super::failed::Event;
 use super::sentences::heard;
-use super::{Failed, Field, Story, step};
-use crate::events::node_of;
-use crate::events::why::origin;
-use crate::events::words::{moment, seconds, time_of};
+use super::{Failed, Field, Step, Story, step};
+use crate::check::Code;
+use crate::events::RaftEvent::{Boot, Deadline, Timer};
+use crate::events::words::seconds;
+use crate::events::{Body, Message};
 
 /// How many of the last settings have a step.
 const SETTINGS_SHOWN: usize = 3;
 
-/// How the timer was set, with the message or the candidacy behind it. None if the record does not show it.
-pub(super) fn set(failed: &Failed<'_>) -> Option<Story> {
-    let server = failed.server()?;
-    let is_set = |event: &&Event| event.kind == "deadline" && node_of(event) == Some(server);
-    let settings: Vec<&Event> = failed.before.iter().rev().filter(is_set).take(SETTINGS_SHOWN).collect();
-    let mut steps: Vec<_> = settings.iter().map(|event| Some(step(event, setting(failed, server, event)))).collect();
-    // A candidacy that ends the run has set the timer once more.
-    let is_candidacy = |event: &Event| origin(failed.record, event).is_some_and(|cause| cause.kind == "timer");
-    let skipped = usize::from(!failed.broken.is_omission && settings.len() > 1 && is_candidacy(settings[0]));
-    let last = *settings.get(skipped)?;
-    let (term, due) = (failed.life(server, last)?.term, last.field("due_us").and_then(time_of));
-    let of_leader = |event: &Event| {
-        event.kind == "deliver" && event.field("prev").is_some() && event.number_of("term") >= Some(term)
+/// The server's last reason to wait, and how it has set its timer, if it shows that.
+pub(super) fn restarts(failed: &Failed<'_>) -> Option<Story> {
+    let (server, code) = (failed.server()?, failed.finding.code);
+    let started = failed.last(server, is!(Boot(_)))?;
+    // The candidacy that is too early or too late has set the timer once more.
+    let candidacy =
+        failed.last(server, |event| event.candidacy().is_some() && event.candidacy() == failed.finding.term);
+    let until = candidacy.filter(|_| !failed.finding.is_omission).unwrap_or(failed.end);
+    let events = failed.events_of(server).filter(|event| event.number >= started.number && event.at < until.at);
+    let settings: Vec<Event<'_>> = events.clone().filter(is!(Boot(_) | Deadline(_))).collect();
+    let reason = events.clone().rfind(|event| is_reason_to_wait(failed, event));
+    let since = reason.unwrap_or(started).number;
+
+    let shown: Vec<Event<'_>> = settings.iter().rev().copied().filter(is!(Deadline(_))).take(SETTINGS_SHOWN).collect();
+    let mut steps: Vec<_> = shown.iter().map(|event| Some(setting(failed, server, event))).collect();
+    let is_shown = |reason: Event<'_>| {
+        shown.iter().any(|event| failed.trace.origin(event).is_some_and(|by| by.number == reason.number))
     };
+    let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| match reason.arrived() {
+        Some(message) => Some(step(reason, heard(message))),
+        None => failed.role(server, until).filter(|role| role.at == reason.at).or_else(|| failed.said(reason)),
+    });
+
+    let last = *settings.last()?;
+    // A long record drops its settings from the first one on.
+    let is_last = failed.trace.record.dropped == 0 || matches!(last.what, Deadline(Some(_)));
     let unheeded =
-        failed.last(server, |event| (last.number..settings[0].number).contains(&event.number) && of_leader(event));
-    let both = if let Some(arrival) = unheeded.filter(|_| !failed.broken.is_omission) {
-        steps.push(Some(step(arrival, format!("{}; its election timer stays as it is", reason(failed, arrival)?))));
-        Some((arrival, [format!("S{server} hears from its leader"), "its election timer is not restarted".to_owned()]))
-    } else if let Some(due) = due.filter(|due| failed.broken.is_omission && *due < failed.end.at) {
-        let rings = format!("S{server}'s timer should ring at {} s", seconds(due));
-        Some((last, [rings, format!("at {} s it has started no election", seconds(failed.end.at))]))
-    } else {
-        let is_refused_vote =
-            |cause: &&Event| cause.text_of("method") == Some("RequestVote") && is_refused(failed, cause);
-        let texts = [format!("S{server} refuses a vote"), "it restarts its election timer".to_owned()];
-        origin(failed.record, last).filter(is_refused_vote).map(|_| (last, texts))
+        reason.and_then(|reason| reason.arrived()).filter(|_| is_last && last.number < since && due(last).is_some());
+    let is_postponed = |pair: &&[Event<'_>]| {
+        let is_later = due(pair[0]).is_some() && due(pair[1]) > due(pair[0]);
+        pair[1].number > since && is_later && failed.trace.origin(pair[1]).is_some_and(|by| is_refused_vote(failed, by))
     };
-    let facts = both.map_or_else(Vec::new, |(event, texts)| texts.map(|text| fact(event, Field::Message, text)).into());
-    let mut story = failed.story(steps, facts);
-    if failed.broken.is_omission {
-        story.headline = format!("S{server} does not start an election in time");
-        story.steps.last_mut()?.text.clone_from(&story.headline);
+    let (mut facts, mut hint) = (None, None);
+    if let Some(message) = unheeded.filter(|_| code == Code::ElectionTooEarly) {
+        let does = if message.is_of_leader() {
+            format!("receives an {} from its leader", message.method)
+        } else {
+            "grants a vote".to_owned()
+        };
+        reason_step.iter_mut().for_each(|step| step.text += "; its election timer stays as it is");
+        hint = Some(format!("{server} {does}, and does not restart its election timer"));
+        facts = Some([format!("{server} {does}"), "its election timer is not restarted".to_owned()]);
+    } else if code != Code::ElectionTooEarly && settings.windows(2).any(|pair| is_postponed(&pair)) {
+        hint = Some(format!(
+            "{server} restarts its election timer when it refuses a vote; only a vote that it grants is a reason to wait"
+        ));
+        facts = Some([format!("{server} refuses a vote"), "it restarts its election timer".to_owned()]);
+    } else if let Some(due) = due(last).filter(|due| is_last && failed.finding.is_omission && *due < until.at) {
+        let rings = format!("{server}'s timer should ring at {} s", seconds(due));
+        facts = Some([rings, format!("at {} s it has started no election", seconds(until.at))]);
+    } else if shown.is_empty() {
+        // A server that shows no timer: what else has reached it is all that is known.
+        let refused =
+            events.rev().take_while(|event| event.number > since).filter(|event| is_refused_vote(failed, event));
+        steps.extend(refused.take(SETTINGS_SHOWN).map(|arrival| Some(step(arrival, arrived(failed, arrival)?))));
     }
+    steps.push(reason_step);
+    let mut story = Story { hint, ..failed.story(steps) };
+    story.facts = facts.map_or(story.facts, |texts| failed.facts(Field::Message, texts));
     Some(story)
 }
 
-/// A message that has arrived, and whether it was refused.
-fn reason(failed: &Failed<'_>, arrival: &Event) -> Option<String> {
-    Some(heard(arrival)? + if is_refused(failed, arrival) { " (refused)" } else { "" })
-}
-
-fn is_refused(failed: &Failed<'_>, arrival: &Event) -> bool {
-    failed.before.iter().any(|event| event.number_of("delivery") == Some(arrival.number) && is_refusal(event))
-}
-
-fn setting(failed: &Failed<'_>, server: u64, event: &Event) -> String {
-    let reason = origin(failed.record, event).and_then(|cause| match cause.kind {
-        "deliver" => reason(failed, cause),
-        "timer" => Some(format!("S{server} times out")),
-        _ => None,
-    });
-    let timer = match event.field("due_us") {
-        Some(Value::Nothing) | None => "it has no election timer now".to_owned(),
-        Some(_) => format!("its election timer will ring at {} s", seconds(moment(event, "due_us"))),
+/// True for a request of the server's leader, a vote that it grants, and its own candidacy.
+fn is_reason_to_wait(failed: &Failed<'_>, event: Event<'_>) -> bool {
+    let is_heeded = |request: Message<'_>| {
+        let reply = request.is_request.then(|| failed.reply_to(event)).flatten();
+        reply.is_some_and(|reply| {
+            reply.body == Body::VoteReply { granted: true } || request.is_of_leader() && reply.term <= request.term
+        })
     };
-    match reason {
-        Some(reason) => format!("{reason}; {timer}"),
-        None => format!("S{server}: {timer}"),
+    event.candidacy().is_some() || event.arrived().is_some_and(is_heeded)
+}
+
+fn is_refused_vote(failed: &Failed<'_>, arrival: Event<'_>) -> bool {
+    let is_asked = arrival.arrived().is_some_and(|request| matches!(request.body, Body::VoteRequest { .. }));
+    is_asked && failed.reply_to(arrival).is_some_and(|reply| reply.is_refusal())
+}
+
+/// When the timer rings, as of an event that sets it.
+pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
+    match &setting.what {
+        Deadline(due) => *due,
+        Boot(whole) => whole.deadline,
+        _ => None,
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use crate::check::{Broken, Kind};
-    use crate::events::testing::Written;
-    use crate::story::Story;
+/// A message that has arrived, and whether it was a vote request that is refused.
+fn arrived(failed: &Failed<'_>, arrival: Event<'_>) -> Option<String> {
+    Some(heard(arrival.arrived()?) + if is_refused_vote(failed, arrival) { ", which it refuses" } else { "" })
+}
 
-    #[test]
-    fn a_timer_has_the_message_that_restarted_it_2a() {
-        let mut written = Written::default();
-        written.boots(0, 3, 0);
-        let term = [("term", 3_u64.into())];
-        let beat = written.message("deliver", (1, 0), ("AppendEntries", "request", 1), 0, &term);
-        let due = |at: f64| [("server", 0_u64.into()), ("due_us", labsim::record::Value::Fraction(at))];
-        written.add(0, "deadline", beat, &due(300_000.0));
-        let asked = written.message("deliver", (2, 0), ("RequestVote", "request", 2), 0, &term);
-        written.add(0, "deadline", asked, &due(450_000.0));
-        written.add(2, "violation", 0, &[]);
-        let message = "S0 is a follower in term 3; it has not become a candidate";
-        let broken = Broken::new(Kind::Liveness, "Followers.2", message).by_omission();
-        let steps = Story::of(&written.record(), 3, Some(&broken)).steps;
-        assert_eq!(
-            steps.iter().map(|step| &*step.text).collect::<Vec<_>>(),
-            [
-                "S0 hears from S1, the leader of term 3; its election timer will ring at 0.300 s",
-                "S2 asks S0 for its vote in term 3; its election timer will ring at 0.450 s",
-                "S0 does not start an election in time",
-            ]
-        );
-    }
+fn setting(failed: &Failed<'_>, server: ServerId, event: Event<'_>) -> Step {
+    let occasion = failed.trace.origin(event).and_then(|cause| match cause.what {
+        Timer { .. } => Some(format!("{server} times out")),
+        _ => arrived(failed, cause),
+    });
+    let timer = due(event).map_or("it has no election timer now".to_owned(), |due| {
+        format!("its election timer will ring at {} s", seconds(due))
+    });
+    step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
 }

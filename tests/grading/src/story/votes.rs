@@ -4,167 +4,137 @@
 
 use std::collections::BTreeMap;
 
-use labsim::record::Event;
+use raft::{ServerId, Term};
 
-use super::failed::fact;
-use super::{Fact, Failed, Field, Relation, Story, at_most, step};
-use crate::events::node_of;
-use crate::events::words::is;
+use super::failed::{Event, fact};
+use super::sentences::whom;
+use super::{Failed, Field, Relation, Story, step};
+use crate::check::Code;
+use crate::events::RaftEvent::{self, Crash, Vote};
+use crate::events::{Body, Message};
+use crate::model::quorum::majority_of;
 
 /// A server votes twice in one term.
 pub(super) fn second_vote(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let is_vote = |event: &Event| event.kind == "vote" && event.number_of("candidate").is_some();
-    let second = failed.last(server, is_vote)?;
-    let term = second.number_of("term")?;
-    let first = failed.last(server, |event| {
-        is_vote(event) && event.number < second.number && event.number_of("term") == Some(term)
-    })?;
-    let candidate = |vote: &Event| vote.number_of("candidate");
-    let (one, other) = (candidate(first)?, candidate(second)?);
-    if one == other {
-        return None;
-    }
-    let whom = |candidate: u64| if candidate == server { "itself".to_owned() } else { format!("S{candidate}") };
-    let mut steps = vec![step(first, format!("S{server} votes for {} in term {term}", whom(one)))];
-    let between = |event: &&Event| event.number > first.number && event.number < second.number;
-    let crash =
-        failed.before.iter().filter(between).find(|event| event.kind == "crash" && node_of(event) == Some(server));
-    steps.extend(crash.map(|crash| step(crash, format!("S{server} crashes, and starts again"))));
-    let request =
-        second.causes.iter().filter_map(|cause| failed.record.event(*cause)).find(|cause| cause.kind == "deliver");
-    steps.extend(request.map(|request| step(request, format!("S{other} asks it for its vote in term {term}"))));
-    steps.push(step(second, format!("S{server} votes for {} too", whom(other))));
-    let fact = |vote: &Event, whom: String| Fact {
-        event: vote.number,
-        server,
-        field: Field::Vote,
-        index: None,
-        text: format!("votes for {whom} in term {term}"),
-    };
+    let second = failed.last(server, is!(Vote { candidate: Some(_), .. }))?;
+    let (other, term) = vote(second)?;
+    let first = failed.last_before(server, second, |event| vote(event).is_some_and(|(_, then)| then == term))?;
+    let one = vote(first).map(|(one, _)| one).filter(|one| *one != other)?;
+    let crash = failed.last_before(server, second, is!(Crash)).filter(|crash| crash.number > first.number);
+    let request = failed.trace.origin(second).filter(|cause| cause.arrived().is_some());
+    let steps = [
+        failed.said(first),
+        crash.map(|crash| step(crash, format!("{server} crashes, and starts again"))),
+        request.map(|request| step(request, format!("{other} asks it for its vote in term {term}"))),
+    ];
+    let votes =
+        |event, candidate| fact(event, Field::Vote, format!("votes for {} in term {term}", whom(server, candidate)));
     Some(Story {
-        headline: format!("S{server} votes twice in term {term}"),
-        facts: vec![fact(first, whom(one)), fact(second, whom(other))],
-        steps,
-        ..Story::default()
+        headline: format!("{server} votes twice in term {term}"),
+        facts: vec![votes(first, one), votes(second, other)],
+        ..failed.story_until(steps, step(second, format!("{server} votes for {} too", whom(server, other))))
     })
 }
 
 /// A server takes its vote back within a term, or takes it along into the next one.
 pub(super) fn vote_changed(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let change = failed.last(server, |event| event.kind == "vote")?;
-    let first = failed.last(server, |event| event.kind == "vote" && event.number < change.number)?;
-    let (candidate, then, now) = (first.number_of("candidate")?, first.number_of("term")?, change.number_of("term")?);
-    let does = match change.number_of("candidate") {
-        None if then == now => format!("withdraws its vote of term {now}"),
-        Some(same) if same == candidate && then < now => format!("has that vote in term {now} too"),
+    let change = failed.last(server, is!(Vote { .. }))?;
+    let first = failed.last_before(server, change, is!(Vote { .. }))?;
+    let (candidate, then) = vote(first)?;
+    let (does, relation) = match change.what {
+        Vote { candidate: None, term } if term == then => {
+            (format!("withdraws its vote of term {term}"), Relation::Differs)
+        }
+        Vote { candidate: Some(same), term } if same == candidate => {
+            (format!("has that vote in term {term} too"), Relation::Same)
+        }
         _ => return None,
     };
-    let votes = format!("S{server} votes for S{candidate} in term {then}");
-    let steps =
-        [Some(step(first, votes.clone())), failed.occasion(change), Some(step(change, format!("S{server} {does}")))];
+    let votes = failed.said(first)?;
     Some(Story {
-        facts: vec![fact(first, Field::Vote, votes), fact(change, Field::Vote, format!("it {does}"))],
-        relation: if then == now { Relation::Differs } else { Relation::Same },
-        steps: at_most(steps.into_iter().flatten().collect()),
-        ..Story::default()
+        facts: vec![fact(first, Field::Vote, votes.text.clone()), fact(change, Field::Vote, format!("it {does}"))],
+        relation,
+        ..failed.story_until([Some(votes), failed.occasion(change)], step(change, format!("{server} {does}")))
     })
 }
 
 /// A server leads without the votes of a majority, or does not lead although it has them.
 pub(super) fn miscounted(failed: &Failed<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let own = failed.last(server, |event| event.kind == "role" && event.text_of("role") == Some("leader"));
-    let term = match own {
-        Some(role) if failed.life(server, failed.end)?.role == "leader" => role.number_of("term")?,
-        // It has become a candidate again, in the next term.
-        _ => failed.life(server, failed.end)?.term.checked_sub(1)?,
-    };
-    let votes = votes(failed, server, term);
+    let is_unused = failed.finding.code == Code::MajorityNotUsed;
+    let term = failed.finding.term.or_else(|| failed.last(server, |event| event.won_term().is_some())?.won_term())?;
+    // A candidate that has not used its majority is found out by its next candidacy.
+    let term = term.checked_sub(is_unused.into())?;
     // The vote and the role may come later, in the same critical section.
-    let begun = failed.last(server, |event| event.kind == "term" && event.number_of("term") == Some(term))?;
-    let mut steps = vec![step(begun, format!("S{server} becomes a candidate in term {term}, and votes for itself"))];
-    steps.extend(votes.iter().map(|(voter, event)| step(event, format!("S{voter}'s vote arrives"))));
-    let is_late = |event: &&Event| {
-        event.number > begun.number && is_vote_for(event, server) && event.number_of("term") != Some(term)
-    };
-    steps.extend(failed.before.iter().filter(is_late).filter_map(|event| {
-        let (voter, of) = (event.number_of("from")?, event.number_of("term")?);
-        Some(step(event, format!("S{voter}'s vote of term {of} arrives")))
+    let begun = failed.last(server, is!(RaftEvent::Term { term: begun, .. } if begun == term))?;
+    let mut steps =
+        vec![Some(step(begun, format!("{server} becomes a candidate in term {term}, and votes for itself")))];
+    steps.extend(failed.events_of(server).filter(|event| event.number > begun.number).map(|event| {
+        let Message { from, term: given, .. } = granted(event).filter(|vote| vote.term <= term)?;
+        let of = if given == term { String::new() } else { format!(" of term {given}") };
+        Some(step(event, format!("{from}'s vote{of} arrives")))
     }));
-    let leads = own.filter(|role| role.number_of("term") == Some(term));
-    let (given, all) = (votes.len() + 1, failed.servers);
-    steps.push(match leads {
-        Some(role) => step(role, format!("S{server} becomes the leader with {given} of {all} votes")),
-        None => failed.last_step(format!("S{server} has {given} of {all} votes, and does not become the leader")),
-    });
-    let fact = |text| Fact { event: failed.end.number, server, field: Field::Role, index: None, text };
-    Some(Story {
-        facts: vec![
-            fact(format!("S{server} has {given} of {all} votes")),
-            fact(format!(
-                "{}a majority is {}",
-                if leads.is_some() { "" } else { "it does not lead, though " },
-                all / 2 + 1
-            )),
-        ],
-        steps: at_most(steps),
-        ..Story::default()
-    })
+    let (given, all) = (votes(failed, server, term).len() + 1, failed.cluster.configuration(server).members().count());
+    let last = match failed.last(server, |event| event.won_term() == Some(term)).filter(|_| !is_unused) {
+        Some(won) => step(won, format!("{server} becomes the leader with {given} of {all} votes")),
+        None if is_unused => {
+            failed.last_step(format!("{server} has {given} of {all} votes, and does not become the leader"))
+        }
+        None => failed.last_step(format!("{server} acts as the leader with {given} of {all} votes")),
+    };
+    let though = if is_unused { "it does not lead, though " } else { "" };
+    let texts = [format!("{server} has {given} of {all} votes"), format!("{though}a majority is {}", majority_of(all))];
+    Some(Story { facts: failed.facts(Field::Role, texts), ..failed.story_until(steps, last) })
 }
 
 /// Two servers lead the same term.
 pub(super) fn two_leaders(failed: &Failed<'_>) -> Option<Story> {
-    let is_leader = |event: &&Event| event.kind == "role" && event.text_of("role") == Some("leader");
-    let second = failed.before.iter().rev().find(is_leader)?;
-    let (term, other) = (second.number_of("term")?, node_of(second)?);
-    let is_first = |event: &&Event| event.number_of("term") == Some(term) && node_of(event) != Some(other);
-    let first = failed.before.iter().filter(is_leader).find(is_first)?;
-    let one = node_of(first)?;
-    // Somebody has voted for both, or one of them has counted wrong.
+    let second = failed.before.iter().rfind(|event| event.won_term().is_some())?;
+    let (term, other) = (second.won_term()?, second.node?);
+    let first = failed.before.iter().find(|event| event.won_term() == Some(term) && event.node != Some(other))?;
+    let one = first.node?;
+    // A server has voted for both, or one of them has counted wrong.
     let (for_one, for_other) = (votes(failed, one, term), votes(failed, other, term));
-    let mut steps = vec![step(first, format!("S{one} becomes the leader of term {term}"))];
-    let both = for_one.iter().find_map(|(voter, vote)| Some((*voter, *vote, *for_other.get(voter)?)));
-    if let Some((voter, vote, again)) = both {
-        steps.push(step(vote, format!("S{voter} has voted for S{one}")));
-        steps.push(step(again, format!("S{voter} has voted for S{other} too")));
-    } else {
-        steps.extend(for_other.iter().map(|(voter, vote)| step(vote, format!("S{voter}'s vote for S{other} arrives"))));
-    }
-    steps.push(step(second, format!("S{other} becomes the leader of term {term} too")));
-    let fact = |event: &Event, server| Fact {
-        event: event.number,
-        server,
-        field: Field::Role,
-        index: None,
-        text: format!("S{server} leads term {term}"),
+    let mut steps = match for_one.iter().find_map(|(voter, vote)| Some((voter, vote, for_other.get(voter)?))) {
+        Some((voter, vote, again)) => {
+            vec![
+                step(vote, format!("{voter} has voted for {one}")),
+                step(again, format!("{voter} has voted for {other} too")),
+            ]
+        }
+        None => {
+            for_other.iter().map(|(voter, vote)| step(vote, format!("{voter}'s vote for {other} arrives"))).collect()
+        }
     };
+    steps.extend(failed.said(first));
+    let last = step(second, format!("{other} becomes the leader of term {term} too"));
+    let leads = |event, server| fact(event, Field::Role, format!("{server} leads term {term}"));
     Some(Story {
-        headline: format!("S{one} and S{other} both lead term {term}"),
-        facts: vec![fact(first, one), fact(second, other)],
+        headline: format!("{one} and {other} both lead term {term}"),
+        facts: vec![leads(first, one), leads(second, other)],
         relation: Relation::Same,
-        steps: at_most(steps),
-        ..Story::default()
+        ..failed.story_until(steps.into_iter().map(Some), last)
     })
 }
 
-/// A vote reaches this candidate.
-fn is_vote_for(event: &Event, candidate: u64) -> bool {
-    event.kind == "deliver"
-        && event.text_of("method") == Some("RequestVote")
-        && is(event, "granted")
-        && event.number_of("to") == Some(candidate)
+/// The candidate for which a server votes with this event, and the term.
+fn vote(event: Event<'_>) -> Option<(ServerId, Term)> {
+    if let Vote { candidate, term } = event.what { Some((candidate?, term)) } else { None }
+}
+
+/// The vote that reaches a candidate with this event.
+fn granted(event: Event<'_>) -> Option<Message<'_>> {
+    event.arrived().filter(|reply| reply.body == Body::VoteReply { granted: true })
 }
 
 /// The votes of a term that have reached a candidate: the first from each server, its own apart.
-fn votes<'a>(failed: &Failed<'a>, candidate: u64, term: u64) -> BTreeMap<u64, &'a Event> {
-    let mut votes = BTreeMap::new();
-    let is_vote = |event: &&Event| is_vote_for(event, candidate) && event.number_of("term") == Some(term);
-    for vote in failed.before.iter().filter(is_vote) {
-        votes.entry(vote.number_of("from").unwrap_or_default()).or_insert(vote);
-    }
-    votes
+fn votes<'a>(failed: &Failed<'a>, candidate: ServerId, term: Term) -> BTreeMap<ServerId, Event<'a>> {
+    let voter = |event| {
+        granted(event).filter(|vote| vote.term == term && vote.from != candidate).map(|vote| (vote.from, event))
+    };
+    failed.events_of(candidate).rev().filter_map(voter).collect()
 }
 
 #[cfg(test)]
@@ -195,7 +165,7 @@ mod tests {
         }
         let last = elections.last().map_or(0, |(candidate, _)| *candidate);
         written.add(last, "violation", 0, &[]);
-        Story::of(&written.record(), 3, Some(&Broken::new(Kind::Safety, rule, "it leads at 0.009s")))
+        Story::of(&written.record(), 3, Some(&Broken::new(Kind::Safety, rule, "it leads")))
     }
 
     fn said(story: &Story) -> (Vec<&str>, Vec<&str>) {

@@ -13,8 +13,8 @@ use std::time::Duration;
 use raft::{Bytes, Index, ServerId};
 
 use super::at;
-use super::held::item_after;
 use crate::check::{Code, Finding};
+use crate::model::item_after;
 
 /// The commands that each server's service has received, and those on which all servers agree.
 #[derive(Debug, Default)]

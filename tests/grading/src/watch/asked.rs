@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use raft::{EntryId, Index, ServerId, Term};
 
-use super::held::item_after;
 use super::{Log, Said};
+use crate::model::item_after;
 
 /// A request that a server is handling.
 #[derive(Clone, Debug)]

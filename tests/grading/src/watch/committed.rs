@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use raft::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use super::held::item_after;
 use super::members::InForce;
 use super::watcher::Watcher;
 use super::{Asked, Commit, Known, LastView, ViewDiff, Wire, of_term};
 use crate::check::{Code, Finding, Rule};
+use crate::model::item_after;
 
 /// See above.
 #[derive(Debug)]

@@ -1,16 +1,10 @@
-//! The data of a server: its log, as its views show it, and the most that its disk may have.
+//! The most that a server's disk may have.
 //!
 //! Boundary: entries, by index. Their servers are in `known.rs`.
 
 use raft::{EntryId, Index, ServerId, Shown, Term, View};
 
-/// A server's log, from the entry after its snapshot on.
-#[derive(Clone, Default, Debug)]
-pub struct Log {
-    /// The last entry in the snapshot.
-    pub base: EntryId,
-    entries: Vec<Shown>,
-}
+use crate::model::{Log, item_after};
 
 /// The most that a disk may have: everything that the server has published, up to the last view
 /// that was followed by a sync.
@@ -28,60 +22,6 @@ pub struct OnDisk {
     pub(super) agrees_to: Index,
     /// The entries that it may have after that, where the log now has others or none.
     pub(super) tail: Vec<Shown>,
-}
-
-impl Log {
-    /// The last entry.
-    pub fn last(&self) -> EntryId {
-        EntryId {
-            term: self.entries.last().map_or(self.base.term, |entry| entry.term),
-            index: self.base.index + self.entries.len() as Index,
-        }
-    }
-
-    /// The entry at an index that is after the snapshot.
-    pub fn at(&self, index: Index) -> Option<Shown> {
-        item_after(&self.entries, self.base.index, index).copied()
-    }
-
-    /// The term at an index, if it is known.
-    pub fn term_at(&self, index: Index) -> Option<Term> {
-        if index == self.base.index { Some(self.base.term) } else { self.at(index).map(|entry| entry.term) }
-    }
-
-    /// True if the log has exactly that entry, perhaps in its snapshot.
-    pub fn contains(&self, id: EntryId) -> bool {
-        id.index < self.base.index || self.term_at(id.index) == Some(id.term)
-    }
-
-    /// All entries after the snapshot, with their indexes.
-    pub fn entries(&self) -> impl Iterator<Item = (Index, Shown)> + '_ {
-        (self.base.index + 1..).zip(self.entries.iter().copied())
-    }
-
-    /// Applies a view. Returns the entries that were removed, other than into a snapshot.
-    pub(super) fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
-        let first = view.base.index + 1;
-        let kept = view.changed_from.max(first);
-        let gone_from = slot_after(self.base.index, kept).min(self.entries.len());
-        let removed: Vec<Shown> = self.entries[gone_from..].to_vec();
-        let removed = (!removed.is_empty()).then_some((kept.max(self.base.index + 1), removed));
-        self.entries.truncate(gone_from);
-        let trimmed = slot_after(self.base.index, first).min(self.entries.len());
-        self.entries.drain(..trimmed);
-        self.base = view.base;
-        self.entries.extend_from_slice(&view.changed);
-        removed
-    }
-}
-
-fn slot_after(base: Index, index: Index) -> usize {
-    usize::try_from(index.saturating_sub(base + 1)).expect("a log fits in memory")
-}
-
-/// The item of an index in a list that begins after the index `base`.
-pub(super) fn item_after<T>(items: &[T], base: Index, index: Index) -> Option<&T> {
-    items.get(usize::try_from(index.checked_sub(base + 1)?).ok()?)
 }
 
 impl OnDisk {

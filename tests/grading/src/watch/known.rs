@@ -280,7 +280,7 @@ impl Known {
 
     /// The size of a majority of all servers.
     pub fn majority(&self) -> usize {
-        self.servers.len() / 2 + 1
+        crate::model::quorum::majority_of(self.servers.len())
     }
 
     /// The request of a call, if it is one of Raft's.

@@ -1,46 +1,63 @@
 //! What a cluster did while a test waited in vain: NoLeader and NoProgress.
 //!
-//! The text here has only facts that views and messages prove. The state of each server is in the
-//! table of the report, which is made from the record.
+//! This is the only diagnosis of such a wait, and needs no record. It has only facts that views and messages prove. A
+//! recorded run adds a table of the servers, and the steps to which the diagnosis points.
 //!
 //! Boundary: keeps moments, and puts them into words on request. Judges nothing: a test decides
 //! that something took too long.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::time::Duration;
 
-use raft::{EntryId, Index, RoleName, ServerId, Term, View};
+use raft::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
+use super::candidacies::Candidacies;
 use super::{Asked, Known, LastView, Said, Wire, at, of_term};
+use crate::check::Rule;
 
 /// If one wait has this number of leaders, none of them has lasted.
 const LEADERS_MANY: usize = 3;
 /// A leader that sends a server nothing for this long has missed two heartbeats.
 const SILENT: Duration = Duration::from_millis(250);
+/// What has not changed for this long is no longer on its way.
+const STALLED: Duration = Duration::from_secs(1);
+/// How many of the last requests with entries are kept for each leader and peer.
+const CARRIERS_KEPT: usize = 64;
 
 /// The changes in a cluster, and when they happened.
 #[derive(Debug, Default)]
 pub struct Liveness {
     /// The first message of each term's leader.
     led: BTreeMap<Term, (Duration, ServerId)>,
-    /// The first request for votes of each candidate in each term.
-    candidacies: Vec<Candidacy>,
-    /// When each server last received something from a leader, and when each leader last sent it something.
-    heard: BTreeMap<ServerId, Duration>,
+    candidacies: Candidacies,
+    /// When each leader last sent each peer something.
     sent: BTreeMap<(ServerId, ServerId), Duration>,
+    /// The last requests with entries from each leader to each peer.
+    carriers: BTreeMap<(ServerId, ServerId), VecDeque<Carrier>>,
     /// How each leader progresses with a server that lacks some of its log.
     catch_ups: BTreeMap<(ServerId, ServerId), CatchUp>,
-    /// The last index of each server's log, and since when it has been the last.
-    grown: BTreeMap<ServerId, (Index, Duration)>,
+    /// Since when each server's indexes have been as they are.
+    indexes: BTreeMap<ServerId, Indexes>,
 }
 
+/// An AppendEntries with entries.
 #[derive(Debug)]
-struct Candidacy {
+struct Carrier {
+    call: u64,
     at: Duration,
-    server: ServerId,
     term: Term,
-    /// How long the server had not heard from a leader.
-    silence: Option<Duration>,
+    indexes: Range<Index>,
+    is_answered: bool,
+}
+
+/// Indexes of a server, each with the moment since which it has had that value.
+#[derive(Default, Debug)]
+struct Indexes {
+    last: (Index, Duration),
+    commit: (Index, Duration),
+    /// The last applied index, while it is below the commit index.
+    lagging: Option<(Index, Duration)>,
 }
 
 /// Successive AppendEntries of one term to a server that lacks some of the log: all of them were
@@ -74,9 +91,32 @@ pub struct Reason {
     pub is_idle: bool,
 }
 
-impl Reason {
-    fn new(rule: &'static str, facts: &[String], moments: Vec<Duration>) -> Self {
-        Self { rule, text: facts.join("\n"), moments, is_idle: false }
+/// What a run did instead of making progress, and which servers that is about. [`Reason`] is its public view.
+#[derive(Default, Debug)]
+pub(crate) struct Diagnosis {
+    /// None for `NoProgress`.
+    pub(crate) rule: Option<Rule>,
+    pub(crate) facts: Vec<String>,
+    pub(crate) moments: Vec<Duration>,
+    /// The leader that has lasted, a server that does not apply, or the first of two candidates that keep colliding.
+    pub(crate) server: Option<ServerId>,
+    /// The follower that is behind, or the second of those candidates.
+    pub(crate) peer: Option<ServerId>,
+    /// The term of the leader that has lasted.
+    pub(crate) term: Option<Term>,
+    /// The entry that was not sent to that follower again.
+    pub(crate) index: Option<Index>,
+    /// The time between two candidacies of each of those candidates.
+    pub(crate) interval: Option<Duration>,
+    /// No server has done anything.
+    pub(crate) is_idle: bool,
+    /// The leader commits what it is given.
+    pub(crate) is_committing: bool,
+}
+
+impl From<Diagnosis> for Reason {
+    fn from(Diagnosis { rule, facts, moments, is_idle, .. }: Diagnosis) -> Self {
+        Self { rule: rule.unwrap_or(Rule::NoProgress).id(), text: facts.join("\n"), moments, is_idle }
     }
 }
 
@@ -85,37 +125,53 @@ impl Liveness {
     pub fn begin_life(&mut self, server: ServerId) {
         self.catch_ups.retain(|(leader, _), _| *leader != server);
         self.sent.retain(|(leader, _), _| *leader != server);
-        self.heard.remove(&server);
+        self.carriers.retain(|(leader, _), _| *leader != server);
+        self.indexes.remove(&server);
+        self.candidacies.begin_life(server);
     }
 
     /// Records a view.
     pub fn observe(&mut self, moment: Duration, view: &View) {
-        let grown = self.grown.entry(view.server).or_insert((view.last.index, moment));
-        if grown.0 != view.last.index {
-            *grown = (view.last.index, moment);
-        }
+        let indexes = self.indexes.entry(view.server).or_default();
+        let since = |known: (Index, Duration), now: Index| if known.0 == now { known } else { (now, moment) };
+        indexes.last = since(indexes.last, view.last.index);
+        indexes.commit = since(indexes.commit, view.commit_index);
+        let applied = since(indexes.lagging.unwrap_or((view.last_applied, moment)), view.last_applied);
+        indexes.lagging = (view.last_applied < view.commit_index).then_some(applied);
     }
 
     /// Records a message.
     pub fn hear(&mut self, known: &Known, wire: &Wire<'_>) {
-        let Wire { at, from, to, .. } = *wire;
+        let Wire { at, from, to, call, .. } = *wire;
+        self.candidacies.hear(known, wire);
         match wire.said {
-            Said::RequestVote(args) if wire.leaves => {
-                let is_it = |known: &Candidacy| (known.server, known.term) == (from, args.term);
-                if !self.candidacies.iter().rev().take(known.count()).any(is_it) {
-                    let silence = self.heard.get(&from).map(|heard| at - *heard);
-                    self.candidacies.push(Candidacy { at, server: from, term: args.term, silence });
-                }
-            }
             Said::AppendEntries(_) | Said::InstallSnapshot(_) if wire.leaves => {
                 self.led.entry(wire.term()).or_insert((at, from));
                 self.sent.insert((from, to), at);
                 if let Some(catch_up) = self.catch_ups.get_mut(&(from, to)) {
                     catch_up.pause = catch_up.pause.max(at - catch_up.until);
                 }
+                if let Some(Asked::Append { term, prev, last }) = known.asked(call)
+                    && last.index > prev.index
+                {
+                    let carriers = self.carriers.entry((from, to)).or_default();
+                    carriers.truncate(CARRIERS_KEPT - 1);
+                    carriers.push_front(Carrier {
+                        call,
+                        at,
+                        term,
+                        indexes: prev.index + 1..last.index + 1,
+                        is_answered: false,
+                    });
+                }
             }
-            Said::AppendEntries(_) | Said::InstallSnapshot(_) => drop(self.heard.insert(to, at)),
-            Said::Appended(_) | Said::Installed(_) if !wire.leaves => self.note_answer(known, wire),
+            Said::Appended(_) | Said::Installed(_) if !wire.leaves => {
+                let mut carriers = self.carriers.get_mut(&(to, from)).into_iter().flatten();
+                if let Some(carrier) = carriers.find(|carrier| carrier.call <= call) {
+                    carrier.is_answered |= carrier.call == call;
+                }
+                self.note_answer(known, wire);
+            }
             _ => {}
         }
     }
@@ -159,6 +215,10 @@ impl Liveness {
     /// A server among those that has skipped an entry which its service should have received.
     /// `received` is the last index that each service has received.
     pub fn skipped_entry(known: &Known, among: &[ServerId], received: &[Index]) -> Option<Reason> {
+        Self::find_skipped_entry(known, among, received).map(Reason::from)
+    }
+
+    pub(super) fn find_skipped_entry(known: &Known, among: &[ServerId], received: &[Index]) -> Option<Diagnosis> {
         let mut services = known.servers().zip(received).filter(|((name, _), _)| among.contains(name));
         services.find_map(|((name, server), received)| {
             let LastView { last_applied, at, .. } = server.last_view.filter(|view| view.last_applied > *received)?;
@@ -166,12 +226,16 @@ impl Liveness {
                 "{name} shows that it has applied entries up to index {last_applied}, and its service was given nothing after \
                  index {received}"
             );
-            Some(Reason::new("AllServers.1", &[text], vec![at]))
+            Some(Diagnosis { rule: Some(Rule::AllServers1), facts: vec![text], moments: vec![at], server: Some(name), ..Diagnosis::default() })
         })
     }
 
     /// What those servers did from `since` to `now` instead of agreeing.
     pub fn why(&self, known: &Known, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
+        self.diagnose(known, since, now, among).into()
+    }
+
+    pub(super) fn diagnose(&self, known: &Known, since: Duration, now: Duration, among: &[ServerId]) -> Diagnosis {
         let led = self.led.iter().filter(|(_, (when, by))| *when >= since && among.contains(by));
         let led: Vec<(Term, Duration)> = led.map(|(term, (when, _))| (*term, *when)).collect();
         match self.leads_now(known, among) {
@@ -200,105 +264,135 @@ impl Liveness {
         leads_now: bool,
         (since, now): (Duration, Duration),
         among: &[ServerId],
-    ) -> Reason {
-        let meant: Vec<&Candidacy> = self.candidacies.iter().filter(|one| among.contains(&one.server)).collect();
-        let late = &meant[meant.partition_point(|one| one.at < since)..];
-        let mut facts = vec![match (late, &meant[..]) {
-            ([first, ..], [.., last]) => {
-                let (first, last) = (first.term, last.term);
-                let terms = if first == last { format!("term {last}") } else { format!("terms {first} to {last}") };
-                match late.len() {
-                    1 => format!("a server became a candidate once, in {terms}"),
-                    times => format!("servers became candidates {times} times, in {terms}"),
-                }
-            }
-            (_, [.., last]) => format!("no server has become a candidate since {}", at(last.at)),
-            _ => "no server has ever become a candidate".to_owned(),
-        }];
+    ) -> Diagnosis {
+        let mut diagnosis = self.candidacies.diagnose((since, now), among, !led.is_empty());
         if let [.., (term, when)] = led {
             let leaders =
                 if led.len() == 1 { "1 leader was".to_owned() } else { format!("{} leaders were", led.len()) };
             let now = if leads_now { "" } else { ", and none leads now" };
-            facts.push(format!("{leaders} elected, the last at {} for term {term}{now}", at(*when)));
-            let silences = || late.iter().filter_map(|one| one.silence);
-            if let Some((least, most)) = silences().min().zip(silences().max()) {
-                let (least, most) = (least.as_millis(), most.as_millis());
-                facts.push(format!("candidates had heard no leader for {least} to {most} ms"));
-            }
+            diagnosis.facts.insert(1, format!("{leaders} elected, the last at {} for term {term}{now}", at(*when)));
         }
         let silent = silent_timers(known, now, among);
-        let is_idle = late.is_empty() && silent.is_empty();
-        facts.extend(silent);
-        let rule = if led.is_empty() { "NoLeader" } else { "NoProgress" };
-        Reason { is_idle, ..Reason::new(rule, &facts, Vec::new()) }
+        diagnosis.is_idle &= silent.is_empty();
+        diagnosis.facts.extend(silent);
+        Diagnosis { rule: led.is_empty().then_some(Rule::NoLeader), ..diagnosis }
     }
 
     /// One server leads, and the commands that it has received are not committed everywhere.
-    fn about_leader(&self, known: &Known, leads: (ServerId, Term), now: Duration, among: &[ServerId]) -> Reason {
+    fn about_leader(&self, known: &Known, leads: (ServerId, Term), now: Duration, among: &[ServerId]) -> Diagnosis {
         let (leader, term) = leads;
         let server = known.server(leader);
-        let mut facts = vec![format!("{leader} leads term {term}")];
-        let mut moments = Vec::new();
-        let followers = || among.iter().copied().filter(|peer| *peer != leader);
+        let facts = vec![format!("{leader} leads term {term}")];
+        let mut found = Diagnosis { facts, server: Some(leader), term: Some(term), ..Diagnosis::default() };
+        let followers = || among.iter().copied().filter(|peer| *peer != leader && !known.server(*peer).is_down);
+        let followers = || followers().filter(|peer| known.peers(leader).any(|member| member == *peer));
         for peer in followers() {
-            if let Some(last) = self.sent.get(&(leader, peer)).filter(|last| now >= **last + SILENT) {
-                facts.push(format!("it has sent {peer} nothing since {}", at(*last)));
-                moments.push(*last);
+            let last = self.sent.get(&(leader, peer)).max(known.other_calls.get(&(leader, peer)));
+            if let Some(last) = last.filter(|last| now >= **last + SILENT) {
+                found.add(peer, format!("it has sent {peer} nothing since {}", at(*last)), Some(*last));
             }
         }
-        let Some(LastView { commit_index, .. }) = server.last_view else {
-            return Reason::new("NoProgress", &facts, moments);
+        let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(&leader)) else {
+            return found;
         };
-        let is_behind = |view: &LastView| view.last_applied < view.commit_index && view.commit_index >= commit_index;
-        if let Some((name, behind)) =
-            known.servers().find_map(|(name, it)| Some((name, it.last_view.filter(is_behind)?)))
-        {
-            let text = format!(
-                "{name} knows that index {} is committed, and its service was given nothing after index {}",
-                behind.commit_index, behind.last_applied
-            );
-            return Reason::new("Stuck", &[text], vec![behind.at]);
+        if let Some(stuck) = among.iter().find_map(|server| self.not_applying(known, *server, now)) {
+            return stuck;
         }
 
         let end = server.log.last();
+        found.is_committing = commit_index == end.index || now < own.commit.1 + 3 * STALLED;
         let has = |peer: ServerId| if peer == leader { end.index } else { server.confirmed(term, peer) };
         for peer in followers().filter(|peer| has(*peer) < end.index) {
             let catch_up = self.catch_ups.get(&(leader, peer)).filter(|catch_up| catch_up.term == term);
-            facts.push(match catch_up {
-                Some(catch_up) => catch_up.words(known, leader, peer),
-                None => format!("{peer} has confirmed {} of {leader}'s {} entries", has(peer), end.index),
-            });
-            moments.extend(catch_up.map(|catch_up| catch_up.until));
+            if let Some((index, sent)) = self.not_sent_again(known, leads, peer, now) {
+                let lost =
+                    format!("the AppendEntries that carried entry {index} to {peer} at {} got no reply", at(sent));
+                found.add(peer, format!("{lost}, and {leader} has not sent that entry again"), Some(sent));
+                (found.peer, found.index) = (Some(peer), Some(index));
+            } else if let Some(catch_up) = catch_up {
+                found.add(peer, catch_up.words(known, leader, peer), Some(catch_up.until));
+            } else {
+                found.add(
+                    peer,
+                    format!("{peer} has confirmed {} of {leader}'s {} entries", has(peer), end.index),
+                    None,
+                );
+            }
         }
         let majority = known.in_force(leader).by_majority(has);
         if majority > commit_index {
             let of = server.log.term_at(majority).unwrap_or_default();
-            facts.push(if of == term {
+            found.facts.push(if of == term {
                 format!("a majority has entry {majority}, of this term, and it is not committed (Leaders.4)")
             } else if end.term < term {
                 format!(
                     "a majority has entry {majority}, of term {of}: it is committed with the first entry of term {term} \
-                     (Leaders.4), and {leader} has been given no command in that term"
+                     (Leaders.4), and {leader} has appended no entry in that term"
                 )
             } else {
                 format!("a majority has entry {majority}, of term {of}, but no entry of term {term} (Leaders.4)")
             });
-        } else if commit_index == end.index && facts.len() == 1 {
+        } else if commit_index == end.index && found.facts.len() == 1 {
             let commits = |peer| Some((peer, known.server(peer).last_view?.commit_index));
             if let Some((peer, commits)) = followers().filter_map(commits).find(|(_, commits)| *commits < end.index) {
-                facts.push(format!(
+                let fact = format!(
                     "{peer} has all of its log, and commits up to {commits}, where {leader} commits {commit_index}"
+                );
+                found.add(peer, fact, self.sent.get(&(leader, peer)).copied());
+            } else {
+                let since = at(own.last.1);
+                found.facts.push(format!(
+                    "all of its log is committed everywhere, and it has appended no entry since {since}"
                 ));
-                moments.extend(self.sent.get(&(leader, peer)));
-            } else if let Some((_, grown)) = self.grown.get(&leader) {
-                let since = at(*grown);
-                facts.push(format!(
-                    "all of its log is committed everywhere, and it has been given no command since {since}"
-                ));
-                moments.push(*grown);
+                found.moments.push(own.last.1);
             }
         }
-        Reason::new("NoProgress", &facts, moments)
+        found
+    }
+
+    /// A server that has long known of a committed entry, and does not apply it.
+    fn not_applying(&self, known: &Known, server: ServerId, now: Duration) -> Option<Diagnosis> {
+        let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(&server)?;
+        let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !known.server(server).is_down)?;
+        let fact = format!(
+            "{server} knows that index {commit} is committed, and its service was given nothing after index {applied}"
+        );
+        Some(Diagnosis {
+            rule: Some(Rule::Stuck),
+            facts: vec![fact],
+            moments: vec![since],
+            server: Some(server),
+            ..Diagnosis::default()
+        })
+    }
+
+    /// The next entry that a follower needs, and when it was last sent, if that was long ago and got no reply.
+    fn not_sent_again(
+        &self,
+        known: &Known,
+        (leader, term): (ServerId, Term),
+        peer: ServerId,
+        now: Duration,
+    ) -> Option<(Index, Duration)> {
+        let (own, confirmed) = (&known.server(leader).log, known.server(leader).confirmed(term, peer));
+        let lacks = |(index, entry): &(Index, Shown)| {
+            !known.server(peer).log.contains(EntryId { index: *index, term: entry.term })
+        };
+        let lacking = own.entries().filter(|(index, _)| *index > confirmed).find(lacks);
+        // Only the reply may have been lost. An entry in the leader's snapshot is sent in another way.
+        let index = Some(lacking.map_or(confirmed + 1, |(index, _)| index)).filter(|index| *index > own.base.index)?;
+        let mut carriers = self.carriers.get(&(leader, peer))?.iter();
+        let last = carriers.find(|carrier| carrier.term == term && carrier.indexes.contains(&index))?;
+        (!last.is_answered && now >= last.at + STALLED).then_some((index, last.at))
+    }
+}
+
+impl Diagnosis {
+    /// Adds a fact about a follower.
+    fn add(&mut self, peer: ServerId, fact: String, moment: Option<Duration>) {
+        self.peer.get_or_insert(peer);
+        self.facts.push(fact);
+        self.moments.extend(moment);
     }
 }
 
@@ -412,12 +506,16 @@ mod tests {
     #[test]
     fn candidates_are_counted_2a() {
         let mut run = Run::new();
-        run.expect_reason("NoLeader", &["no server has ever become a candidate"]);
+        run.expect_reason("NoLeader", &["no server has ever asked for votes"]);
         (1..=3).for_each(|term| [S0, S1].into_iter().for_each(|server| run.campaigns(server, term)));
         run.campaigns(S1, 3);
-        run.expect_reason("NoLeader", &["servers became candidates 6 times, in terms 1 to 3"]);
+        let (count, last) = (
+            "servers became candidates 6 times, in terms 1 to 3",
+            "S1 asked for votes in term 1: no vote has reached it, and no server has refused",
+        );
+        run.expect_reason("NoLeader", &[count, last, "S0 and S1 both ask for votes every 100 ms"]);
         let reason = run.liveness.why(&run.cluster.known, run.cluster.moment, run.cluster.moment, &ALL);
-        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has become a candidate since 0.303s", true));
+        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has asked for votes since 0.303s", true));
     }
 
     /// A server that had an election timer in an earlier view, and has none now, waits for nothing.
@@ -531,7 +629,7 @@ mod tests {
         run.shows(&view(S0, 3, &[1, 1]).leads().commits(1).applied(1));
         [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 3, id(1, 2)));
         let waits = "a majority has entry 2, of term 1: it is committed with the first entry of term 3 (Leaders.4), and S0 \
-                     has been given no command in that term";
+                     has appended no entry in that term";
         run.expect_reason("NoProgress", &["S0 leads term 3", waits]);
         run.shows(&view(S0, 3, &[1, 1]).leads().commits(2).applied(2));
         run.expect_reason(
@@ -539,13 +637,49 @@ mod tests {
             &["S0 leads term 3", "S1 has all of its log, and commits up to 0, where S0 commits 2"],
         );
         [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
-        let idle = "all of its log is committed everywhere, and it has been given no command since 0.004s";
+        let idle = "all of its log is committed everywhere, and it has appended no entry since 0.004s";
         run.expect_reason("NoProgress", &["S0 leads term 3", idle]);
         run.shows(&view(S1, 3, &[1, 1]).commits(2).applied(1));
+        assert_eq!(run.why().0, "NoProgress", "its applier may be at work");
+        run.cluster.moment += STALLED;
         run.expect_reason(
             "Stuck",
             &["S1 knows that index 2 is committed, and its service was given nothing after index 1"],
         );
+    }
+
+    #[test]
+    fn a_request_without_a_reply_that_is_never_sent_again_is_named_2b() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1, 1, 1]).leads());
+        run.cluster.confirm(S0, S1, 1, id(1, 3));
+        run.shows(&view(S2, 1, &[1]));
+        run.replicates(10, id(0, 0), &[1], true);
+        let lost = append(1, S0, id(1, 1), &[1, 1]);
+        run.says(11, S0, S2, true, Said::AppendEntries(&lost));
+        let is_named = |run: &Run| run.why().1.contains("carried entry 2 to S2 at 0.25");
+        assert!(!is_named(&run), "its reply may yet come");
+        run.cluster.moment += STALLED;
+        run.replicates(12, id(1, 1), &[], true);
+        assert!(is_named(&run) && run.why().1.contains("S0 has not sent that entry again"), "{}", run.why().1);
+        let found = run.liveness.diagnose(&run.cluster.known, Duration::ZERO, run.cluster.moment, &ALL);
+        assert_eq!((found.server, found.peer, found.index), (Some(S0), Some(S2), Some(2)));
+        run.says(13, S0, S2, true, Said::AppendEntries(&lost));
+        assert!(!run.why().1.contains("again"), "{}", run.why().1);
+    }
+
+    #[test]
+    fn the_last_election_has_its_votes_and_refusals_2a() {
+        let mut run = Run::new();
+        run.shows(&view(S2, 2, &[1, 1]));
+        for (call, voter) in [(1, S1), (2, S2)] {
+            let (asked, reply) =
+                (request_vote(2, S0, id(1, 1)), raft::RequestVoteReply { term: 2, granted: voter == S1 });
+            [true, false].into_iter().for_each(|leaves| run.says(call, S0, voter, leaves, Said::RequestVote(&asked)));
+            [true, false].into_iter().for_each(|leaves| run.says(call, voter, S0, leaves, Said::Vote(&reply)));
+        }
+        let last = "S0 asked for votes in term 2: S1 votes for it; S2 refuses it, having a more up-to-date log";
+        run.expect_reason("NoLeader", &["a server became a candidate once, in term 2", last]);
     }
 
     #[test]

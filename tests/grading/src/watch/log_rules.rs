@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use raft::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
-use super::held::item_after;
 use super::watcher::Watcher;
 use super::{Asked, Known, Open, ViewDiff};
 use crate::check::{Code, Finding};
+use crate::model::item_after;
 
 /// See above.
 #[derive(Debug)]

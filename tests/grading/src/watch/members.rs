@@ -1,4 +1,4 @@
-//! The configuration that holds for each server (§6), and what a majority is in it.
+//! The configuration that holds for each server (§6).
 //!
 //! A view has only the digests of its entries. So the configurations are read from the commands that are offered and
 //! the entries that are sent, and are known again in each log by their digests.
@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raft::{Entry, Index, ServerId, Shown};
-use raft_config::{Configuration, Servers};
+use raft_config::Configuration;
 
 use super::Known;
 use crate::check::Rule;
+use crate::model::quorum::{self, majority_of, servers_of};
 
 /// A configuration, and the index of its entry: 0 for the first one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,11 +28,6 @@ pub(super) struct Members {
     by_digest: BTreeMap<u64, Arc<Configuration>>,
     /// For each server: that of the view before its last one, and that of its last one.
     of: BTreeMap<ServerId, [InForce; 2]>,
-}
-
-/// These servers of a lab, with their addresses.
-pub(crate) fn servers_of(ids: impl IntoIterator<Item = usize>) -> Servers {
-    ids.into_iter().map(|id| (id as u32, format!("S{id}"))).collect()
 }
 
 impl Members {
@@ -59,12 +55,7 @@ impl InForce {
 
     /// The highest value that a majority of each set of voters has reached; for a yes or no, whether they say yes.
     pub(super) fn by_majority<T: Ord + Default>(&self, value: impl Fn(ServerId) -> T) -> T {
-        let reached = |voters: &Servers| {
-            let mut values: Vec<T> = voters.keys().map(|id| value(ServerId(*id))).collect();
-            values.sort_unstable();
-            values.into_iter().nth_back(voters.len() / 2).unwrap_or_default()
-        };
-        self.configuration.voters().map(reached).min().unwrap_or_default()
+        quorum::by_majority(&self.configuration, value)
     }
 }
 
@@ -139,14 +130,13 @@ impl Known {
         let configuration = &*own.configuration;
         let count = configuration.members().filter(|(id, _)| agree(ServerId(*id))).count();
         let all = || self.members.by_digest.values().chain([&self.members.first.configuration]);
-        let would_do =
-            |other: &Arc<Configuration>| InForce { index: 0, configuration: Arc::clone(other) }.by_majority(&agree);
+        let would_do = |other: &Arc<Configuration>| quorum::by_majority(other, &agree);
         let (rule, why) = match configuration {
             Configuration::Joint { .. } => (Rule::Membership3, format!("{configuration} needs a majority of each set")),
-            Configuration::CatchingUp { old, .. } if count > old.len() / 2 => {
+            Configuration::CatchingUp { old, .. } if count >= majority_of(old.len()) => {
                 (Rule::Membership2, format!("in {configuration} only the old servers count"))
             }
-            Configuration::Stable(servers) if !own.is_voter(me) && count + 1 > servers.len() / 2 => {
+            Configuration::Stable(servers) if !own.is_voter(me) && count + 1 >= majority_of(servers.len()) => {
                 (Rule::Membership5, format!("{me} is not in {configuration}, and does not count"))
             }
             _ if all().any(would_do) => self.other_configuration(me),

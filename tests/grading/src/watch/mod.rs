@@ -37,7 +37,7 @@
 //! | `applies.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `panics.rs` | (asked when a server has panicked) | AllServers.1 |
 //! | `stuck.rs` | a service receives no commands | Stuck |
-//! | `liveness.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
+//! | `liveness.rs`, `candidacies.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
 //!
 //! After a warning the run goes on (`finding_log.rs`). If several promises are broken, the report has the one that broke first; if they broke at the
 //! same moment, the one that explains the others.
@@ -54,6 +54,7 @@ mod applies;
 mod asked;
 mod batches;
 mod campaigns;
+mod candidacies;
 mod claims;
 mod committed;
 mod compat;
@@ -115,11 +116,11 @@ pub use self::election_safety::ElectionSafety;
 pub use self::finding_log::{FindingLog, Strictness};
 pub(crate) use self::finding_log::{end_run, end_run_quietly};
 pub use self::heeded::Heeded;
-pub use self::held::{Log, OnDisk};
+pub use self::held::OnDisk;
 pub use self::known::{Commit, Known, LastView, Server, ViewDiff};
+pub(crate) use self::liveness::Diagnosis;
 pub use self::liveness::{Liveness, Reason};
 pub use self::log_matching::LogMatching;
-pub(crate) use self::members::servers_of;
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::persisted::{Persisted, Promise};
 pub use self::prompt::Prompt;
@@ -131,6 +132,8 @@ pub use self::wire::{Said, Wire};
 pub(crate) use crate::check::at;
 use crate::check::{Code, Finding};
 use crate::events::{self, Recorder};
+pub use crate::model::Log;
+pub(crate) use crate::model::quorum::servers_of;
 use crate::student::student;
 
 /// All watchers of a run, and the knowledge that they judge by.
@@ -187,6 +190,7 @@ impl Watchers {
     /// For a run whose first configuration has only the first `count` servers.
     pub(crate) fn with_first_members(mut self, count: usize) -> Self {
         self.known.members = members::Members::new(count);
+        self.recorder.iter_mut().for_each(|recorder| recorder.first_members = count);
         self
     }
 
@@ -337,8 +341,12 @@ impl Watchers {
     /// What those servers have been doing since that moment instead of agreeing. `received` is the
     /// last index that each server's service has received, where that is known.
     pub fn why_no_progress(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Reason {
-        let skipped = Liveness::skipped_entry(&self.known, among, received);
-        skipped.unwrap_or_else(|| self.liveness.why(&self.known, since, labsim::elapsed(), among))
+        self.diagnose(since, among, received).into()
+    }
+
+    pub(crate) fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
+        let skipped = Liveness::find_skipped_entry(&self.known, among, received);
+        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.known, since, labsim::elapsed(), among))
     }
 
     /// Why a leader sends nothing, if it waits for an answer meanwhile.

@@ -3,11 +3,7 @@
 const nameOf = ({ header }, node) => (node < header.servers ? `S${node}` : (header.nodes?.[node] ?? `node ${node}`));
 
 // What a message says, where there is room for it.
-const sayingOf = ({ method, leg, granted, terms, success }) => {
-  if (method === "RequestVote") return leg === "request" ? "asks for a vote" : granted ? "a vote" : "no vote";
-  if (method === "AppendEntries" && leg === "request") return (terms ?? []).length > 0 ? "entries" : "heartbeat";
-  return method === "AppendEntries" ? (success ? "yes" : "no") : leg === "request" ? method : "an answer";
-};
+const sayingOf = ({ label, method, leg }) => label ?? (leg === "request" ? method : "an answer");
 
 const whyLost = {
   cut: "the link is cut", crashed: "a server has crashed", lost: "the network is unreliable", late: "its caller waits no longer",
@@ -38,10 +34,11 @@ const aboutMessage = (run, message) => {
   return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fates.join("; ") || "still on its way when the run ended"}`;
 };
 
-const aboutMark = (run, { event, changes, words }) => {
+const aboutMark = (run, { event, changes, labels }) => {
   const commands = (changes.find((change) => change.kind === "append")?.digests ?? []).slice(0, 3).map(run.commandOf).filter(Boolean);
   return [
-    words,
+    labels[0],
+    event.sentence,
     commands.length > 0 && `commands: ${commands.join(", ")}`,
     event.answered_by !== undefined && `answered by S${event.answered_by}${event.entry === undefined ? "" : `, as entry ${event.entry}`}`,
     event.thread && `thread ${event.thread}`,

@@ -27,25 +27,10 @@ const coloursOf = (drawn) => {
   return (term) => (place.has(term) ? `var(--t${place.get(term) % 6})` : "var(--t-)");
 };
 
-// What is left of words in the narrowest columns.
-const SHORTEST = [
-  [/^(stores|receives) /, ""], [/^commits /, "c. "], [/^candidate$/, "cand."], [/^leads \d+$/, "leads"], [/^is up again$/, "is up"],
-  [/^(\d+) of (\d+) lost$/, "$1/$2 \u00d7"], [/^(\d+) heart/, "$1 "], [/^(\d+) message/, "$1 msg"], [/^snapshot up to \d+$/, "snap."],
-];
-
-// The longest form that has room. A number stays, and that something was lost. Of a client's text, both ends are shown.
-const fitting = (words, room) => {
-  const brief = words.replace(/ (for|in) term \d+/, "");
-  const lost = words.match(/^(\d+) \w+, (all |\d+ |)lost$/);
-  const fewer = lost
-    ? [Number(lost[2]) ? `${lost[2]}of ${lost[1]} lost` : `${lost[1]} lost`]
-    : brief.startsWith("steps down, votes") ? [brief.slice("steps down, ".length)] // Its bar shows the rest.
-    : brief.split(", ").map((_, at, parts) => parts.slice(0, parts.length - at).join(", "));
-  const last = fewer.at(-1).replace("votes for", "for").replace("steps down", "ends").replace(/^(leads|sees) term/, "$1");
-  const least = SHORTEST.reduce((form, [long, short]) => form.replace(long, short), last);
-  const forms = [words, ...fewer, last, least];
+// The first of some forms of a text that has room. If none has, both ends of the longest are shown.
+const fitting = (forms, room) => {
   const end = Math.floor(room / 2);
-  return forms.find((form) => form.length <= room) ?? `${words.slice(0, Math.max(1, room - end - 1))}\u2026${end > 0 ? words.slice(-end) : ""}`;
+  return forms.find((form) => form.length <= room) ?? `${forms[0].slice(0, Math.max(1, room - end - 1))}\u2026${end > 0 ? forms[0].slice(-end) : ""}`;
 };
 
 // Things by how far down they are, so that each frame looks only at those in view. `placeOf` says from where to where.
@@ -154,12 +139,13 @@ const pictureOf = (run, drawn, axis, colour) => {
     const at = mark.changes.map((event) => stepOf.get(event.number)).find((step) => step !== undefined);
     const isWrong = run.header.verdict === "fail" && at === steps.length - 1;
     const names = at === undefined ? "" : `${at === chosen.step ? " now" : ""}${isWrong ? " wrong" : ""}`;
-    const shape = mark.event.kind === "note" ? diamond(x - 14, y) : mark.term === null
+    const isWarning = mark.event.kind === "warning";
+    const shape = isWarning ? svg("path", { class: "warning", d: `M${x} ${y - 7}l7 12h-14Z` }) : mark.event.kind === "note" ? diamond(x - 14, y) : mark.term === null
       ? svg("circle", { class: "mark", cx: x, cy: y, r: 4.5 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
     if (at === undefined) add(shape);
-    const words = fitting(mark.words, Math.floor((width - 34) / (names ? 8 : 7.3)));
-    add("text", { x: x + 20, y: y + 4, class: names }, words);
+    const words = fitting(mark.labels, Math.floor((width - 34) / (names ? 8 : 7.3)));
+    add("text", { x: x + 20, y: y + 4, class: isWarning ? `${names} warning` : names }, words);
   };
 
   // A failure that lasts has a red line from its begin.
@@ -230,7 +216,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       ticks: (add, tick) => add("text", { class: "quiet", x: 6, y: tick.y + 4 }, tick.words),
       bars: (add, bar) => drawBar(add, columnX(bar.column), bar),
       messages: (add, message) => drawMessage(add, columnX, message),
-      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting(beat.words, Math.floor((column - 20) / 6.6))),
+      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting(beat.labels, Math.floor((column - 20) / 6.6))),
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), column, mark, chosen),
     };
@@ -268,7 +254,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (parting) {
       const y = axis.heightOf(parting);
       add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
-      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting(`it passes without this: ${parting.text}`, Math.floor((width - GUTTER) / 8)));
+      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`it passes without this: ${parting.text}`], Math.floor((width - GUTTER) / 8)));
     }
     drawPins(add, columnX, chosen);
   };

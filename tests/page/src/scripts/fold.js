@@ -1,4 +1,4 @@
-// The state of every server after any event. `tests/grading/src/events/fold.rs` adds up in the same way.
+// The state of every server after any event. `tests/grading/src/events/state.rs` adds up in the same way.
 
 const emptyLife = () => ({
   term: 0, role: "follower", vote: null, base: [0, 0], entries: [], commit: 0, applied: 0, saved: 0, disk: null, progress: [],
@@ -71,13 +71,6 @@ class Fold {
         this.lives[server] = { ...whole, saved: event.saved ?? life?.saved ?? whole.saved, disk: event.saved_term === undefined ? (life?.disk ?? null) : [event.saved_term, event.saved_vote ?? null] };
       }
     } else if (life && changesOfLife[event.kind]) this.lives[server] = { ...life, ...changesOfLife[event.kind](life, event) };
-  }
-
-  // The servers that reach no majority, themselves included.
-  isolated() {
-    const all = this.lives.map((_, server) => server);
-    const joined = (a, b) => !this.down[b] && !this.cut.has(`${a} ${b}`) && !this.cut.has(`${b} ${a}`);
-    return all.filter((server) => !this.down[server] && all.filter((peer) => peer === server || joined(server, peer)).length * 2 <= all.length);
   }
 }
 

@@ -8,7 +8,7 @@ const locksOf = (orders) => {
   const colour = ({ name }) => `var(--t${names.indexOf(name) % 6})`;
   const label = orders.map(({ thread, locks }) => `${thread} takes ${locks.map(({ name }) => name).join(", then ")}`).join("; ");
   const picture = svg("svg", { id: "locks", viewBox: `0 0 ${WIDTH} ${20 + 2 * LINE}`, role: "img", "aria-label": label });
-  const text = (x, y, name, words) => svg("text", { x: x + width / 2, y, class: name }, fitting(words, Math.floor(width / 6.6)));
+  const text = (x, y, name, words) => svg("text", { x: x + width / 2, y, class: name }, fitting([words], Math.floor(width / 6.6)));
   for (const from of boxes) {
     const to = boxes.find((other) => other.name === from.name && other.x > from.x);
     if (to) picture.append(svg("path", { d: `M${from.x + width} ${from.y + 11}L${to.x} ${to.y + 11}`, stroke: colour(from) }));

@@ -1,30 +1,9 @@
 // What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
-// are only counted.
+// are only counted. `tests/grading/src/story/labels.rs` writes the words of the marks, and says who is isolated.
 
 const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members"]);
 
 const span = (from, count) => (count === 1 ? `${from}` : `${from}\u2013${from + count - 1}`);
-
-// The words of a mark: all that one critical section has changed.
-const wordsOf = (changes, life) => {
-  const change = (kind) => changes.find((event) => event.kind === kind);
-  if (change("crash")) return "crashes";
-  if (change("restart")) return "is up again";
-  const [role, term, vote, append, truncate] = ["role", "term", "vote", "append", "truncate"].map(change);
-  const words = [];
-  if (role?.role === "leader") words.push(`leads term ${life.term}`);
-  else if (life.role === "candidate" && (role || term)) words.push(`candidate in term ${life.term}`);
-  else if (role) words.push(vote?.candidate === undefined ? `steps down for term ${life.term}` : `steps down, votes for S${vote.candidate}`);
-  else if (vote && vote.candidate !== undefined) words.push(`votes for S${vote.candidate}`);
-  else if (vote) words.push("withdraws its vote");
-  else if (term) words.push(`sees term ${life.term}`);
-  if (truncate) words.push(`drops ${span(truncate.from, truncate.to - truncate.from + 1)}`);
-  if (append) words.push(`${life.role === "leader" ? "receives" : "stores"} ${span(append.from, append.terms.length)}`);
-  if (change("snapshot")) words.push(`snapshot up to ${life.base[0]}`);
-  if (change("members")) words.push(`uses ${change("members").configuration}`);
-  if (change("commit")) words.push(`commits ${life.commit}`);
-  return words.join(", ");
-};
 
 // The deliveries that changed a state or ended a call: from each change back along its causes, within the thread.
 const LED_TO = new Set([...CHANGES, "progress", "result"]);
@@ -94,25 +73,6 @@ const sorted = (run, named, clients) => {
   };
 };
 
-// A leader that receives many commands at once has one mark for them.
-const AT_ONCE = 20000;
-
-const merged = (marks) => {
-  const last = new Map();
-  return marks.filter((mark) => {
-    const before = last.get(mark.column);
-    const isReceipt = (other) => other?.words.startsWith("receives") && other.changes.every((event) => event.kind === "append");
-    if (isReceipt(mark) && isReceipt(before) && mark.event.at - before.event.at < AT_ONCE) {
-      before.changes.push(...mark.changes);
-      const [first, final] = [before.changes[0], mark.changes.at(-1)];
-      before.words = `receives ${span(first.from, final.from + final.terms.length - first.from)}`;
-      return false;
-    }
-    last.set(mark.column, mark);
-    return true;
-  });
-};
-
 // The clients that the story or the evidence names have columns of their own, with all their calls.
 const CLIENTS_MAX = 12;
 
@@ -138,7 +98,7 @@ const callsOf = (run, named) => {
     } else if (open.has(event.invoke)) open.get(event.invoke).to = event;
     const order = event.order ?? (event.kind === "invoke" ? places.get(event.call) : undefined);
     const place = order ? `#${order} ` : "";
-    marks.push({ column, event, changes: [event], words: place + (event.what ?? event.outcome), term: null });
+    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null });
   }
   return { clients, nodes, bars, marks };
 };
@@ -156,42 +116,38 @@ const drawnOf = (run, view = {}) => {
   const open = Array(servers).fill(null);
   const isolatedSince = new Map();
   const fold = new Fold(servers);
-  let section = null;
+  const lastMarks = new Map();
 
   const bar = (server, event) => {
     const life = fold.lives[server];
     const look = fold.down[server] ? "down" : (life?.role ?? "follower");
     const last = open[server];
-    if (last && last.look === look && last.term === (life?.term ?? 0)) return;
+    const term = life?.term ?? 0;
+    if (last && last.look === look && last.term === term) return;
+    // One critical section may change both the term and the role.
+    if (last?.from.at === event.at) return void Object.assign(last, { look, term });
     if (last) last.to = event;
-    open[server] = { column: server, look, term: life?.term ?? 0, from: event, to: null };
+    open[server] = { column: server, look, term, from: event, to: null };
     bars.push(open[server]);
-  };
-  const close = () => {
-    if (!section) return;
-    const { server, changes, isFirst } = section;
-    section = null;
-    const life = fold.lives[server] ?? emptyLife();
-    const words = isFirst ? "" : wordsOf(changes, life);
-    const stored = changes.find((event) => event.kind === "append");
-    if (words) marks.push({ column: server, event: changes[0], changes, words, term: stored ? stored.terms.at(-1) : null });
-    bar(server, changes[0]);
   };
 
   for (const event of run.events) {
     const server = serverOf(event, servers);
-    const isChange = server !== undefined && CHANGES.has(event.kind);
-    const continues = isChange && section?.server === server && section.changes.at(-1).at === event.at;
-    if (section && (isChange || event.kind !== "progress") && !continues) close();
-    const wasBorn = server !== undefined && open[server] !== null;
     fold.step(event);
-    if (continues) section.changes.push(event);
-    else if (isChange) section = { server, changes: [event], isFirst: event.kind === "boot" && !wasBorn };
-    if (event.kind === "note" && event.text && server !== undefined) {
-      (view.notes ? marks : notes).push({ column: server, event, changes: [event], words: event.text, term: null });
+    if (server !== undefined && CHANGES.has(event.kind)) bar(server, lastMarks.get(server)?.event.at === event.at ? lastMarks.get(server).event : event);
+    if (event.labels?.length > 0) {
+      marks.push({ column: server, event, changes: [], labels: event.labels, term: null });
+      if (event.kind === "warning") marks.at(-1).changes.push(event);
+      else lastMarks.set(server, marks.at(-1));
     }
-    if (["cut", "heal", "link", "crash", "restart"].includes(event.kind)) {
-      const now = new Set(fold.isolated());
+    const mark = CHANGES.has(event.kind) && (event.labels || event.joins) && lastMarks.get(server);
+    if (mark) mark.changes.push(event);
+    if (mark && event.kind === "append") mark.term ??= event.terms.at(-1);
+    if (event.kind === "note" && event.text && server !== undefined) {
+      (view.notes ? marks : notes).push({ column: server, event, changes: [event], labels: [event.text], term: null });
+    }
+    if (event.isolated) {
+      const now = new Set(event.isolated);
       for (const [cut, since] of isolatedSince) if (!now.has(cut)) {
         cuts.push({ column: cut, from: since, to: event });
         isolatedSince.delete(cut);
@@ -199,9 +155,8 @@ const drawnOf = (run, view = {}) => {
       for (const cut of now) if (!isolatedSince.has(cut)) isolatedSince.set(cut, event);
     }
   }
-  close();
   for (const [column, since] of isolatedSince) cuts.push({ column, from: since, to: null });
-  const all = merged(marks).concat(calls.marks);
+  const all = marks.concat(calls.marks);
   return {
     marks: all.toSorted((a, b) => a.event.number - b.event.number),
     bars: bars.concat(calls.bars),
@@ -238,7 +193,12 @@ const counted = (heartbeats, marks, messages, cuts) => {
     group.lost += arrived.length === 0 && losses.length > 0 ? 1 : 0;
   }
   return [...groups.values()].map((group) => {
-    const lost = group.lost === 0 ? "" : group.lost < group.count ? `, ${group.lost} lost` : group.count === 1 ? ", lost" : ", all lost";
-    return { ...group, words: `${group.count} ${group.what}${group.count === 1 ? "" : "s"}${lost}` };
+    const { count, lost, what } = group;
+    const all = `${count} ${what}${count === 1 ? "" : "s"}`;
+    // A number stays, and that something was lost.
+    const labels = lost === 0 ? [all, `${count} ${what === "heartbeat" ? "beat" : "msg"}${count === 1 ? "" : "s"}`]
+      : lost < count ? [`${all}, ${lost} lost`, `${lost} of ${count} lost`, `${lost}/${count} \u00d7`]
+      : [`${all}, ${count === 1 ? "" : "all "}lost`, `${count} lost`];
+    return { ...group, labels };
   });
 };

@@ -20,7 +20,8 @@ const storyOf = (run, choose) => {
   // A line does not end within an option.
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
   // The states are on the right already, and two facts say what the first line does.
-  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || header.servers === 0 ? 1 : 0).filter((line) => !/^\s*S\d+: /.test(line));
+  const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
+  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || header.servers === 0 ? 1 : 0).filter((line) => !states.includes(line));
   put("details", story.lock_orders ? "" : details.join("\n"));
   put("hint", story.hint ? `${story.hint[0].toUpperCase()}${story.hint.slice(1)}` : "");
   if (story.rule) {

@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use grading::events::{Header, Recorded, VERSION, write_events};
-use grading::story::Story;
+use grading::story::{Story, labelled};
 use labsim::record::Record;
 use serde::Serialize;
 
@@ -48,7 +48,7 @@ pub(crate) fn write_run_page(run: &Run, record: &Record, to: &mut dyn Write) -> 
             header.excerpts.push(excerpt);
         }
     }
-    page::write(&header, record, to)
+    page::write(&header, &labelled(record, header.header.servers), to)
 }
 
 /// The folder of the pages, from the root of a workspace.
@@ -107,7 +107,7 @@ pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> 
         header.insert("story".to_owned(), serde_json::to_value(story)?);
     }
     header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));
-    page::write(&header, &recorded.record, to)
+    page::write(&header, &labelled(&recorded.record, recorded.servers()), to)
 }
 
 /// Writes a page that says why a file cannot be shown.

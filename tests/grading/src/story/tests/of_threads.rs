@@ -24,7 +24,7 @@ fn story(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> Story {
         let threads: Vec<_> = names.iter().enumerate().map(spawn).collect();
         threads.into_iter().for_each(|thread| _ = thread.join());
     });
-    Story::of(&outcome.record, 1, Some(&Broken::from_failure(&outcome.result.expect_err("it is wrong"))))
+    Story::of_finding(&outcome.record, 1, Some(&Finding::from_failure(&outcome.result.expect_err("it is wrong"))))
 }
 
 #[test]
@@ -75,4 +75,10 @@ fn a_thread_that_is_never_notified_has_the_start_of_its_wait() {
     let story = story(&["a"], |_, locks| Condvar::new().wait(&mut locks[0].lock()));
     assert_eq!(texts(&story)[1], "`a` of S0 begins to wait on a Condvar, and still waits at the end");
     assert_eq!(story.since_us.map(|since| since / 1000), Some(10));
+}
+
+#[test]
+fn a_lock_that_is_taken_twice_has_both_lines() {
+    let story = story(&["a"], |_, locks| drop((locks[0].lock(), locks[0].lock())));
+    assert!(facts(&story)[1].starts_with("it takes that lock again, at "), "{story:?}");
 }

@@ -1,0 +1,103 @@
+//! How a test ends a run in which it has waited in vain: with the watchers' diagnosis, and the threads that are blocked.
+//!
+//! Boundary: puts a finding together. What the servers did meanwhile is told by `watch/liveness.rs`.
+
+use std::collections::BTreeSet;
+
+use labsim::time::Duration;
+use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
+use raft::{Index, ServerId};
+
+use super::servers::server_id;
+use super::{Lab, Service};
+use crate::check::{Code, Finding, Kind, Rule};
+use crate::watch::{self, Diagnosis};
+
+/// A thread counts as blocked if it has waited this long.
+const BLOCKED_MIN: Duration = Duration::from_secs(1);
+/// How many blocked threads a finding names.
+const THREADS_NAMED: usize = 3;
+
+impl Lab {
+    /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`,
+    /// and `message` is what the test waited for. The watchers add what `servers` have been doing
+    /// instead since that moment.
+    pub fn fail_waiting(&self, rule: &'static str, since: Duration, servers: &[usize], message: &str) -> ! {
+        self.end(self.waited_in_vain(rule == Rule::NoLeader.id(), since, servers, message, None))
+    }
+
+    /// The finding of [`fail_waiting`](Self::fail_waiting). `called_at` is the start of a client's call that has no
+    /// answer.
+    pub(super) fn waited_in_vain(
+        &self,
+        for_leader: bool,
+        since: Duration,
+        servers: &[usize],
+        message: &str,
+        called_at: Option<Duration>,
+    ) -> Finding {
+        let among: Vec<ServerId> = servers.iter().copied().map(server_id).collect();
+        // It is not known which commands a student's own service has received.
+        let is_known = matches!(self.shared.service, Service::Recorder { .. });
+        let received: Vec<Index> = (0..self.count()).filter(|_| is_known).map(|server| self.applied(server)).collect();
+        let diagnosis = self.shared.watchers.lock().diagnose(since, &among, &received);
+        // A test that waits for a leader needs nothing else.
+        let rule = if for_leader { Rule::NoLeader } else { diagnosis.rule.unwrap_or(Rule::NoProgress) };
+        let code = if rule == Rule::NoLeader { Code::NoLeader } else { Code::NoProgress };
+        let mut finding = Finding {
+            kind: if rule == Rule::Stuck { Kind::Stuck } else { Kind::Liveness },
+            node: diagnosis.server.map(|server| server.0),
+            peer: diagnosis.peer.map(|peer| peer.0),
+            term: diagnosis.term,
+            index: diagnosis.index,
+            actual: diagnosis.interval.and_then(|interval| interval.as_millis().try_into().ok()),
+            moments: diagnosis.moments.iter().copied().chain(called_at).collect(),
+            servers: self.describe().lines().map(str::to_owned).collect(),
+            waited_since: Some(since),
+            ..Finding::quoting(code, message).rule(rule).since(since).by_omission()
+        };
+
+        let blocked = self.blocked_threads(&among, &diagnosis, called_at.is_some());
+        let mut lines: Vec<String> = blocked.iter().map(|(_, thread)| thread.to_string()).collect();
+        // A thread that was left behind may be blocked without harm. It is blamed only if the messages explain nothing.
+        let is_unexplained = diagnosis.is_idle || rule == Rule::Stuck || diagnosis.is_committing && !is_known;
+        let is_there = |(server, _): &&(ServerId, WaitingThread)| diagnosis.server.is_none_or(|meant| meant == *server);
+        if let Some((server, thread)) = blocked.first().filter(|_| is_unexplained).filter(is_there) {
+            (finding.node, finding.thread) = (Some(server.0), Some(thread.name.clone()));
+            finding = finding.since(thread.since).place(Some(thread.place));
+            finding.notes.append(&mut lines);
+        }
+        finding.notes.extend(diagnosis.facts.into_iter().chain(lines));
+        if let Some(idle) = among.first().filter(|_| diagnosis.is_idle && blocked.is_empty()) {
+            finding.notes.push(format!("threads of {idle} that wait until they are woken:"));
+            finding.notes.extend(watch::threads::of_raft(*idle).map(|thread| format!("  {thread}")));
+        }
+        finding
+    }
+
+    /// The threads of these servers that have long waited in a send or for a lock; if a client waits, also the threads
+    /// that serve a call and wait for anything. Of several at one place only the first counts.
+    ///
+    /// The threads of the diagnosed server come first, and of those a thread in a send: others may be waiting for it.
+    fn blocked_threads(
+        &self,
+        among: &[ServerId],
+        diagnosis: &Diagnosis,
+        client_waits: bool,
+    ) -> Vec<(ServerId, WaitingThread)> {
+        let is_blocked = |(_, thread): &(ServerId, WaitingThread)| {
+            let is_serving = client_waits && self.is_served_method(&thread.name);
+            let is_held_up = matches!(thread.reason, WaitReason::Send | WaitReason::Lock);
+            (is_serving || is_held_up) && labsim::elapsed() >= thread.since + BLOCKED_MIN
+        };
+        let of = |&server: &ServerId| {
+            waiting_thread_infos(self.node(server.0 as usize).id()).into_iter().map(move |thread| (server, thread))
+        };
+        let mut all: Vec<_> = among.iter().flat_map(of).filter(is_blocked).collect();
+        all.sort_by_key(|(server, thread)| {
+            (Some(*server) != diagnosis.server, thread.reason != WaitReason::Send, thread.since)
+        });
+        let mut places = BTreeSet::new();
+        all.into_iter().filter(|(_, thread)| places.insert(thread.place)).take(THREADS_NAMED).collect()
+    }
+}

@@ -1,0 +1,16 @@
+//! The parts of Raft that the watchers, the recorder and the stories all have to know, each written once.
+//!
+//! | file | has |
+//! |---|---|
+//! | `log.rs` | a mirror of a server's log |
+//! | `quorum.rs` | what a majority is, in any configuration |
+//!
+//! Of two logs, the one with the greater [`Log::last`] is more up to date (§5.4.1): that is the order of `EntryId`.
+//!
+//! Boundary: data and arithmetic. It shares no code with the solution, which it helps to judge.
+
+mod log;
+pub(crate) mod quorum;
+
+pub use self::log::Log;
+pub(crate) use self::log::item_after;
