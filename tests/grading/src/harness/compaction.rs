@@ -72,3 +72,37 @@ impl Lab {
         self.economy(bytes, allowed, "bytes on a disk in other files than `snapshot`");
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::{Setup, Trail};
+    use crate::watch::FindingLog;
+    use labsim::{Config, simulate};
+
+    /// The code with which `check` ends a run, if S1 has further files of these sizes.
+    fn verdict(files: &'static [(&str, usize)], check: fn(&Lab)) -> Option<Code> {
+        let findings = FindingLog::default();
+        let installed = findings.clone();
+        let outcome = simulate(Config::seed(1), move || {
+            installed.install();
+            let lab = Lab::new(&Setup::reliable(3).key_value(Some(100)), Trail::default());
+            files.iter().for_each(|(name, bytes)| lab.node(1).disk().append(name, &vec![0; *bytes]));
+            check(&lab);
+        });
+        outcome.result.err().map(|failure| findings.cause_of(&failure).code)
+    }
+
+    #[test]
+    fn a_long_log_is_blamed_on_a_missing_snapshot_only_if_there_is_none() {
+        assert_eq!(verdict(&[("entries", 700)], Lab::check_sizes), None);
+        assert_eq!(verdict(&[("entries", 900)], Lab::check_sizes), Some(Code::NoSnapshotMade));
+        assert_eq!(verdict(&[("entries", 900), ("snapshot", 1)], Lab::check_sizes), Some(Code::LimitExceeded));
+    }
+
+    #[test]
+    fn a_snapshot_that_no_leader_has_sent_is_not_installed() {
+        let verdict = verdict(&[("snapshot", 1)], |lab| lab.check_snapshot_installed(1));
+        assert_eq!(verdict, Some(Code::SnapshotNotInstalled));
+    }
+}
