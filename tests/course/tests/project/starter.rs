@@ -256,7 +256,15 @@ fn a_starter_is_a_repository_of_its_own() {
     let made = command.output().expect("the lab command starts");
     assert_eq!(made.status.code(), Some(0), "{}", stderr(&made));
     assert!(!elsewhere.exists(), "the starter was committed there");
-    for file in ["README.md", "Cargo.lock", "raft/README.md", "kvraft/README.md", ".cargo/config.toml", "LICENSE"] {
+    for file in [
+        "README.md",
+        "Cargo.lock",
+        "raft/README.md",
+        "kvraft/README.md",
+        "tests/course.toml",
+        ".cargo/config.toml",
+        "LICENSE",
+    ] {
         assert!(folder.join(file).is_file(), "{file}");
     }
     for solution in ["raft/src/log.rs", "tests/bugs", "tests/habits", "tests/rafts", "tests/services"] {
