@@ -93,6 +93,11 @@ const EXCEPTIONS: &[&str] = &[
     "let result = body(&mut state);",
     "self.with_state(|state| {",
     "struct Server {",
+    "let mut log = Log::default();",
+    "pub(crate) term: Term,",
+    "pub(crate) log: Log,",
+    "configuration: Option<Configuration>,",
+    "from: ServerId,",
     // The watchers know a log when they see one, and a majority.
     "id.index < self.base.index || self.term_at(id.index) == Some(id.term)",
     "let slot = index.checked_sub(self.base.index + 1)?;",

@@ -30,6 +30,7 @@ pub(crate) fn for_students(files: &mut Files) -> Result<(), String> {
     let metadata = table(root, "metadata").map_err(|error| format!("Cargo.toml: {error}"))?;
     metadata.set_implicit(true);
     let raftlab = table(metadata, "raftlab").map_err(|error| format!("Cargo.toml: {error}"))?;
+    raftlab.decor_mut().clear(); // Its comment is about the repository.
     raftlab.insert("handout", value(HANDOUT));
     let lock = pruned(read(files, Path::new("Cargo.lock"))?, &names_in(files)?)?;
     let locked = lock.get("package").and_then(Item::as_array_of_tables).into_iter().flatten();
