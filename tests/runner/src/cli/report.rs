@@ -75,7 +75,7 @@ impl Report {
         } else if self.verbose {
             made.card.long(registry, scoring, made.wall)
         } else {
-            made.card.short(registry, scoring, made.wall) + &made.mistakes.render(None, Style::for_stdout(false))
+            made.card.short(registry, scoring, made.wall) + &made.mistakes.render("", None, Style::for_stdout(false))
         });
         Ok(exit_code(made.card.worst()))
     }

@@ -109,7 +109,7 @@ impl Run {
                     let mut mistakes = Mistakes::default();
                     saved.unreported.into_iter().for_each(|run| mistakes.add(run));
                     let worst = mistakes.take_worst_run();
-                    record::print(&mistakes.render(worst.as_ref(), style));
+                    record::print(&mistakes.render("", worst.as_ref(), style));
                     return Ok(ExitCode::from(code));
                 }
                 record::print("nothing failed in the last run\n");

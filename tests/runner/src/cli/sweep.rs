@@ -142,22 +142,23 @@ impl Sweep {
         let worst_run = is_short.then(|| options.worst_run(&mut mistakes, &asked, registry, &bar)).flatten();
         bar.finish_and_clear();
 
+        let short_card = told.more_notices() + &card.short(registry, scoring, wall);
         let missing = jobs.len() - (card.total().runs - earlier);
         if json {
             record::print(
                 &(report::sweep_summary(&card, registry, scoring, asked.strictness, Some(&asked.sources)) + "\n"),
             );
         } else if is_short {
-            record::print(&(told.more_notices() + &card.short(registry, scoring, wall)));
+            record::print(&short_card);
         } else {
             mistakes.keep_warnings();
-            let warnings = mistakes.render(None, style);
+            let warnings = mistakes.render("", None, style);
             let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
             record::print(&(warnings + &told.more_notices() + &card.long(registry, scoring, wall)));
         }
         eprint!("{}", saved.reminder());
         if is_short {
-            record::print(&mistakes.render(worst_run.as_ref(), style));
+            record::print(&mistakes.render(&short_card, worst_run.as_ref(), style));
         }
         let fault = done.err().map(|fault| {
             eprintln!("error: {fault}\n{missing} runs were not made; this is a fault of the tests or of the machine");

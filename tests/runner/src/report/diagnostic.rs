@@ -8,7 +8,7 @@ use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippe
 
 use super::excerpt::{Excerpt, split_place};
 
-/// The width of cards and reports. Only a command, a path or a table can be wider: those are never broken.
+/// The width of cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;
 /// The room for line numbers and the bar after them.
 const GUTTER: usize = 7;
@@ -52,10 +52,15 @@ fn at_most(mut lines: Vec<String>, most: usize) -> Vec<String> {
     if lines.len() > most {
         lines.truncate(most);
         if let Some(last) = lines.last_mut() {
-            *last = last.chars().take(last.chars().count().saturating_sub(3)).chain(" ..".chars()).collect();
+            *last = marked_as_cut(last);
         }
     }
     lines
+}
+
+/// A line of the same width that ends with two dots.
+fn marked_as_cut(line: &str) -> String {
+    line.chars().take(line.chars().count().saturating_sub(3)).chain(" ..".chars()).collect()
 }
 
 /// A note below the source lines, such as `= rule: ..`. A note without lines is not shown.
@@ -71,7 +76,7 @@ impl Note {
         paragraphs: impl IntoIterator<Item = T>,
         indent: usize,
     ) -> Self {
-        let width = COLUMNS - GUTTER - name.len() - 2;
+        let width = Self::width(name);
         Self { name, lines: paragraphs.into_iter().flat_map(|text| wrapped(text.as_ref(), width, indent)).collect() }
     }
 
@@ -90,9 +95,17 @@ impl Note {
         self.lines.len()
     }
 
-    /// True if no line goes past the last column.
-    pub(super) fn fits(&self) -> bool {
-        self.lines.iter().all(|line| GUTTER + self.name.len() + 2 + line.chars().count() <= COLUMNS)
+    /// The note without what goes past the last column.
+    pub(super) fn cut(mut self) -> Self {
+        let width = Self::width(self.name);
+        for line in self.lines.iter_mut().filter(|line| line.chars().count() > width) {
+            *line = marked_as_cut(&line.chars().take(width).collect::<String>());
+        }
+        self
+    }
+
+    fn width(name: &str) -> usize {
+        COLUMNS - GUTTER - name.len() - ": ".len()
     }
 }
 

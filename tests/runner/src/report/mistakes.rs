@@ -12,6 +12,7 @@ use grading::suites::Registry;
 use grading::watch::Strictness;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
+use super::excerpt::split_place;
 use super::line::{FindingFields, RunSummary};
 use super::screen::screen;
 use super::text::command;
@@ -19,6 +20,8 @@ use crate::run::{Job, Run, strict_flag};
 
 /// How many errors have a report, unless the style is verbose. One mistake can break a dozen rules.
 const ERRORS_SHOWN: usize = 3;
+/// Beside an error, more warnings than this get only a line each: they are often its effects.
+const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many further source lines of an error are named, and how many tests.
 const PLACES_SHOWN: usize = 2;
 const TESTS_SHOWN: usize = 2;
@@ -154,12 +157,18 @@ impl Mistakes {
     }
 
     /// A report for each mistake, each after an empty line. The last report is the whole report of `worst_run`.
-    pub(crate) fn render(&self, worst_run: Option<&Run>, style: Style) -> String {
+    /// `card` is what was printed before.
+    pub(crate) fn render(&self, card: &str, worst_run: Option<&Run>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
         let Some((worst, others)) = ranked.split_first() else { return String::new() };
         let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
         let source_lines = if worst.is_warning { SourceLines::Marked } else { SourceLines::None };
-        let mut reports = Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)));
+        let mut reports = if worst.is_warning || warnings.len() <= WARNINGS_BESIDE_ERROR {
+            Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)))
+        } else {
+            let lines: String = warnings.iter().rev().map(|warning| warning.line()).collect();
+            vec![lines + "--verbose says why these warnings matter, and how to get their reports\n"]
+        };
         let (shown, hidden) =
             errors.split_at(if style.is_verbose { errors.len() } else { errors.len().min(ERRORS_SHOWN - 1) });
         if !hidden.is_empty() {
@@ -170,8 +179,10 @@ impl Mistakes {
         reports.extend(shown.iter().rev().map(|error| error.short(SourceLines::None, style)));
         // The run that was made for a warning may have ended with something else.
         let found = worst_run.and_then(|run| Some((run, run.finding.as_ref()?)));
+        let lines_above =
+            card.lines().count() + reports.iter().map(|report| report.lines().count() + 1).sum::<usize>() + 1;
         reports.push(match found.filter(|(_, finding)| !worst.is_warning || finding.code.name() == worst.name) {
-            Some((run, finding)) => screen(run, finding, worst.is_warning, worst.elsewhere(), style),
+            Some((run, finding)) => screen(run, finding, worst.is_warning, worst.elsewhere(), lines_above, style),
             None => worst.short(SourceLines::Marked, style),
         });
         reports.iter().flat_map(|report| ["\n", report]).collect()
@@ -197,6 +208,19 @@ impl Mistake {
             .any(|known| known.figure == case.figure && (known.place == case.place || case.place.is_none()));
         if !is_known && self.cases.len() < CASES_MAX {
             self.cases.push(case);
+        }
+    }
+
+    /// The code, the source line and the run of a warning.
+    fn line(&self) -> String {
+        let Case { place, arguments, .. } = &self.cases[0];
+        let place =
+            place.as_deref().and_then(split_place).map_or(String::new(), |(file, line, _)| format!("{file}:{line}, "));
+        let start = format!("warning[{}]: {place}", self.name);
+        if start.len() + arguments.len() <= COLUMNS {
+            format!("{start}{arguments}\n")
+        } else {
+            format!("{}\n  {arguments}\n", start.trim_end())
         }
     }
 
@@ -275,7 +299,7 @@ mod tests {
 
     fn rendered(mut mistakes: Mistakes) -> String {
         let worst = mistakes.take_worst_run();
-        mistakes.render(worst.as_ref(), Style::default())
+        mistakes.render("", worst.as_ref(), Style::default())
     }
 
     fn titles(text: &str) -> Vec<&str> {
@@ -294,6 +318,21 @@ mod tests {
             assert!(text.contains(part), "{part}: {text}");
         }
         assert!(text.ends_with("again: cargo lab run initial_election_2a --seed 0\n"), "{text}");
+    }
+
+    #[test]
+    fn the_many_effects_of_one_mistake_fit_the_screen() {
+        let mut mistakes = Mistakes::default();
+        let of_class = |class| Code::ALL.iter().filter(move |code| code.class() == class).take(8);
+        let warnings = Vec::from_iter(of_class(Class::Warning).map(|code| finding(*code, 7)));
+        mistakes.add(run(1, 0, None, warnings));
+        of_class(Class::Safety).for_each(|code| mistakes.add(run(1, 1, Some(finding(*code, 1)), Vec::new())));
+        let text = rendered(mistakes);
+        assert!(text.lines().count() <= 36, "{text}");
+        assert!(
+            of_class(Class::Warning).chain(of_class(Class::Safety)).all(|code| text.contains(code.name())),
+            "{text}"
+        );
     }
 
     #[test]

@@ -2,15 +2,17 @@
 //!
 //! Boundary: chooses what is said. `diagnostic.rs` has the form, and `text.rs` the long report.
 
-use grading::check::{Class, Finding, Kind};
+use grading::check::{Class, Code, Finding, Kind};
 use grading::story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
 use super::{small, text};
 use crate::run::Run;
 
-/// Details are shown while the report has at most this number of lines. The card above it needs about ten.
-const LINES_MAX: usize = 31;
+/// The height of the screen. Details are shown while the whole output has at most this number of lines.
+const SCREEN_LINES: usize = 40;
+/// The lines that are left free for cargo's output, or for the command and its prompt.
+const LINES_OF_OTHERS: usize = 8;
 /// How many lines of the finding's further facts are shown, how many callers, and how many lines of output.
 const FACT_LINES_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
@@ -21,13 +23,21 @@ const MOMENT_WIDTH: usize = 6;
 /// The whole report of a failed run, in the style that is wanted.
 pub(crate) fn whole(run: &Run, style: Style) -> String {
     match &run.finding {
-        Some(finding) if !style.is_verbose => screen(run, finding, false, Vec::new(), style),
+        Some(finding) if !style.is_verbose => screen(run, finding, false, Vec::new(), LINES_OF_OTHERS, style),
         _ => text::long_report(run),
     }
 }
 
 /// The report of a run's finding. `elsewhere` says in which other runs and at which other lines it was found.
-pub(super) fn screen(run: &Run, finding: &Finding, is_warning: bool, elsewhere: Vec<Note>, style: Style) -> String {
+/// `lines_above` is the height of what was printed before it.
+pub(super) fn screen(
+    run: &Run,
+    finding: &Finding,
+    is_warning: bool,
+    elsewhere: Vec<Note>,
+    lines_above: usize,
+    style: Style,
+) -> String {
     let no_story = Story::default();
     let story = run.story.as_ref().unwrap_or(&no_story);
     // A long message of labsim or of a panic has more room below the source lines.
@@ -66,15 +76,15 @@ pub(super) fn screen(run: &Run, finding: &Finding, is_warning: bool, elsewhere: 
         source_lines: SourceLines::Around,
         notes,
     };
-    let mut room = LINES_MAX.saturating_sub(diagnostic.render(style).lines().count());
-    let has_room = |note: &Note| note.fits() && room.checked_sub(note.height()).map(|left| room = left).is_some();
+    let mut room = SCREEN_LINES.saturating_sub(lines_above + diagnostic.render(style).lines().count());
+    let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
     diagnostic.notes.splice(details_at..details_at, details(run, finding, story).into_iter().filter(has_room));
     diagnostic.render(style) + &text::stacks(&run.stacks)
 }
 
 /// What is shown if there is room, the most useful first.
 fn details(run: &Run, finding: &Finding, story: &Story) -> Vec<Note> {
-    let neighbour = story.neighbour.iter().map(|step| format!("it passes without this: {}", step.text));
+    let neighbour = story.neighbour.iter().map(|step| &step.text);
     let faults = if run.saved.is_some() { small::story(run, FACT_LINES_MAX) } else { story.faults.clone() };
     let servers = if story.servers.is_empty() { &finding.servers } else { &story.servers };
     let last_notes = run.notes[run.notes.len().saturating_sub(3)..].iter().map(|note| {
@@ -87,12 +97,17 @@ fn details(run: &Run, finding: &Finding, story: &Story) -> Vec<Note> {
             note.text
         )
     });
-    vec![
-        Note::of("needs", neighbour, 0),
+    let mut details = vec![
+        Note::of("passes without", neighbour, 0),
         Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
-        Note::verbatim("servers", servers),
+        Note::verbatim("servers", servers).cut(),
         Note::of("notes", last_notes, MOMENT_WIDTH),
-    ]
+    ];
+    // If a test has waited in vain, no line is at fault, and the servers' states say most.
+    if finding.waited_since.is_some() {
+        details[..3].rotate_right(1);
+    }
+    details
 }
 
 /// The rule, its place in the paper, and its sentence.
@@ -105,7 +120,9 @@ fn rule_of(finding: &Finding) -> Option<String> {
 /// The run, and the thread at fault.
 fn origin(run: &Run, finding: &Finding) -> String {
     let smaller = if small::is_smaller(run) { ", made smaller" } else { "" };
-    let by = run.caused_by.as_ref().filter(|_| !finding.is_omission && finding.kind != Kind::NotLinearizable);
+    // Any thread may be the one that runs when a history is judged, or when the time is over.
+    let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
+    let by = run.caused_by.as_ref().filter(|_| !is_by_chance);
     let thread = by.map_or(String::new(), |by| {
         format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
     });

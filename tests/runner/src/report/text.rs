@@ -205,14 +205,15 @@ fn details(result: &RunResult, finding: &Finding) -> Vec<String> {
     lines
 }
 
-/// The last warnings before the failure, one for each code.
+/// The first warning before the failure and the last warnings, each with another code.
 pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     let mut causes: Vec<&Finding> = Vec::new();
-    for warning in run.warnings.iter().rev() {
+    for warning in run.warnings.iter().take(1).chain(run.warnings.iter().rev()) {
         if causes.len() < CAUSES_SHOWN && causes.iter().all(|known| known.code != warning.code) {
-            causes.insert(0, warning);
+            causes.push(warning);
         }
     }
+    causes.sort_by_key(|warning| warning.at);
     let line = |warning: &&Finding| {
         let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
         format!("warning[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
