@@ -45,7 +45,7 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("hostile").join(test)
 }
 
-/// The command, in that folder.
+/// The command, in that folder. It is strict, and prints the long report of each test.
 fn hostile(arguments: &[&str]) -> Command {
     let root = root();
     for package in ["raft", "tests"] {
@@ -53,7 +53,8 @@ fn hostile(arguments: &[&str]) -> Command {
         fs::write(root.join(package).join("Cargo.toml"), "").expect("the file can be written");
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
-    command.args(arguments).current_dir(root).env("RUST_BACKTRACE", "0").stdin(Stdio::null());
+    command.args(arguments).arg("--verbose").current_dir(root).stdin(Stdio::null());
+    command.env("RUST_BACKTRACE", "0").env("LAB_STRICT", "1");
     command
 }
 
@@ -278,7 +279,7 @@ fn two_processes_differ_at_once_and_at_a_place() {
             let printed = text(&output.stdout);
             assert_eq!(output.status.code(), Some(18), "{printed}");
             let report = report_of(&printed, test).join("\n");
-            let again = format!("again: cargo lab run {test} --seed 7 --check-determinism");
+            let again = format!("again: cargo lab run {test} --seed 7 --strict --check-determinism");
             for part in ["they part at switch ", "`decides` at ", "/dice.rs:", "had run until then", &again] {
                 assert!(report.contains(part), "{part}:\n{report}");
             }
@@ -448,9 +449,9 @@ fn a_mistake_that_many_tests_find_is_told_once() {
     let [first, second] = [report_of(&printed, told[0]), report_of(&printed, told[1])];
     let earlier = format!("  the same mistake as in {}, above", told[0]);
     assert!(second.contains(&&*earlier) && !first.iter().any(|line| line.contains("the same mistake")), "{printed}");
-    assert!(second.contains(&&*format!("  again: cargo lab run {} --seed 0", told[1])), "{printed}");
+    assert!(second.contains(&&*format!("  again: cargo lab run {} --seed 0 --strict", told[1])), "{printed}");
     let has_notes = |report: &[&str]| report.iter().any(|line| line.contains("no notes"));
-    assert!(second[1].contains("panic: in a destructor") && has_notes(&first) && !has_notes(&second), "{printed}");
+    assert!(second[1].contains("panicked: in a destructor") && has_notes(&first) && !has_notes(&second), "{printed}");
     assert!(each.iter().all(|test| report_of(&printed, test).iter().all(|line| !line.contains("the same"))));
 }
 

@@ -146,11 +146,11 @@ struct Ended {
     status: ExitStatus,
     /// Standard output, where libtest prints.
     printed: String,
-    /// Standard error, where runs are announced.
+    /// Standard error, which has what goes past the capture.
     announced: String,
 }
 
-/// Runs the tests of some programs in one process, as cargo would.
+/// Runs the tests of some programs in one process, as cargo would: strictly, and with the long reports.
 fn run(names: &[&str]) -> Ended {
     run_with(names, &[])
 }
@@ -160,7 +160,7 @@ fn run_with(names: &[&str], variables: &[(&str, &str)]) -> Ended {
     let begun = Instant::now();
     let mut command = Command::new(std::env::current_exe().expect("a process has a program"));
     command.args(names).arg("--exact").env(ASKED, "1").env("LAB_SEEDS", "1").env("RUST_BACKTRACE", "0");
-    command.envs(variables.iter().copied());
+    command.env("LAB_STRICT", "1").env("LAB_VERBOSE", "1").envs(variables.iter().copied());
     // A terminal at which nobody types: the pipe stays open.
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.env_remove("LAB_SEED").spawn().expect("the process starts");
@@ -305,6 +305,34 @@ fn a_process_that_spoils_its_output_ends() {
     for program in those(UnderCargo::Spoils) {
         let name = program.test.name;
         let ended = run(&[name]);
-        assert!(ended.announced.starts_with(&format!("run {name} --seed 0\n")), "{name}:\n{}", ended.announced);
+        assert!(ended.status.code().is_some(), "{name}:\n{}", ended.announced);
     }
+}
+
+/// As a student runs the tests.
+const PLAIN: [(&str, &str); 3] = [("LAB_STRICT", ""), ("LAB_VERBOSE", ""), ("LAB_SEEDS", "3")];
+
+#[test]
+fn a_test_that_passes_prints_nothing_but_each_warning_once() {
+    let quiet = run_with(&["innocent_first", "innocent_last"], &PLAIN);
+    assert_eq!((quiet.status.code(), &*quiet.announced), (Some(0), ""), "{}", quiet.printed);
+
+    let warned = run_with(&["across_sleep_locks", "innocent_last"], &PLAIN);
+    assert_eq!(warned.status.code(), Some(0), "{}", warned.printed);
+    assert_eq!(warned.announced.matches("warning[wait-under-lock]").count(), 1, "{}", warned.announced);
+    for part in ["/locks.rs:", "thread::sleep(", "= why: ", "across_sleep_locks --seed 0 --strict=wait-under-lock\n"] {
+        assert!(warned.announced.contains(part), "{part}: {}", warned.announced);
+    }
+}
+
+#[test]
+fn a_mistake_that_fails_two_tests_has_one_whole_report() {
+    let ended = run_with(&["drop_panics", "crash_panics", "thread_panics"], &PLAIN);
+    let count = |part| ended.printed.matches(part).count();
+    assert_eq!(
+        (count("error[panic]"), count("= again: "), count("error[panic]: see ")),
+        (3, 2, 1),
+        "{}",
+        ended.printed
+    );
 }

@@ -101,7 +101,7 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
         "links are repaired",
         "--only 3 --seeds 200",
     ];
-    let report = student.lab(&format!("run {RED}"), 10, &parts);
+    let report = student.lab(&format!("run {RED} --verbose"), 10, &parts);
     assert!(
         report.contains(&format!("again: cargo lab run {file}\n"))
             && report.split("\n\n").next().unwrap().lines().count() <= 40
@@ -114,16 +114,32 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
         format!("replay {file} --html a.html --ndjson a.ndjson"),
         "replay a.ndjson".to_owned(),
     ] {
-        student.lab(&words, 10, &[broken, "it passes without this"]);
+        student.lab(&format!("{words} --verbose"), 10, &[broken, "it passes without this"]);
     }
     assert!(student.read("a.html").contains(&format!("cargo lab replay {file}")));
     student.lab(&format!("why {file} --server S0 --field role"), 10, &["follower -> candidate"]);
-    let whole = student.lab(&format!("run {RED} --no-shrink"), 10, &[&format!("again: cargo lab run {RED}\n")]);
+    let whole =
+        student.lab(&format!("run {RED} --no-shrink --verbose"), 10, &[&format!("again: cargo lab run {RED}\n")]);
     assert!(!whole.contains(broken) && !whole.contains("smaller"), "{whole}");
 
     student.lab(&format!("diff {file} a.ndjson"), 0, &["they have the same events"]);
     student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {RED} fails with StaleReply")]);
     student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "does next:\n  A: "]);
+}
+
+#[test]
+fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
+    let student = Student::with_bug();
+    let parts = [
+        "a safety violation, which limits a part to 50 %",
+        "error[stale-match-index]",
+        "--> raft/src/replication.rs:",
+        "^^^",
+    ];
+    let text = student.lab("run 2b --seeds 1", 10, &parts);
+    assert!(text.lines().any(|line| line.starts_with("total") && line.contains(" 15.0/30 ")), "{text}");
+    assert!(text.lines().count() <= 40 && text.lines().all(|line| line.len() <= 80), "{text}");
+    assert!(text.ends_with("again: cargo lab run target/lab/adversary_2b-0.run\n"), "{text}");
 }
 
 #[test]
@@ -146,7 +162,7 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     assert_eq!(student.read("1.run"), student.read("3.run"));
     student.lab(&format!("shrink {RED} -o 0.run --steps 0"), 10, &["the budget is spent"]);
     student.lab("shrink 0.run -o 0.run", 10, &["each line is needed", "is now in 0.old1"]);
-    student.lab("run 0.old1", 10, &["243 faults"]);
+    student.lab("run 0.old1 --verbose", 10, &["243 faults"]);
     student.lab(&format!("shrink {RED} -o raft/runs/mine"), 2, &["ends in .run"]);
     let story = student.read("1.run");
     let needed = format!("[{}]", story.lines().find_map(|line| line.strip_prefix("passes without: ")).unwrap());
@@ -182,7 +198,8 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     let (student, file, sweep) = (Student::with_bug(), "raft/runs/stale.run", "run adversary_2b --seeds 1..2");
     let points = student.lab(&format!("{sweep} --json"), 0, &["\"failed\":0"]).lines().count();
     student.lab(&format!("shrink {RED} -o {file}"), 10, &[]);
-    assert!(student.lab(sweep, 10, &["a saved run fails: cargo lab run raft/runs/stale.run"]).starts_with("FAILED"));
+    let parts = ["a saved run fails: cargo lab run raft/runs/stale.run", "again: cargo lab run raft/runs/stale.run"];
+    student.lab(sweep, 10, &parts);
     let json = student.lab(&format!("{sweep} --json"), 10, &["\"failed\":0"]);
     assert_eq!(json.lines().filter(|line| line.starts_with('{')).count() + 1, points, "it is in no grade");
     student.lab("run --failed", 10, &["a saved run fails"]);
@@ -221,7 +238,11 @@ fn cargo_test_shrinks_and_tries_saved_runs_2a() {
     let (student, file) =
         (Student { program: std::env::current_exe().unwrap(), ..Student::new() }, "target/lab/runs_2a-9.run");
     let test = |variables: &[(&str, &str)], code, parts: &[&str]| {
-        expect(student.command(TEST.name).env("INNER", "1").envs(variables.iter().copied()), code, parts)
+        expect(
+            student.command(TEST.name).env("INNER", "1").env("LAB_VERBOSE", "1").envs(variables.iter().copied()),
+            code,
+            parts,
+        )
     };
     let report = test(&[("LAB_SEED", "9")], 101, &["made smaller, to 1 fault and no preemption", "S1 crashes", file]);
     assert!(report.lines().filter(|line| line.ends_with("one run")).count() <= 2, "what trials print is not shown");

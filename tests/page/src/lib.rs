@@ -10,6 +10,7 @@
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | what is drawn, how far down, and its SVG |
 //! | `scripts/about.js` | what is said of a message or a mark |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | the parts around the picture |
+//! | `scripts/source.js` | the student's source lines |
 //! | `scripts/address.js` | the view in the address |
 //! | `scripts/main.js` | joins them: keys and clicks |
 //!
@@ -27,7 +28,7 @@ use self::pack::pack;
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 /// In this order: a script uses those before it.
-const SCRIPTS: [&str; 13] = [
+const SCRIPTS: [&str; 14] = [
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
@@ -37,6 +38,7 @@ const SCRIPTS: [&str; 13] = [
     include_str!("scripts/locks.js"),
     include_str!("scripts/states.js"),
     include_str!("scripts/story.js"),
+    include_str!("scripts/source.js"),
     include_str!("scripts/overview.js"),
     include_str!("scripts/events.js"),
     include_str!("scripts/address.js"),

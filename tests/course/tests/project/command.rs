@@ -79,6 +79,8 @@ fn a_wrong_word_is_answered_with_the_nearest_right_one() {
         (&["run", "--seed", "1", "--seeds", "2"], "cannot be used with"),
         (&["run", "--jobs", "0"], "0 is not in 1.."),
         (&["run", "--real", "--check-determinism"], "cannot be used with"),
+        (&["run", "--strict=late"], "nor the code of a warning"),
+        (&["run", "--resume", "--strict"], "cannot be used with"),
         (&[], "Usage"),
     ];
     for (arguments, part) in rows {
@@ -161,7 +163,7 @@ fn a_single_run_is_announced_and_a_sweep_in_a_file_has_no_line_for_each() {
 
 #[test]
 fn the_card_sums_each_part_and_tells_what_was_spent() {
-    let card = stdout(&lab(&["run", "rpc_bytes_2b", "count_2b", "reelection_2a", "--seeds", "2"]));
+    let card = stdout(&lab(&["run", "rpc_bytes_2b", "count_2b", "reelection_2a", "--seeds", "2", "--verbose"]));
     let points = |name: &str| tests::suites::find(name).expect("it is in the registry").points;
     let both = points("rpc_bytes_2b") + points("count_2b");
     let row = card.lines().find(|line| line.starts_with("part 2b: ")).unwrap_or_else(|| panic!("{card}"));

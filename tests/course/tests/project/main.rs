@@ -10,6 +10,7 @@ mod builds;
 mod citations;
 mod command;
 mod decisions;
+mod findings;
 mod habits;
 mod history;
 mod muted_leader;

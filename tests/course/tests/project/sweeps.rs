@@ -23,7 +23,12 @@ fn fresh() -> PathBuf {
 
 fn command(root: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
-    command.arg("run").args(arguments).current_dir(root).env("RUST_BACKTRACE", "0").stdin(Stdio::null());
+    command
+        .args(["run", "--verbose"])
+        .args(arguments)
+        .current_dir(root)
+        .env("RUST_BACKTRACE", "0")
+        .stdin(Stdio::null());
     command
 }
 
@@ -33,7 +38,7 @@ fn run(root: &Path, arguments: &[&str]) -> Output {
 
 fn report(root: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
-    command.arg("report").args(arguments).current_dir(root).output().expect("the command starts")
+    command.args(["report", "--verbose"]).args(arguments).current_dir(root).output().expect("the command starts")
 }
 
 /// The card that a command ends with, and its exit code, without what depends on the machine.

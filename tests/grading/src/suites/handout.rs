@@ -65,9 +65,9 @@ impl Scoring {
     /// If its `tests/course.toml` is needed and damaged. The text names the file and the mistake.
     pub fn of_workspace() -> Result<Self, String> {
         let here = std::env::current_dir().unwrap_or_default();
-        let handout_of =
-            |folder: &Path| fs::read_to_string(folder.join("Cargo.toml")).map_or(0, |text| handout_in(&text));
-        match here.ancestors().map(|folder| (handout_of(folder), folder)).max() {
+        let handout_of = |folder: &Path| handout_in(&fs::read_to_string(folder.join("Cargo.toml")).ok()?);
+        // A starter may lie inside another workspace, whose handout is not its own.
+        match here.ancestors().find_map(|folder| Some((handout_of(folder)?, folder))) {
             Some((3.., root)) => Weights::read(&root.join(COURSE_FILE)).map(Self::ByHarm),
             Some((2, _)) => Ok(Self::Thrift),
             _ => Ok(Self::FailuresOnly),
@@ -131,12 +131,12 @@ pub(super) fn has_begun_bonus() -> bool {
     *HAS_BEGUN
 }
 
-/// The number in a manifest; 0 if it has none.
-fn handout_in(manifest: &str) -> i64 {
-    let manifest = manifest.parse::<DocumentMut>().unwrap_or_default();
-    let keys = ["workspace", "metadata", "raftlab", "handout"];
-    let number = keys.iter().try_fold(manifest.as_item(), |item, key| item.get(key));
-    number.and_then(Item::as_integer).unwrap_or(0)
+/// The number in the manifest of a workspace, or 1 if it names none. None if it is the manifest of a package.
+fn handout_in(manifest: &str) -> Option<i64> {
+    let manifest = manifest.parse::<DocumentMut>().ok()?;
+    let number =
+        ["metadata", "raftlab", "handout"].iter().try_fold(manifest.get("workspace")?, |item, key| item.get(key));
+    Some(number.and_then(Item::as_integer).unwrap_or(1))
 }
 
 #[cfg(test)]
@@ -163,10 +163,16 @@ mod tests {
 
     #[test]
     fn the_handout_is_read_from_the_manifest() {
-        assert_eq!(handout_in("[workspace]\nmembers = []\n\n[workspace.metadata.raftlab]\nhandout = 2\n"), 2);
-        assert_eq!(handout_in("[workspace.metadata]\nraftlab = { handout = 3 }\n"), 3);
-        for other in ["", "[package]\nname = \"raft\"", "[workspace.metadata.raftlab]\nhandout = \"two\"", "[["] {
-            assert_eq!(handout_in(other), 0, "{other}");
+        let rows = [
+            ("[workspace]\nmembers = []\n\n[workspace.metadata.raftlab]\nhandout = 2\n", Some(2)),
+            ("[workspace.metadata]\nraftlab = { handout = 3 }\n", Some(3)),
+            ("[workspace]", Some(1)),
+            ("[workspace.metadata.raftlab]\nhandout = \"two\"", Some(1)),
+            ("[package]\nname = \"raft\"", None),
+            ("[[", None),
+        ];
+        for (manifest, handout) in rows {
+            assert_eq!(handout_in(manifest), handout, "{manifest}");
         }
     }
 }

@@ -69,6 +69,7 @@ const start = () => {
     among: (events, by) => choose.event((by > 0 ? events.find(({ number }) => number > chosen.event) : events.findLast(({ number }) => number < chosen.event))?.number),
   };
   const showStory = storyOf(run, choose);
+  showSource(run.header);
   const showEvents = eventsOf(run, choose);
 
   // The chosen event stays in view if it was; if not, the event in the middle of the window does.

@@ -19,9 +19,9 @@ use super::{Program, bad, run};
 pub(super) const PART: Part = Part { name: "loops", title: "programs that never end" };
 
 pub(super) const PROGRAMS: &[Program] = &[
-    bad(PART, "yield_loops", yields, Stuck, "spins", "BusyLoop: "),
-    bad(PART, "lock_loops", locks, Stuck, "spins", "BusyLoop: "),
-    bad(PART, "atomic_loops", reads_an_atomic, Stuck, "spins", "BusyLoop: "),
+    bad(PART, "yield_loops", yields, Stuck, "spins", "busy loop: "),
+    bad(PART, "lock_loops", locks, Stuck, "spins", "busy loop: "),
+    bad(PART, "atomic_loops", reads_an_atomic, Stuck, "spins", "busy loop: "),
     bad(PART, "bare_loops", bare, Stuck, "spins", "`spins` runs without a call into labsim"),
     bad(PART, "holding_loops", holding, Stuck, "spins", "`spins` runs without a call into labsim").under_cargo(Ends),
     bad(PART, "hook_loops", hook, Stuck, "panics", "`panics` runs without a call into labsim").under_cargo(Ends),
