@@ -259,7 +259,7 @@ fn what_is_not_the_seeds_is_found_by_running_twice() {
     // How they end, where both had no steps that differ.
     let (panicking, ending) = (report_of(&printed, "panicking_dice"), report_of(&printed, "ending_dice"));
     assert!(panicking.join("\n").contains("this is how they end: it passed; "), "{panicking:?}");
-    assert!(ending[2].contains("in the other: it passed"), "{ending:?}");
+    assert!(ending.contains(&"    in the other: it passed"), "{ending:?}");
 
     let once = run(&["dice", "--seeds", "3", "--jobs", "1"]);
     assert_eq!(once.status.code(), Some(0), "run once, they all pass:\n{}", text(&once.stdout));
@@ -358,9 +358,9 @@ fn a_seed_that_fails_for_what_others_left_is_told_from_one_that_fails_alone() {
     let words = ["run", "panicking_dice", "thread_panics", "--seeds", "8", "--jobs", "1"];
     let printed = text(&hostile(&words).output().expect("the command starts").stdout);
     let (dice, honest) = (report_of(&printed, "panicking_dice"), report_of(&printed, "thread_panics"));
-    let part = "but not by this seed alone: in a process that made no other run, it passed";
+    let part = "it does not fail so by its seed alone: in a process that made no other run, it passed";
     assert!(dice[0].contains("seed 3") && dice.iter().any(|line| line.contains(part)), "{printed}");
-    assert!(!honest.is_empty() && !honest.iter().any(|line| line.contains("but not by")), "{printed}");
+    assert!(!honest.is_empty() && !honest.iter().any(|line| line.contains("by its seed alone")), "{printed}");
 }
 
 /// The supervisor loses its patience first: whatever the watchdog would say, the
@@ -398,8 +398,8 @@ fn a_test_that_only_costs_time_is_given_up() {
     assert!(has_passed(&printed, "innocent_last", 40), "{printed}");
     // Six runs of 1.5 seconds, four at a time, and what was begun before that was known.
     let stopped = fs::read_to_string(root().join("target/lab/last.ndjson")).expect("a run leaves a record");
-    assert_eq!(stopped.matches("no end after 1.5 s").count(), 6, "{stopped}");
-    assert_eq!(stopped.matches("not tried").count(), 74, "{stopped}");
+    assert_eq!(stopped.matches("\"message\":\"no end after 1.5 s").count(), 6, "{stopped}");
+    assert_eq!(stopped.matches("\"code\":\"not-tried\"").count(), 74, "{stopped}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use labsim::ThreadStack;
 
 use super::small;
 use crate::run::{Output, Run, RunResult, has_ended, strict_flag};
-use grading::check::{Code, Finding, Kind, says};
+use grading::check::{Class, Code, Finding, Kind, says};
 use grading::story::{Step, Story};
 
 /// The longest report, in lines.
@@ -188,7 +188,8 @@ fn details(result: &RunResult, finding: &Finding) -> Vec<String> {
     }
     // These two codes say only that the finding came as a message.
     if !matches!(finding.code, Code::TestFails | Code::TestFindsViolation) {
-        lines.push(format!("    {} ({}): {}", finding.code, finding.class().name(), finding.code.reason()));
+        let why = if finding.class() == Class::Failure { "" } else { finding.code.reason() };
+        lines.push(format!("    the code: {} ({}). {why}", finding.code, finding.class().name()).trim_end().to_owned());
     }
     let hint = result.story.as_ref().and_then(|story| story.hint.as_ref());
     lines.extend(hint.map(|hint| format!("    {hint}")));
