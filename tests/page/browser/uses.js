@@ -119,7 +119,14 @@ const bothThemesAreLegible = async (page) => {
   }
 };
 
+const aWarningIsMarked = async (page) => {
+  await drawn(page);
+  await page.locator("#picture text.warning", { hasText: "thrift" }).hover();
+  assert.match(await text(page, "#about"), /7 biscuits, where a frugal program needs at most 2/);
+};
+
 const uses = [
+  ["red/warning.html", aWarningIsMarked],
   ["red/version-1.html", theBrokenRuleIsSelected],
   ["red/version-2.html", theBrokenRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],

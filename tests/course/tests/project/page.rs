@@ -152,6 +152,29 @@ fn the_page_of_a_deadlock_has_both_orders() {
     report::write_page(&result, &record, &mut page).expect("the file takes it");
 }
 
+#[test]
+fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
+    fn body(lab: &Lab) {
+        lab.check_one_leader();
+        lab.thrift(7, 2, "biscuits");
+        lab.run_for(Duration::from_millis(200));
+    }
+    const TEST: &LabTest = &LabTest {
+        name: "warned",
+        part: PART_2A,
+        title: "",
+        points: 0,
+        setup: Setup::reliable(3),
+        must_see: &[],
+        body,
+    };
+    let (result, record) = run_recorded(TEST, 0);
+    let mut page = Vec::new();
+    report::write_page(&result, &record, &mut page).expect("memory takes it");
+    assert!(String::from_utf8_lossy(&page).contains("warning for the run: thrift"));
+    fs::write(red("warning.html"), page).expect("the folder takes files");
+}
+
 /// Records of both versions, of a run in which S0 takes its vote back.
 #[test]
 fn a_file_is_shown_whichever_release_has_written_it() {

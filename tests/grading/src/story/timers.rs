@@ -47,7 +47,9 @@ pub(super) fn restarts(failed: &Failed<'_>) -> Option<Story> {
         reason.and_then(|reason| reason.arrived()).filter(|_| is_last && last.number < since && due(last).is_some());
     let is_postponed = |pair: &&[Event<'_>]| {
         let is_later = due(pair[0]).is_some() && due(pair[1]) > due(pair[0]);
-        pair[1].number > since && is_later && failed.trace.origin(pair[1]).is_some_and(|by| is_refused_vote(failed, by))
+        pair[1].at > reason.unwrap_or(started).at
+            && is_later
+            && failed.trace.origin(pair[1]).is_some_and(|by| is_refused_vote(failed, by))
     };
     let (mut facts, mut hint) = (None, None);
     if let Some(message) = unheeded.filter(|_| code == Code::ElectionTooEarly) {

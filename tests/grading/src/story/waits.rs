@@ -65,11 +65,12 @@ pub(super) fn elections(failed: &Failed<'_>) -> Option<Story> {
 
 /// The candidates of a term, and its leader.
 fn round(failed: &Failed<'_>, term: Term, votes: &[Event<'_>]) -> String {
-    let candidates: Vec<ServerId> = votes.iter().filter_map(|vote| vote.node).collect();
+    let mut candidates: Vec<ServerId> = votes.iter().filter_map(|vote| vote.node).collect();
+    candidates.sort_unstable();
     let winner = failed.before.iter().find(|event| event.won_term() == Some(term)).and_then(|event| event.node);
     let end = winner.map_or("nobody is elected".to_owned(), |winner| format!("{winner} is elected"));
-    let become_ = if candidates.len() == 1 { "becomes a candidate" } else { "become candidates" };
-    format!("{} {become_} in term {term}; {end}", listed(&candidates))
+    let verb = if candidates.len() == 1 { "becomes a candidate" } else { "become candidates" };
+    format!("{} {verb} in term {term}; {end}", listed(&candidates))
 }
 
 /// The last fault before the wait, if it still holds when the wait begins.

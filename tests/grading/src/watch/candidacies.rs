@@ -124,12 +124,14 @@ impl Candidacies {
     }
 }
 
-/// The time between a server's candidacies, if there are several and it is always the same.
+/// The time between a server's candidacies, if there are several and it is always the same; rounded to milliseconds.
 fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
     let times: Vec<Duration> = all.iter().filter(|one| one.server == server).map(|one| one.at).collect();
     let gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
     let [first, _, ..] = gaps[..] else { return None };
-    gaps.iter().all(|gap| gap.abs_diff(first) < ALIKE).then_some(first)
+    gaps.iter()
+        .all(|gap| gap.abs_diff(first) < ALIKE)
+        .then(|| Duration::from_millis((first + Duration::from_micros(500)).as_millis() as u64))
 }
 
 impl Candidacy {

@@ -18,6 +18,10 @@ use crate::check::Rule;
 
 /// If one wait has this number of leaders, none of them has lasted.
 const LEADERS_MANY: usize = 3;
+/// A leader has lasted after this time, in which it should also have committed something.
+const LASTING: Duration = Duration::from_secs(3);
+/// From this number of refusals on, they matter more than the elections before them.
+const REFUSALS_MANY: u32 = 5;
 /// A leader that sends a server nothing for this long has missed two heartbeats.
 const SILENT: Duration = Duration::from_millis(250);
 /// What has not changed for this long is no longer on its way.
@@ -239,9 +243,19 @@ impl Liveness {
         let led = self.led.iter().filter(|(_, (when, by))| *when >= since && among.contains(by));
         let led: Vec<(Term, Duration)> = led.map(|(term, (when, _))| (*term, *when)).collect();
         match self.leads_now(known, among) {
-            Some(leader) if led.len() < LEADERS_MANY => self.about_leader(known, leader, now, among),
+            Some(leader) if led.len() < LEADERS_MANY || self.has_had_time(leader, now) => {
+                self.about_leader(known, leader, now, among)
+            }
             leader => self.about_elections(known, &led, leader.is_some(), (since, now), among),
         }
+    }
+
+    /// True if the last of many leaders has lasted, or has spent its time on a follower that refuses again and again.
+    fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
+        let is_refused = |((from, _), catch_up): (&(ServerId, ServerId), &CatchUp)| {
+            (*from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
+        };
+        self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_refused)
     }
 
     /// The leader of the highest term, by the servers' views, or by their messages if they publish
@@ -300,7 +314,7 @@ impl Liveness {
         }
 
         let end = server.log.last();
-        found.is_committing = commit_index == end.index || now < own.commit.1 + 3 * STALLED;
+        found.is_committing = commit_index == end.index || now < own.commit.1 + LASTING;
         let has = |peer: ServerId| if peer == leader { end.index } else { server.confirmed(term, peer) };
         for peer in followers().filter(|peer| has(*peer) < end.index) {
             let catch_up = self.catch_ups.get(&(leader, peer)).filter(|catch_up| catch_up.term == term);
@@ -574,6 +588,8 @@ mod tests {
             "one of many leaders explains little: {}",
             run.why().1
         );
+        run.cluster.moment += LASTING;
+        assert!(run.why().1.starts_with("S0 leads term 3"), "the last one has lasted: {}", run.why().1);
     }
 
     #[test]
