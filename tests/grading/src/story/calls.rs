@@ -114,6 +114,10 @@ pub(super) fn calls(failed: &Failed<'_>) -> Option<Story> {
              entries: a snapshot has to carry which calls were executed",
         ),
         Some(Verdict::Twice) => Some("the log has the call twice: the service must know which calls it has executed"),
+        _ if finding.waited_since.is_some() && calls.iter().any(Served::is_left_waiting) => Some(
+            "a server has stopped leading with the call's entry, and has never answered: a call has to end then, or after \
+             a time limit",
+        ),
         _ => None,
     };
     let headline = match verdict {
@@ -258,6 +262,12 @@ impl<'a> Served<'a> {
             let (reply, applied) = one.answer.filter(|(reply, _)| Some(reply.number) == self.accepted)?;
             Some((one, reply, applied))
         })
+    }
+
+    /// True if the client's last request is still with a server that appended it, and then stopped leading.
+    fn is_left_waiting(&self) -> bool {
+        let is_left = |last: &Try<'_>| last.entry.is_some() && last.deposed.is_some() && last.crashed.is_none();
+        self.tries.last().is_some_and(|last| last.answer.is_none() && is_left(last))
     }
 
     /// The call's entries that were not replaced.

@@ -183,7 +183,13 @@ impl<'a> Failed<'a> {
 
     /// The steps that the record shows, then the finding, with its two facts.
     pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
-        self.story_until(steps, self.last_step(headline(self.finding)))
+        let gives_up = |since| {
+            format!("The test gives up, having waited for {:.1} s", self.end.at.saturating_sub(since).as_secs_f64())
+        };
+        self.story_until(
+            steps,
+            self.last_step(self.finding.waited_since.map_or_else(|| headline(self.finding), gives_up)),
+        )
     }
 
     /// The same with a last step of the caller's.

@@ -85,8 +85,8 @@ use crate::events::{Trace, TypedEvent, finding_of};
 
 /// The most steps to a failure.
 const STEPS_MAX: usize = 5;
-/// The longest headline: a panic's message may have any length.
-const HEADLINE_CHARS_MAX: usize = 200;
+/// How much of a panic's message is a headline.
+const PANIC_CHARS_MAX: usize = 200;
 
 /// What happened, in short.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -268,10 +268,11 @@ fn micros(moment: Duration) -> Option<u64> {
 
 /// The headline of a finding, as a sentence of its own.
 fn headline(finding: &Finding) -> String {
-    let text = if finding.code == Code::Panic { finding.sentence() } else { finding.headline() };
+    let text =
+        if finding.code == Code::Panic { shortened(&finding.sentence(), PANIC_CHARS_MAX) } else { finding.headline() };
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
-    shortened(&(first + chars.as_str()), HEADLINE_CHARS_MAX)
+    first + chars.as_str()
 }
 
 /// The beginning of a text, if it is longer than this.

@@ -20,6 +20,9 @@ const WINDOW: Duration = Duration::from_millis(100);
 /// This number of requests within that time is a storm.
 const STORM: usize = 500;
 
+/// A message, and the event with which it leaves.
+type Sent<'a> = (Event<'a>, Message<'a>);
+
 /// The messages that a limit has counted. None if it counts something else.
 pub(super) fn too_much(failed: &Failed<'_>) -> Option<Story> {
     summed_up(failed, failed.finding.sent_since?..Duration::MAX)
@@ -114,14 +117,14 @@ fn reply<'a>(failed: &Failed<'a>, request: Message<'_>) -> Option<Event<'a>> {
 /// The requests that made up most of what was sent within a time: how many, how many of them directly after a reply, and
 /// the largest.
 fn summed_up(failed: &Failed<'_>, time: Range<Duration>) -> Option<Story> {
-    let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<(Event<'_>, Message<'_>)>> = BTreeMap::new();
+    let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
     for (event, sent) in requests(failed).filter(|(event, _)| time.contains(&event.at)) {
         all.entry((sent.from, sent.to, sent.method)).or_default().push((event, sent));
     }
     let mut most: Vec<_> =
         all.into_values().map(|all| (all.iter().map(|(_, sent)| sent.bytes).sum::<u64>(), all)).collect();
     most.sort_by_key(|(bytes, all)| Reverse((*bytes, all.len())));
-    let describe = |(bytes, all): (u64, Vec<(Event<'_>, Message<'_>)>)| {
+    let describe = |(bytes, all): (u64, Vec<Sent<'_>>)| {
         let (event, largest) = all.iter().rev().max_by_key(|(_, sent)| sent.bytes)?;
         let causes = all.iter().filter_map(|(event, _)| failed.trace.origin(event)?.arrived());
         let answers = match causes.filter(|cause| !cause.is_request).count() {
@@ -142,6 +145,6 @@ fn summed_up(failed: &Failed<'_>, time: Range<Duration>) -> Option<Story> {
 }
 
 /// The requests as they leave.
-fn requests<'a>(failed: &Failed<'a>) -> impl DoubleEndedIterator<Item = (Event<'a>, Message<'a>)> + use<'a> {
+fn requests<'a>(failed: &Failed<'a>) -> impl DoubleEndedIterator<Item = Sent<'a>> + use<'a> {
     failed.before.iter().filter_map(|event| Some((event, event.sent().filter(|sent| sent.is_request)?)))
 }

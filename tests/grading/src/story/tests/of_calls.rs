@@ -62,7 +62,12 @@ impl Run {
     fn story(mut self, code: Code) -> Story {
         self.written.add(2, "violation", 0, &[]);
         let evidence = self.invokes.iter().rev().take(2).map(|invoke| Duration::from_millis(*invoke));
-        Story::of_finding(&self.written.record(), 2, Some(&Finding::new(code).evidence(evidence)))
+        let waited_since = (code == Code::NoProgress).then_some(Duration::ZERO);
+        Story::of_finding(
+            &self.written.record(),
+            2,
+            Some(&Finding { waited_since, ..Finding::new(code).evidence(evidence) }),
+        )
     }
 }
 
@@ -99,7 +104,21 @@ fn a_call_that_is_never_answered_is_followed_to_its_end_3a() {
         "S1 crashes before it has answered",
         "S0 has not answered",
     ];
-    assert_eq!(texts(&run.story(Code::NoProgress)), steps);
+    let story = run.story(Code::NoProgress);
+    assert_eq!((texts(&story), &story.hint), (steps.to_vec(), &None), "the client has gone on to S1");
+}
+
+#[test]
+fn a_call_that_waits_at_a_deposed_leader_has_a_hint_3a() {
+    for is_deposed in [true, false] {
+        let mut run = Run::new();
+        run.invokes("Get");
+        run.asks(0, Some(1));
+        if is_deposed {
+            run.written.add(0, "role", 0, &[("before", "leader".into())]);
+        }
+        assert_eq!(run.story(Code::NoProgress).hint.is_some_and(|hint| hint.contains("stopped leading")), is_deposed);
+    }
 }
 
 #[test]

@@ -30,7 +30,8 @@ fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
     let rounds = [2, 3, 5].map(|term| format!("S1 and S2 become candidates in term {term}; nobody is elected"));
     assert_eq!(texts(&story)[0], "S0 is cut off from a majority");
     assert_eq!(lead_up(&story)[1..], rounds);
-    assert_eq!(texts(&story)[4], "No agreement after 10 s; the test gives up");
+    assert_eq!(story.headline, "No agreement after 10 s; the test gives up");
+    assert_eq!(texts(&story)[4], "The test gives up, having waited for 0.0 s");
     assert_eq!(facts(&story), ["S1 asks for votes every 3 ms", "S2 asks for votes every 3 ms"]);
     assert_eq!(story.faults.last().map(String::as_str), Some("0.007 S0 | S1 S2"));
 }
