@@ -82,7 +82,7 @@ impl Sweep {
         let (mut record, mut card, mut mistakes) = (record, made.card, made.mistakes);
         saved.unreported.drain(..).for_each(|run| mistakes.add(run));
         let mut reported = BTreeSet::new();
-        let mut told = Told::default();
+        let (mut told, mut short_card) = (Told::default(), String::new());
 
         // The current run of each worker: if a sweep is killed, these are on the screen.
         let mut at_work = BTreeMap::new();
@@ -99,7 +99,12 @@ impl Sweep {
         let each = |run: Run| {
             is_fatal |= debug && run.fatal;
             let mut summary = RunSummary::of(&run);
-            let mut text = if json { summary.json() + "\n" } else { told.notices(&run) };
+            let mut text = String::new();
+            match (json, style.is_verbose) {
+                (true, _) => text = summary.json() + "\n",
+                (false, true) => text = told.notices(&run),
+                (false, false) => short_card += &told.short_notices(&run),
+            }
             record::mark_untimed(&mut summary.line);
             summary.line.swept_us = report::micros(made.wall + begun.elapsed());
             card.strip(&mut summary.line);
@@ -142,7 +147,7 @@ impl Sweep {
         let worst_run = is_short.then(|| options.worst_run(&mut mistakes, &asked, registry, &bar)).flatten();
         bar.finish_and_clear();
 
-        let short_card = told.more_notices() + &card.short(registry, scoring, wall);
+        short_card += &card.short(registry, scoring, wall);
         let missing = jobs.len() - (card.total().runs - earlier);
         if json {
             record::print(

@@ -72,7 +72,7 @@ pub(super) fn screen(
         code: finding.code.name(),
         title: if is_moved { &headline } else { &sentence },
         place: finding.place.as_deref(),
-        label: text::is_critical_section(finding).then_some("in the critical section that begins here"),
+        label: text::is_critical_section(run, finding).then_some("in the critical section that begins here"),
         source_lines: SourceLines::Around,
         notes,
     };
@@ -101,6 +101,7 @@ fn details(run: &Run, finding: &Finding, story: &Story) -> Vec<Note> {
         Note::of("passes without", neighbour, 0),
         Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
         Note::verbatim("servers", servers).cut(),
+        Note::verbatim("after a fix", run.saved.as_ref().map(|_| small::sweep_like(run))),
         Note::of("notes", last_notes, MOMENT_WIDTH),
     ];
     // If a test has waited in vain, no line is at fault, and the servers' states say most.
@@ -122,7 +123,7 @@ fn origin(run: &Run, finding: &Finding) -> String {
     let smaller = if small::is_smaller(run) { ", made smaller" } else { "" };
     // Any thread may be the one that runs when a history is judged, or when the time is over.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
-    let by = run.caused_by.as_ref().filter(|_| !is_by_chance);
+    let by = run.caused_by.as_ref().filter(|by| !is_by_chance && (by.node.is_some() || finding.place.is_some()));
     let thread = by.map_or(String::new(), |by| {
         format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
     });

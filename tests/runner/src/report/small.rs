@@ -100,3 +100,30 @@ pub(crate) fn file_verdict(result: &Run) -> String {
         ),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use labsim::decision::Taken;
+
+    use super::*;
+    use crate::run::Saved;
+
+    #[test]
+    fn a_run_with_more_faults_is_not_called_smaller() {
+        let taken = |faults, preemptions| {
+            let mut taken = Taken::default();
+            taken.counts.extend([(Kind::Fault, faults), (Kind::Preemption, preemptions)]);
+            taken
+        };
+        for (faults, is_smaller) in [(130, true), (140, true), (150, false)] {
+            let result = RunResult {
+                saved: Some(Saved { path: String::new(), file: Default::default() }),
+                whole: Some(Duration::ZERO),
+                taken: taken(faults, 3),
+                taken_by_whole: taken(140, 900),
+                ..RunResult::default()
+            };
+            assert_eq!(summary(&result)[0].contains("made smaller"), is_smaller, "{faults}");
+        }
+    }
+}

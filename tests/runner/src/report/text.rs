@@ -232,9 +232,11 @@ pub(super) fn symptom(result: &RunResult) -> Option<String> {
     ))
 }
 
-/// True if the finding's place is where a critical section began: a watcher sees a critical section when it ends.
-pub(super) fn is_critical_section(finding: &Finding) -> bool {
-    matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission
+/// True if the finding's place is where a critical section began: a watcher sees a critical section when it ends, and
+/// labsim names the lock that the thread held then. The place of another finding is a call or a wait.
+pub(super) fn is_critical_section(result: &RunResult, finding: &Finding) -> bool {
+    let is_watched = matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission;
+    is_watched && result.caused_by.as_ref().is_some_and(|by| by.place == finding.place)
 }
 
 /// The thread that broke the rule, and the place.
@@ -247,7 +249,7 @@ fn culprit(result: &RunResult, finding: &Finding) -> Vec<String> {
     }];
     let (function, frames) = if finding.is_omission { (None, Vec::new()) } else { callers(result) };
     if let Some(place) = &finding.place {
-        let begin = if is_critical_section(finding) { "in the critical section that began at" } else { "at" };
+        let begin = if is_critical_section(result, finding) { "in the critical section that began at" } else { "at" };
         let function = function.map_or(String::new(), |function| format!(", in {function}"));
         lines.push(format!("  {begin} {place}{function}"));
     }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use super::diagnostic::{COLUMNS, wrapped};
 use super::text::{in_short, long_report};
 use crate::run::{FailureSignature, Run, RunResult};
 use grading::check::{Kind, Signature};
@@ -36,6 +37,17 @@ impl Told {
             *count == 1
         };
         result.warnings.iter().filter(is_new).map(|warning| notice(result, warning)).collect()
+    }
+
+    /// As [`notices`](Self::notices), but wrapped, and only if no run of any test had the same remark.
+    pub(crate) fn short_notices(&mut self, result: &RunResult) -> String {
+        let is_new = |remark: &&String| self.notices.insert(("", without_numbers(remark)), 1).is_none();
+        let lines = result
+            .warnings
+            .iter()
+            .filter(is_new)
+            .flat_map(|remark| wrapped(notice(result, remark).trim_end(), COLUMNS, 2));
+        lines.map(|line| line + "\n").collect()
     }
 
     /// How often each notice was repeated.
@@ -109,6 +121,11 @@ mod tests {
         assert_eq!((say("S2 returned"), say("S0 returned")), (String::new(), String::new()));
         assert_eq!(say("the end"), "note: reelection_2a seed 1: the end\n");
         assert_eq!(told.more_notices(), "note: reelection_2a: the same in 2 more runs\n");
+
+        result.warnings = vec!["a long remark ".repeat(8)];
+        assert_eq!(told.short_notices(&result).lines().count(), 2);
+        result.test = grading::suites::find("backup_2b").expect("it is there");
+        assert_eq!(told.short_notices(&result), "");
     }
 
     /// The words of a finding do not count.
