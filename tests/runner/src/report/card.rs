@@ -119,6 +119,9 @@ fn is_waste(spent: &Spent) -> bool {
 const ROWS_IF_PASSED: usize = 16;
 const ROWS_BESIDE_REPORT: usize = 5;
 
+/// In the short card, a longer name has a line of its own.
+const SHORT_NAME_WIDTH_MAX: usize = 44;
+
 /// The width of the column of names in the long card, unless a name is longer.
 const NAME_WIDTH: usize = 31;
 
@@ -263,12 +266,12 @@ impl Card {
         let width = |cell: &dyn Fn(&TableRow) -> String| table.iter().map(|row| cell(row).len()).fold(6, usize::max);
         let (points_width, seeds_width) = (width(&|row| row.points.to_string()), width(&TableRow::seeds));
         let remark_width = table.iter().filter_map(|row| Some(row.remark.as_ref()?.len() + 2)).max().unwrap_or(0);
-        let name_width =
-            width(&|row| row.name.clone()).min(COLUMNS.saturating_sub(points_width + seeds_width + remark_width + 4));
+        let name_room = COLUMNS.saturating_sub(points_width + seeds_width + remark_width + 4).min(SHORT_NAME_WIDTH_MAX);
+        let name_width = width(&|row| row.name.clone()).min(name_room);
         let columns = |name: &str, points: &str, seeds: &str, remark: &str| {
-            let line =
-                format!("{name:<name_width$.name_width$}  {points:>points_width$}  {seeds:>seeds_width$}  {remark}");
-            line.trim_end().to_owned() + "\n"
+            let (above, name) = if name.len() > name_width { (format!("{name}\n"), "") } else { (String::new(), name) };
+            let line = format!("{name:<name_width$}  {points:>points_width$}  {seeds:>seeds_width$}  {remark}");
+            above + line.trim_end() + "\n"
         };
         let mut text = columns("test", "points", "seeds", "");
         for row in &table {
@@ -528,6 +531,11 @@ mod tests {
         card.count(&run("many_elections_2a", None, &[Code::HeartbeatLate, Code::WaitUnderLock]));
         card.count(&run("adversary_2b --only 3", Some(Code::TwoLeaders), &[]));
         card.count(&run("persist1_2c", Some(Code::NoProgress), &[]));
+        let longest = registry.all().max_by_key(|test| test.name.len()).expect("there are tests").name;
+        let mut alone = Card::default();
+        alone.count(&run(longest, Some(Code::Panic), &[]));
+        let text = alone.short(&registry, by_harm(), Duration::ZERO);
+        assert!(text.contains(longest) && text.lines().all(|line| line.len() <= COLUMNS), "{text}");
         // A strict run that a warning has ended is no safety violation, whatever its exit code is.
         card.count(&run("adversary_2d", Some(Code::MatchIndexFalls), &[]));
         let tenths = Vec::from_iter(card.points(&registry, by_harm()).iter().map(|part| part.tenths));
