@@ -38,7 +38,6 @@ fn solution(starter: &Starter) -> Files {
 /// Lines of the solution that anybody would write, or that are in what is given.
 const EXCEPTIONS: &[&str] = &[
     "**The failure that you will probably meet first**",
-    "test                                points         seeds     virtual      wall       RPCs        bytes",
     "//! # The order to read it in",
     "//! # What is left out",
     "/// A key's value; empty if it was never written.",
