@@ -70,7 +70,10 @@ impl Plan {
     pub(super) fn draw_for(recipe: &Recipe, seed: u64, servers_max: usize) -> Self {
         let mut dice = Dice::of_run(seed);
         let servers = dice.one_of(recipe.servers).min(servers_max);
-        let batch_entries = dice.one_of(&[2, 10, 1000]);
+        let drawn_batch = dice.one_of(&[2, 10, 1000]);
+        // A leader that goes back a little too far reaches the conflict with any larger batch, which hides a follower
+        // that commits beyond the request. Every graded run has its share of these seeds.
+        let batch_entries = if seed % 8 == 7 { 1 } else { drawn_batch };
         let every = dice.one_of(&[3, 10]);
         let snapshot_every = usize::try_from(every).expect("a small number");
         let ground = Ground { allowed: recipe.allowed, servers, snapshot_every };
@@ -121,7 +124,8 @@ impl Episode {
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { servers, batch_entries, snapshot_every, .. } = self;
-        write!(f, "{servers} servers, {batch_entries} entries a message")?;
+        let entries = if *batch_entries == 1 { "entry" } else { "entries" };
+        write!(f, "{servers} servers, {batch_entries} {entries} a message")?;
         if let Some(every) = snapshot_every {
             write!(f, ", a snapshot every {every}")?;
         }
@@ -161,6 +165,14 @@ mod tests {
                 }
             }
             assert_ne!(text(&recipe, 1), text(&recipe, 2));
+        }
+    }
+
+    #[test]
+    fn every_graded_run_has_each_size_of_a_batch() {
+        for first in (0..400).step_by(40) {
+            let sizes = (first..first + 40).map(|seed| Plan::draw(&RECIPE_2B, seed).batch_entries);
+            assert_eq!(sizes.collect::<std::collections::BTreeSet<_>>(), [1, 2, 10, 1000].into());
         }
     }
 

@@ -52,6 +52,7 @@ const fn drawn(draw: fn(u64) -> Setup) -> Setup {
 fn setup(recipe: &Recipe, seed: u64) -> Setup {
     let plan = Plan::draw(recipe, seed);
     let batches: &[usize] = match plan.batch_entries {
+        1 => &[1],
         2 => &[2],
         10 => &[10],
         _ => &[1000],
