@@ -88,7 +88,9 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
         }
         let [(leader, _)] = leaders(&statuses)[..] else { return None };
         let applied = applied(director);
-        (one_leads(&statuses) && applied.iter().all(|index| *index >= applied[leader])).then_some(())
+        // Without a new command a leader cannot announce more than its commit index, even if it has applied more.
+        let due = applied[leader].min(lab.shown_commit_index(leader).unwrap_or(Index::MAX));
+        (one_leads(&statuses) && applied.iter().all(|index| *index >= due)).then_some(())
     };
     let left = || (begun + limit + batches.gained(lab)).saturating_sub(labsim::elapsed());
     let mut caught_up = None;

@@ -170,7 +170,7 @@ codes! {
     PanicBelowSnapshot = "panic-below-snapshot", Some(Rule::AllServers1), Failure, Panic,
         "{node} panicked: {subject}, with {figure} {actual} and a snapshot of entries 1 to {expected}";
     AppendAcceptedInLowerTerm = "append-accepted-in-lower-term", Some(Rule::AllServers2), Safety, Safety,
-        "{node} accepts[ at {at}] an AppendEntries of {peer} of term {expected}|, and |stays in term {actual}";
+        "{node} accepts[ at {at}] {subject} of {peer} of term {expected}|, and |stays in term {actual}";
     ReplyTermStale = "reply-term-stale", Some(Rule::AllServers2), Warning, Safety,
         "{node} replies to {subject} of {peer}[ at {at}] with term {actual}|, and |its term is {expected}";
     HigherTermIgnored = "higher-term-ignored", Some(Rule::AllServers2), Warning, Safety,

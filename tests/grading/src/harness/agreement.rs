@@ -49,6 +49,11 @@ impl Lab {
         self.shared.applies.lock().last(ServerId(server as u32))
     }
 
+    /// The commit index in a server's last view. None if it shows no views.
+    pub(crate) fn shown_commit_index(&self, server: usize) -> Option<Index> {
+        self.shared.watchers.lock().commit_index_of(ServerId(server as u32))
+    }
+
     /// True if any server has applied `command` at `index`.
     pub fn is_agreed(&self, index: Index, command: &Bytes) -> bool {
         index.checked_sub(1).is_some_and(|before| {

@@ -164,8 +164,8 @@ impl Lab {
         };
         if self.shared.applies.lock().restore(me, index) {
             let finding = Finding::of(Code::SnapshotNotDelivered, me, labsim::elapsed()).index(index).by_omission();
-            let finding = self.shared.watchers.lock().at_applier(me, finding);
-            if let Err(denied) = self.shared.findings.admit(finding) {
+            let judged = self.shared.watchers.lock().warn_of_applier(me, finding);
+            if let Err(denied) = judged {
                 self.end_in_any_case(denied);
             }
         }

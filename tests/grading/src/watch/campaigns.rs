@@ -62,6 +62,10 @@ struct ServerState {
     due: Option<Instant>,
     /// When and where it last changed the deadline, other than by becoming a candidate.
     moved: Option<(Duration, Section)>,
+    /// When it last took part in a call that is not in the paper. Any wait may have lasted until then.
+    other_call: Duration,
+    /// When and where it last became a follower in a higher term.
+    adopted: Option<(Duration, Section)>,
     /// The highest term that it has received.
     received: Term,
     /// The highest term that it has sent or received.
@@ -89,9 +93,7 @@ impl Watcher for Campaigns {
     }
 
     fn other_call(&mut self, _known: &Known, server: ServerId, moment: Duration) {
-        if let Some(last) = self.servers.entry(server).or_default().reasons.back_mut() {
-            last.until = moment;
-        }
+        self.servers.entry(server).or_default().other_call = moment;
     }
 
     fn repeats(&mut self, _known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
@@ -102,6 +104,9 @@ impl Watcher for Campaigns {
     fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let state = self.servers.entry(view.server).or_default();
         state.shows_deadline(moment, view);
+        if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
+            state.adopted = Some((moment, last_section()));
+        }
         // The vote on its disk was perhaps sent before the restart.
         if let (None, Some(candidate)) = (diff.before, view.voted_for) {
             state.voted = Some((view.term, candidate));
@@ -133,8 +138,10 @@ impl Watcher for Campaigns {
         };
         let is_repeated = vote.is_some() && vote == state.voted;
         state.voted = vote.or(state.voted);
-        // An answer in a higher term goes to a leader that has been deposed.
-        let Some((since, _)) = arrived.filter(|(_, term)| *term >= wire.term()) else { return Ok(()) };
+        // An answer in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
+        let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= wire.term()) else {
+            return Ok(());
+        };
         match state.reasons.back_mut() {
             // Its timer may still count from the moment when it gave that vote.
             Some(last) if is_repeated => last.until = wire.at,
@@ -207,7 +214,7 @@ impl ServerState {
             && !self.is_shown
             && let Some(last) = self.reasons.back_mut()
             && wire.at + EARLY + slack >= last.since + timeout.start
-            && wire.at <= last.until + timeout.end + LATE + slack
+            && wire.at <= last.until.max(self.other_call) + timeout.end + LATE + slack
         {
             last.until = wire.at;
         }
@@ -227,6 +234,7 @@ impl ServerState {
         let candidacy = known.server(me).sections.role;
         self.note(known, Reason { since: decided, until: moment, what: "it became a candidate", section: candidacy });
         let Some(Reason { since, until, what, section }) = last else { return Ok(()) };
+        let until = until.max(self.other_call);
         let (longest, shortest) = (moment - since, moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
         let (code, waited, limit) = if longest + EARLY + slack < timeout.start {
@@ -248,7 +256,13 @@ impl ServerState {
             }
             (None, Some(_)) if !is_late && !was_set => ("; it has not set its timer since".to_owned(), section),
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
-            (None, None) => (String::new(), section.filter(|_| !is_late)),
+            (None, None) if is_late => match self.adopted.filter(|(adopted, _)| *adopted > until + EARLY) {
+                Some((adopted, place)) => {
+                    (format!("; it adopted a higher term at {}, which is no reason to wait", at(adopted)), place)
+                }
+                None => (String::new(), None),
+            },
+            (None, None) => (String::new(), section),
         };
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
         let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));

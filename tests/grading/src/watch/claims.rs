@@ -17,7 +17,6 @@
 //!
 //! Boundary: messages of servers that publish their role and their log.
 
-use labsim::node::NodeId;
 use raft::{EntryId, RoleName};
 
 use super::watcher::Watcher;
@@ -79,17 +78,6 @@ fn roles(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         "make a message in the critical section that checks the role and the term"
     };
     Err(finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}; {advice}")))
-}
-
-/// The sender asks for votes in a term that it has not begun, as a pre-vote does. That is certain only if none of its
-/// critical sections is under way.
-pub(super) fn without_candidacy(known: &Known, wire: &Wire<'_>) -> Option<Finding> {
-    let Said::RequestVote(args) = wire.said else { return None };
-    let own = known.server(wire.from).last_view.filter(|view| wire.leaves && view.term < args.term)?.term;
-    (labsim::watch::is_lock_held_on(NodeId(wire.from.0)) == Some(false)).then(|| {
-        let finding = Finding::of(Code::VoteRequestWithoutCandidacy, wire.from, wire.at).peer(wire.to).term(own);
-        finding.actual(args.term).expected(own).evidence([wire.at])
-    })
 }
 
 /// The sender makes a false claim about its own log. Judged only if its last view has the role and term of the message.

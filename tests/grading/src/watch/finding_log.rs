@@ -114,6 +114,11 @@ impl FindingLog {
 
     fn tolerates_hazard(&self, hazard: &Hazard) -> bool {
         let mut finding = Finding::from_hazard(hazard);
+        // A call under a lock is reported at its line, and then waits inside of labrpc: that is the same mistake.
+        let is_reported = |known: &Finding| known.code == Code::WaitUnderLock;
+        if is_reported(&finding) && finding.place.is_none() && self.entries.lock().warnings.iter().any(is_reported) {
+            return true;
+        }
         // After `kill` only one rule counts: the threads of the servers have to end.
         if let Some(killed) = self.entries.lock().killed {
             if finding.code == Code::WaitUnderLock {

@@ -10,6 +10,7 @@
 //! | file | reports when | rules |
 //! |---|---|---|
 //! | `known.rs`, `held.rs`, `asked.rs` | | each server's views, the possible data on its disk, and its open requests |
+//! | `pre_votes.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
 //! | `members.rs` | | the configuration by which each server has to count |
 //! | `sections.rs` | | the source lines that have changed each server's state |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
@@ -78,6 +79,7 @@ mod monotone;
 mod one_vote_per_term;
 mod panics;
 mod persisted;
+mod pre_votes;
 mod prompt;
 mod quorum;
 mod refusals;
@@ -94,7 +96,7 @@ mod timers;
 mod watcher;
 mod wire;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -102,7 +104,7 @@ use labrpc::{Moment, Network, Passing};
 use labsim::disk::{self, Change};
 use labsim::node::Node;
 use parking_lot::Mutex;
-use raft::{EntryId, Index, ServerId, Settings, View};
+use raft::{EntryId, Index, ServerId, Settings, Term, View};
 use raft_config::Configuration;
 
 pub use self::applies::{Applies, show};
@@ -123,6 +125,7 @@ pub use self::liveness::{Liveness, Reason};
 pub use self::log_matching::LogMatching;
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::persisted::{Persisted, Promise};
+use self::pre_votes::{PreVotes, Sorted};
 pub use self::prompt::Prompt;
 pub use self::quorum::Quorum;
 pub use self::shadow::Shadows;
@@ -150,8 +153,9 @@ pub struct Watchers {
     recorder: Option<Recorder>,
     /// Keeps the warnings. Without it, each of them ends the run.
     log: Option<FindingLog>,
-    /// The calls of RequestVote whose sender was no candidate. They count as calls that are not in the paper.
-    pre_votes: BTreeSet<u64>,
+    pre_votes: PreVotes,
+    /// The warnings about a server's applier that wait until a change of its applied index shows the applier's line.
+    unplaced: BTreeMap<ServerId, Finding>,
     /// How many AppendEntries of the greatest size have brought each server new entries.
     full_batches: Vec<u32>,
 }
@@ -182,7 +186,8 @@ impl Watchers {
             liveness: Liveness::default(),
             recorder: Recorder::new(servers),
             log: FindingLog::installed(),
-            pre_votes: BTreeSet::new(),
+            pre_votes: PreVotes::default(),
+            unplaced: BTreeMap::new(),
             full_batches: vec![0; servers],
         }
     }
@@ -219,9 +224,24 @@ impl Watchers {
         Some((server.first_base, server.last_view?.last_applied))
     }
 
+    pub(crate) fn commit_index_of(&self, server: ServerId) -> Option<Index> {
+        self.known.server(server).last_view.map(|view| view.commit_index)
+    }
+
     /// Gives a finding about a server's service the line that has last changed the server's applied index.
     pub(crate) fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
         finding.place(self.known.server(server).sections.applied)
+    }
+
+    /// Reports a warning about a server's applier, as soon as the applier's line is known. A Raft that counts an entry
+    /// as applied only after the send has not shown that line when its service receives the first command.
+    pub(crate) fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
+        let known = self.known.server(server);
+        if known.last_view.is_some() && known.sections.applied.is_none() && labsim::is_simulated() {
+            self.unplaced.entry(server).or_insert(warning);
+            return Ok(());
+        }
+        admit(self.log.as_ref(), self.at_applier(server, warning))
     }
 
     /// For a run without crashes: what is promised need not be on a disk.
@@ -246,6 +266,8 @@ impl Watchers {
 
     /// A server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
+        // This cannot end the run, but the restart shows a promise that the server has forgotten.
+        let _ = self.judge_postponed(server, None);
         self.known.crashes(server);
         self.watchers.iter_mut().for_each(|watcher| watcher.crashes(server));
     }
@@ -272,6 +294,7 @@ impl Watchers {
         if self.known.server(view.server).is_down {
             return Ok(());
         }
+        self.judge_postponed(view.server, Some(view.term))?;
         if let Some(recorder) = &mut self.recorder {
             recorder.observe(view);
         }
@@ -292,19 +315,48 @@ impl Watchers {
         if self.known.commits_first(&diff, view) {
             self.known.commit(view.server, view.commit_index, moment);
         }
-        Ok(())
+        self.unplaced.remove(&view.server).map_or(Ok(()), |warning| self.warn_of_applier(view.server, warning))
     }
 
     /// A message leaves or arrives.
     fn judge_message(&mut self, wire: &Wire<'_>) -> Result<(), Finding> {
-        if let Some(finding) = claims::without_candidacy(&self.known, wire).filter(|_| !self.watchers.is_empty()) {
-            admit(self.log.as_ref(), finding)?;
-            self.pre_votes.insert(wire.call);
+        match self.pre_votes.sort(&self.known, wire) {
+            Sorted::Real => self.judge_real_message(wire),
+            Sorted::Doubtful => {
+                self.known.hear(wire);
+                self.note_other_call(wire.from);
+                Ok(())
+            }
+            Sorted::PreVote(warning) => {
+                self.known.close(wire);
+                self.note_other_call(if wire.leaves { wire.from } else { wire.to });
+                warning.map_or(Ok(()), |warning| self.warn(warning))
+            }
         }
-        if self.pre_votes.contains(&wire.call) {
-            self.note_other_call(if wire.leaves { wire.from } else { wire.to });
-            return Ok(());
+    }
+
+    /// Judges the requests for votes that have left during a critical section of a server. `term` is the server's term
+    /// at the end of that section, if the section is over.
+    fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
+        for request in self.pre_votes.take_postponed(server) {
+            match term.and_then(|term| self.pre_votes.unmask(&request, term)) {
+                Some(warning) => {
+                    self.note_other_call(server);
+                    self.warn(warning)?;
+                }
+                None => self.judge_real_message(&request.wire())?,
+            }
         }
+        Ok(())
+    }
+
+    /// Reports a warning that no watcher has made, unless all servers were killed.
+    fn warn(&self, warning: Finding) -> Result<(), Finding> {
+        if self.watchers.is_empty() { Ok(()) } else { admit(self.log.as_ref(), warning) }
+    }
+
+    /// A message that belongs to no pre-vote leaves or arrives.
+    fn judge_real_message(&mut self, wire: &Wire<'_>) -> Result<(), Finding> {
         if let Said::AppendEntries(args) = wire.said
             && !wire.leaves
             && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
@@ -374,6 +426,7 @@ impl Watchers {
 
     /// A server's disk was synced.
     fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
+        self.judge_postponed(server, None)?;
         self.known.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);

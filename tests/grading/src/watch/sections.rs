@@ -64,7 +64,8 @@ impl Sections {
         if before.is_none_or(|before| before.commit_index != view.commit_index) {
             self.commit = here;
         }
-        if before.is_none_or(|before| before.last_applied != view.last_applied) {
+        // Any thread may publish the first view, so that view shows the applier only if it has applied something new.
+        if before.map_or(view.last_applied > view.base.index, |before| before.last_applied != view.last_applied) {
             self.applied = here;
         }
     }

@@ -167,7 +167,7 @@ impl Watcher for Terms {
             let must_adopt = asked > term && (accepts || wire.answers_a_leader());
             if must_adopt && own.is_some_and(|own| own < asked) {
                 let code = if accepts { Code::AppendAcceptedInLowerTerm } else { Code::HigherTermNotAdopted };
-                return Err(finding(code, (asked, moment)).evidence([moment]));
+                return Err(finding(code, (asked, moment)).subject(request_of(wire)).evidence([moment]));
             }
             let before = known.open(me, wire.call).map_or(0, |open| open.term_before);
             if must_adopt || term < before || term < sent.0.max(received.0) && own.is_some_and(|own| own > term) {

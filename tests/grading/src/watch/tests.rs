@@ -205,6 +205,119 @@ fn a_vote_request_without_a_candidacy_is_named_and_is_no_vote() {
 }
 
 #[test]
+fn a_pre_vote_that_leaves_late_is_no_vote_either() {
+    let late = |has_sent_one: bool, sender: View| {
+        play(move |play| {
+            play.pass(300);
+            let request = request_vote(1, S0, id(0, 0));
+            if has_sent_one {
+                play.call(S0, Said::RequestVote(&request), view(S2, 0, &[]), Said::Vote(&vote(0)))?;
+            }
+            play.show(sender)?;
+            play.call(S0, Said::RequestVote(&request), view(S1, 0, &[]), Said::Vote(&vote(0)))
+        })
+    };
+    let warned = (vec![Code::VoteRequestWithoutCandidacy], None);
+    assert_eq!(late(true, candidate(S0, 1)), warned);
+    assert_eq!(late(true, view(S0, 1, &[])), warned);
+    assert_eq!(late(false, candidate(S0, 1)).1, Some(Code::AppendAcceptedInLowerTerm));
+    assert_eq!(late(false, view(S0, 1, &[])).1, Some(Code::VoteRequestOfPastTerm));
+}
+
+#[test]
+fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
+    let ends_with = |end: View, is_volatile| {
+        play(move |play| {
+            play.watchers.known.is_volatile = is_volatile;
+            play.pass(300);
+            let request = request_vote(1, S0, id(0, 0));
+            let wire = Wire { at: labsim::elapsed(), ..testing::wire(0, 1, true, Said::RequestVote(&request)) };
+            let (node, lock) = (Node::new("S0"), labsim::sync::Mutex::observed((), |_, _| {}));
+            let (taken, is_taken) = labsim::channel::unbounded();
+            let (release, is_released) = labsim::channel::unbounded();
+            let holder = node.spawn("holder", move || {
+                let _section = lock.lock();
+                taken.send(()).unwrap();
+                is_released.recv().unwrap()
+            });
+            is_taken.recv().unwrap();
+            let left = play.watchers.judge_message(&wire);
+            release.send(()).unwrap();
+            let () = holder.join().unwrap();
+            left.and_then(|()| play.show(end))
+        })
+    };
+    // The thread that stands for the section waits under its lock.
+    let holder = Code::WaitUnderLock;
+    assert_eq!(ends_with(view(S0, 0, &[]), false), (vec![holder, Code::VoteRequestWithoutCandidacy], None));
+    assert_eq!(ends_with(candidate(S0, 1), true), (vec![holder], None));
+    assert_eq!(ends_with(candidate(S0, 1), false), (vec![holder], Some(Code::TermNotSaved)));
+}
+
+#[test]
+fn a_pre_vote_of_its_own_kind_puts_off_the_election_after_a_restart_as_a_candidate() {
+    let found = play(|play| {
+        [S0, S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
+        play.watchers.begin_life(labsim::elapsed(), S0);
+        play.show(view(S0, 1, &[]).votes_for(S0))?;
+        for _ in 0..3 {
+            play.pass(300);
+            play.watchers.note_other_call(S0);
+        }
+        play.show(candidate(S0, 2))?;
+        play.travel(1, S0, S1, Said::RequestVote(&request_vote(2, S0, id(0, 0))))
+    });
+    assert_eq!(found, (vec![], None));
+}
+
+#[test]
+fn a_warning_about_an_applier_waits_until_its_line_is_known() {
+    let after = |applied| {
+        play(move |play| {
+            play.replicate()?;
+            let warning = Finding::of(Code::SnapshotNotDelivered, S0, labsim::elapsed()).by_omission();
+            play.watchers.warn_of_applier(S0, warning)?;
+            drop(labsim::sync::Mutex::observed((), |_, _| {}).lock()); // The applier's critical section.
+            play.show(leader(&[1, 1, 1]).believes(&[(S1, 2), (S2, 0)]).commits(2).applied(applied))
+        })
+    };
+    assert_eq!(after(0), (vec![], None));
+    assert_eq!(after(1), (vec![Code::SnapshotNotDelivered], None));
+}
+
+#[test]
+fn a_vote_is_a_reason_to_wait_also_if_its_reply_leaves_in_a_later_term() {
+    let found = play(|play| {
+        play.watchers.crashes(S2);
+        play.pass(300);
+        play.show(candidate(S0, 1))?;
+        play.travel(1, S0, S1, Said::RequestVote(&request_vote(1, S0, id(0, 0))))?;
+        play.watchers.crashes(S0);
+        play.show(view(S1, 1, &[]).votes_for(S0))?;
+        play.show(view(S1, 2, &[]))?;
+        play.travel(1, S1, S0, Said::Vote(&vote(2)))?;
+        play.pass(450);
+        play.show(candidate(S1, 3))?;
+        play.travel(2, S1, S0, Said::RequestVote(&request_vote(3, S1, id(0, 0))))
+    });
+    assert_eq!(found, (vec![], None));
+}
+
+#[test]
+fn a_late_election_without_a_deadline_leads_back_to_the_step_down() {
+    let (warnings, _) = findings(Strictness::Lenient, |play| {
+        [S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
+        play.pass(200);
+        play.show(view(S0, 1, &[]))?;
+        play.pass(2000);
+        play.show(candidate(S0, 2))?;
+        play.travel(1, S0, S1, Said::RequestVote(&request_vote(2, S0, id(0, 0))))
+    });
+    let late = warnings.iter().find(|warning| warning.code == Code::ElectionTooLate).expect("it is late");
+    assert!(late.detail.contains("it adopted a higher term at 0.200s"), "{}", late.detail);
+}
+
+#[test]
 fn a_snapshot_may_be_declined_or_deferred_if_the_leader_does_not_count_it() {
     let with_match = |matched| {
         play(move |play| {

@@ -1,0 +1,119 @@
+//! Pre-votes (§9.6 of the thesis) that are sent as a RequestVote, with a flag that the tests cannot read.
+//!
+//! Such a request asks for a term that its sender has not begun, and a yes to it is no vote. A watcher that took it for
+//! a real request would report votes that nobody has given. So the sender is warned, and the call counts as one that is
+//! not in the paper.
+//!
+//! A request that leaves during a critical section may be real: that section may begin the candidacy. The watchers hear
+//! of such a request when the section is over, or else before its sender syncs or crashes.
+//!
+//! A thread may also send its pre-vote late, when its server has gone on. Then only the reply tells the two kinds apart.
+//! That benefit of the doubt is for programs that have sent a certain pre-vote in this run.
+//!
+//! Boundary: sorts the calls of RequestVote. The watchers judge the real ones.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use labsim::node::NodeId;
+use raft::{RequestVoteArgs, RoleName, ServerId, Term};
+
+use super::sections::Section;
+use super::{Known, LastView, Said, Wire};
+use crate::check::{Code, Finding};
+
+/// The calls of RequestVote that are pre-votes, or may be.
+#[derive(Debug, Default)]
+pub(super) struct PreVotes {
+    calls: BTreeSet<u64>,
+    /// It is certain that some of these calls are pre-votes.
+    has_sent_some: bool,
+    postponed: Vec<Request>,
+}
+
+/// A RequestVote that has left.
+#[derive(Debug)]
+pub(super) struct Request {
+    at: Duration,
+    call: u64,
+    from: ServerId,
+    to: ServerId,
+    args: RequestVoteArgs,
+    /// The last critical section of the thread that has sent it.
+    section: Section,
+}
+
+/// What the watchers are to make of a message.
+#[derive(Debug)]
+pub(super) enum Sorted {
+    /// It is a message of the paper.
+    Real,
+    /// It is a request that may be either. The end of its critical section will tell, or its reply.
+    Doubtful,
+    /// It belongs to a pre-vote. The request has a warning if it is certain that its sender is no candidate.
+    PreVote(Option<Finding>),
+}
+
+impl PreVotes {
+    pub(super) fn sort(&mut self, known: &Known, wire: &Wire<'_>) -> Sorted {
+        if self.calls.contains(&wire.call) {
+            return Sorted::PreVote(None);
+        }
+        let (sender, has_sent_some) = (known.server(wire.from), self.has_sent_some);
+        let Some(LastView { term: own, voted_for, .. }) = sender.last_view.filter(|_| wire.leaves) else {
+            return Sorted::Real;
+        };
+        let is_pre_vote = match wire.said {
+            Said::RequestVote(args) if own < args.term => {
+                let Wire { at, call, from, to, .. } = *wire;
+                let request = Request { at, call, from, to, args: args.clone(), section: labsim::sync::last_section() };
+                match labsim::watch::is_lock_held_on(NodeId(from.0)) {
+                    Some(false) => return Sorted::PreVote(self.unmask(&request, own)),
+                    Some(true) if has_sent_some => return Sorted::Doubtful,
+                    Some(true) if !sender.is_synced && !sender.is_down => {
+                        self.postponed.push(request);
+                        return Sorted::Doubtful;
+                    }
+                    _ => false,
+                }
+            }
+            Said::RequestVote(args) => has_sent_some && !sender.was(RoleName::Candidate, args.term),
+            Said::Vote(reply) if has_sent_some || self.postponed.iter().any(|request| request.call == wire.call) => {
+                let asked = known.asked(wire.call).map_or(reply.term, |asked| asked.term());
+                let has_not_voted = own < asked || own == asked && voted_for != Some(wire.to);
+                // A refusal promises nothing, and may be that of a pre-vote as well.
+                if reply.granted { has_not_voted } else { has_sent_some }
+            }
+            _ => false,
+        };
+        if !is_pre_vote {
+            return Sorted::Real;
+        }
+        self.calls.insert(wire.call);
+        Sorted::PreVote(None)
+    }
+
+    /// The requests of a server that the watchers have not heard of yet.
+    pub(super) fn take_postponed(&mut self, server: ServerId) -> Vec<Request> {
+        self.postponed.extract_if(.., |request| request.from == server).collect()
+    }
+
+    /// The sender of a request has the term `own`, and none of its critical sections is under way. Returns the warning if
+    /// the request is a pre-vote.
+    pub(super) fn unmask(&mut self, request: &Request, own: Term) -> Option<Finding> {
+        let Request { at, call, from, to, ref args, section } = *request;
+        (own < args.term).then(|| {
+            self.calls.insert(call);
+            self.has_sent_some = true;
+            let finding = Finding::of(Code::VoteRequestWithoutCandidacy, from, at).peer(to).term(own);
+            finding.actual(args.term).expected(own).place(section).evidence([at])
+        })
+    }
+}
+
+impl Request {
+    pub(super) fn wire(&self) -> Wire<'_> {
+        let Self { at, call, from, to, ref args, .. } = *self;
+        Wire { at, call, from, to, leaves: true, said: Said::RequestVote(args), own: args }
+    }
+}
