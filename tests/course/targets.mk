@@ -1,4 +1,4 @@
-.PHONY: thorough cluster smaller bugs hashes pictures bench package
+.PHONY: thorough cluster smaller bugs habits hashes pictures bench package
 
 help: help-course
 .PHONY: help-course
@@ -7,6 +7,7 @@ help-course:
 	@echo "make cluster  real processes, which are killed, stopped and cut off; CLUSTER_ROUNDS=100 for more"
 	@echo "make smaller  the commands that shrink, save and compare runs, on a copy with a known bug"
 	@echo "make bugs     known bugs in a copy of the solution, and what finds them"
+	@echo "make habits   harmless habits of students, and what they cost; cargo lab habits has more seeds"
 	@echo "make hashes   whether a release build makes the same runs as a debug build"
 	@echo "make pictures the pictures of runs in the handouts, drawn anew"
 	@echo "make bench    what the simulator costs, and what watching does"
@@ -33,6 +34,9 @@ smaller:
 
 bugs:
 	cargo lab bugs
+
+habits:
+	cargo lab habits --seeds 1
 
 HASHES := run --seeds 20 --json 2>/dev/null | grep -o '"hash":"[0-9a-f]*"'
 hashes:

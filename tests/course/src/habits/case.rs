@@ -15,8 +15,10 @@ use ::tests::check::Class;
 
 use super::{Expectation, Grade, Grader, Habit, Program, Report};
 
-/// A finding that few seeds have not shown is looked for under this many seeds, which a graded run has too.
-const SEEDS_MAX: u64 = 20;
+/// A finding that few seeds have not shown is looked for by the adversaries under this many seeds, as in a graded run.
+const SEEDS_MAX: u64 = 40;
+/// How many of these seeds are tried at a time.
+const SEEDS_AT_ONCE: usize = 4;
 
 /// A program with some of its habits switched on.
 #[derive(Clone, Debug)]
@@ -65,15 +67,18 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Grades it under this number of seeds, or those of a graded run. While a required finding has not shown, further
-    /// seeds are tried, which add findings and leave the points alone.
+    /// Grades it under this number of seeds, or those of a graded run. While a required finding has not shown, the
+    /// adversaries try further seeds, which add findings and leave the points alone.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
-        for seed in seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX {
+        let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();
+        let adversaries: Vec<&str> = adversaries.iter().map(String::as_str).collect();
+        for first in (seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX).step_by(SEEDS_AT_ONCE) {
             if self.missing(&grade).next().is_none() {
                 break;
             }
-            for (report, run) in grader.grade(&self.habits, &self.parts, Some(seed..seed + 1))?.reports {
+            let further = first..SEEDS_MAX.min(first + SEEDS_AT_ONCE as u64);
+            for (report, run) in grader.grade(&self.habits, &adversaries, Some(further))?.reports {
                 grade.reports.entry(report).or_insert(run);
             }
         }

@@ -57,23 +57,24 @@ enum Line {
     Run {
         test: String,
         seed: String,
-        finding: Option<Finding>,
-        #[serde(default)]
+        #[serde(flatten)]
+        end: Finding,
         warnings: Vec<Finding>,
     },
 }
 
+/// A run that has passed has no code.
 #[derive(Deserialize)]
 struct Finding {
-    code: Code,
+    code: Option<Code>,
     place: Option<String>,
 }
 
 impl Grader {
-    /// Grades these parts with these habits, under these seeds or those of a graded run.
+    /// Grades these parts or tests with these habits, under these seeds or those of a graded run.
     pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
         let mut command = Command::new(&self.lab);
-        command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("CARGO_MANIFEST_DIR");
+        command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
         command.arg("run").args(parts).args(["--json", "--no-shrink", "--jobs", &self.workers.to_string()]);
         command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
         let output = command.output().map_err(|error| format!("{} cannot be started: {error}", self.lab.display()))?;
@@ -82,8 +83,9 @@ impl Grader {
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
                 Line::Summary { points, of } => summary = Some((points, of)),
-                Line::Run { test, seed, finding, warnings } => {
-                    for Finding { code, place } in warnings.into_iter().chain(finding) {
+                Line::Run { test, seed, end, warnings } => {
+                    for Finding { code, place } in warnings.into_iter().chain([end]) {
+                        let Some(code) = code else { continue };
                         let report = Report { code, function: place.and_then(|place| self.function_at(&place)) };
                         reports.entry(report).or_insert_with(|| format!("{test} --seed {seed}"));
                     }
