@@ -292,10 +292,10 @@ fn a_vote_is_a_reason_to_wait_also_if_its_reply_leaves_in_a_later_term() {
         play.pass(300);
         play.show(candidate(S0, 1))?;
         play.travel(1, S0, S1, Said::RequestVote(&request_vote(1, S0, id(0, 0))))?;
-        play.watchers.crashes(S0);
         play.show(view(S1, 1, &[]).votes_for(S0))?;
         play.show(view(S1, 2, &[]))?;
         play.travel(1, S1, S0, Said::Vote(&vote(2)))?;
+        play.watchers.crashes(S0);
         play.pass(450);
         play.show(candidate(S1, 3))?;
         play.travel(2, S1, S0, Said::RequestVote(&request_vote(3, S1, id(0, 0))))
