@@ -244,7 +244,8 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
             if told.is_empty() {
                 return Some(format!("lab has no {verb}"));
             }
-            let flag = rest.iter().map(|word| word.trim_matches(['[', ']'])).find(|word| {
+            let flag = rest.iter().map(|word| word.trim_matches(['[', ']']));
+            let flag = flag.map(|word| word.split_once('=').map_or(word, |(flag, _)| flag)).find(|word| {
                 word.starts_with("--")
                     && word.len() > 2
                     && ![" ", "\n", "["].iter().any(|after| told.contains(&format!("{word}{after}")))
