@@ -34,6 +34,8 @@ struct Handed {
     /// The last index that was handed over, and the number of entries that were handed over with it.
     last: Index,
     entries: u32,
+    /// The end of the server's snapshot.
+    base: Index,
     /// Since when there are entries to hand over after an index.
     waits: Option<(Duration, Index)>,
 }
@@ -60,7 +62,9 @@ impl Applying {
             handed.entries = u32::try_from(last_applied - handed.last).unwrap_or(u32::MAX);
             handed.last = last_applied;
         }
-        if last_applied >= commit_index {
+        // A service that makes a snapshot is still at work on what it was given: the wait is not the applier's fault.
+        let has_made_snapshot = std::mem::replace(&mut handed.base, view.base.index) < view.base.index;
+        if last_applied >= commit_index || has_made_snapshot && view.base.index <= last_applied {
             handed.waits = None;
             return Ok(());
         }

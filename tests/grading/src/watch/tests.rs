@@ -304,6 +304,22 @@ fn a_vote_is_a_reason_to_wait_also_if_its_reply_leaves_in_a_later_term() {
 }
 
 #[test]
+fn an_applier_is_not_late_while_its_service_makes_snapshots() {
+    let is_late = |base| {
+        let (warnings, end) = play(move |play| {
+            play.replicate()?;
+            let waiting = view(S1, 1, &[1, 1]).votes_for(S0).commits(2).applied(1);
+            play.show(waiting.clone())?;
+            play.pass(1100);
+            play.show(waiting.with_snapshot(base))
+        });
+        assert_eq!(end, None);
+        warnings.contains(&Code::ApplyLate)
+    };
+    assert_eq!([is_late(id(0, 0)), is_late(id(1, 1))], [true, false]);
+}
+
+#[test]
 fn a_late_election_without_a_deadline_leads_back_to_the_step_down() {
     let (warnings, _) = findings(Strictness::Lenient, |play| {
         [S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
