@@ -270,7 +270,7 @@ codes! {
     NeedlessStepDown = "needless-step-down", Some(Rule::Figure4), Warning, Liveness,
         "{node}, which leads term {term}, becomes {subject}[ at {at}]|; |no message with a higher term has reached it";
     SecondVote = "second-vote", Some(Rule::OneVotePerTerm), Safety, Safety,
-        "{node} voted for {subject} and then for {peer} in term {term}[, at {since} and {at}]";
+        "{node} voted for S{expected} and then for {peer} in term {term}[, at {since} and {at}]";
     VoteTakenBack = "vote-taken-back", Some(Rule::OneVotePerTerm), Safety, Safety,
         "{node} voted for {peer} in term {term}[ at {since}]|, and |has no vote in that term any more[ at {at}]";
     VoteLeftOver = "vote-left-over", Some(Rule::OneVotePerTerm), Warning, Safety,
@@ -292,7 +292,7 @@ codes! {
     TermNotSaved = "term-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} tells {peer} that its term is {term}[ at {at}]|; |after a crash it would know {subject}";
     VoteNotSaved = "vote-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} tells {peer} its vote of term {term} to {figure}[ at {at}]|; |after a crash it would know {subject}";
+        "{node} tells {peer} its vote of term {term} to S{actual}[ at {at}]|; |after a crash it would know {subject}";
     EntryNotSaved = "entry-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} tells {peer} that it has entry {index} of term {expected}[ at {at}]|; |after a crash it would know {subject}";
     SnapshotNotSaved = "snapshot-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
@@ -390,7 +390,7 @@ codes! {
     Panic = "panic", None, Failure, Panic,
         "thread `{thread}` panics";
     CallFromOtherNode = "call-from-other-node", None, Failure, Panic,
-        "a call of {figure} is made by a thread of {subject}";
+        "a call of {subject}";
     TimeLimit = "time-limit", None, Failure, Liveness,
         "the test is not done when its time is over";
     MachineLimit = "machine-limit", None, Failure, Limit,

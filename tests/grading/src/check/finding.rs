@@ -155,9 +155,7 @@ impl Finding {
 
     /// What it has in common with other findings of the same mistake.
     pub fn signature(&self) -> Signature {
-        // The figure of a vote is its candidate.
-        let figure = self.figure.clone().filter(|_| self.code != Code::VoteNotSaved);
-        Signature { code: self.code, rule: self.rule, place: self.place.clone(), figure }
+        Signature { code: self.code, rule: self.rule, place: self.place.clone(), figure: self.figure.clone() }
     }
 
     pub(crate) fn rule(self, rule: Rule) -> Self {

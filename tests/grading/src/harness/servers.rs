@@ -184,7 +184,7 @@ impl Lab {
                     (*index > applies.highest(), applies.receive(at, me, *index, command))
                 };
                 let id = EntryId { term: *term, index: *index };
-                let judged = judged.and_then(|()| self.shared.watchers.lock().judge_apply(at, me, id));
+                let judged = if judged.is_ok() { self.shared.watchers.lock().judge_apply(at, me, id) } else { judged };
                 (judged, Happening::Applies { server, is_first })
             }
             ApplyMsg::Snapshot { index, data, .. } => {

@@ -500,7 +500,7 @@ fn made_by_its_own(passing: &Passing<'_>) -> Result<(), Finding> {
         return Ok(());
     }
     let (caller, owner) = (passing.caller.name(), Node::current().map_or("the test".into(), Node::name));
-    let finding = Finding::new(Code::CallFromOtherNode).figure(&caller).subject(owner).detail(format!(
+    let finding = Finding::new(Code::CallFromOtherNode).subject(format!("{caller} is made by a thread of {owner}")).detail(format!(
         ", where that thread was spawned: it would outlive a crash of {caller}. Spawn the thread in a constructor or a \
          method of {caller}, and share no thread between nodes"
     ));

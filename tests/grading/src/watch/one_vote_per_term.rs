@@ -86,7 +86,7 @@ impl OneVotePerTerm {
             *was_sent |= is_sent;
             return Ok(());
         }
-        let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).subject(*first).since(*since);
+        let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(*since);
         Err(finding.actual(candidate.0.into()).expected(first.0.into()).evidence([*since, now]))
     }
 }

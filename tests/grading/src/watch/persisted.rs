@@ -220,7 +220,7 @@ pub(super) fn would_know(wire: &Wire<'_>, promise: Promise, knows: &str, why: &s
     let finding = |code| Finding::of(code, wire.from, wire.at).peer(wire.to);
     let finding = match promise {
         Promise::Term(term) => finding(Code::TermNotSaved).term(term),
-        Promise::Vote(term, candidate) => finding(Code::VoteNotSaved).term(term).figure(candidate),
+        Promise::Vote(term, candidate) => finding(Code::VoteNotSaved).term(term).actual(candidate.0.into()),
         Promise::Entry(id) => finding(Code::EntryNotSaved).term(wire.term()).due_entry(id),
         Promise::Snapshot(id) => finding(Code::SnapshotNotSaved).term(wire.term()).due_entry(id),
     };

@@ -57,7 +57,11 @@ pub(super) enum Sorted {
 impl PreVotes {
     pub(super) fn sort(&mut self, known: &Known, wire: &Wire<'_>) -> Sorted {
         if self.calls.contains(&wire.call) {
-            return Sorted::PreVote(None);
+            // A vote that its voter shows is real: the candidate has only been late in publishing its view.
+            let is_shown = |view: LastView| (view.term, view.voted_for) == (wire.term(), Some(wire.to));
+            let is_vote = matches!(wire.said, Said::Vote(reply) if reply.granted);
+            let is_real = is_vote && known.server(wire.from).last_view.is_some_and(is_shown);
+            return if is_real { Sorted::Real } else { Sorted::PreVote(None) };
         }
         let (sender, has_sent_some) = (known.server(wire.from), self.has_sent_some);
         let Some(LastView { term: own, voted_for, .. }) = sender.last_view.filter(|_| wire.leaves) else {
@@ -68,7 +72,8 @@ impl PreVotes {
                 let Wire { at, call, from, to, .. } = *wire;
                 let request = Request { at, call, from, to, args: args.clone(), section: labsim::sync::last_section() };
                 match labsim::watch::is_lock_held_on(NodeId(from.0)) {
-                    Some(false) => return Sorted::PreVote(self.unmask(&request, own)),
+                    // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
+                    Some(false) if !sender.is_synced => return Sorted::PreVote(self.unmask(&request, own)),
                     Some(true) if has_sent_some => return Sorted::Doubtful,
                     Some(true) if !sender.is_synced && !sender.is_down => {
                         self.postponed.push(request);

@@ -205,6 +205,25 @@ fn a_vote_request_without_a_candidacy_is_named_and_is_no_vote() {
 }
 
 #[test]
+fn the_votes_of_a_candidate_that_publishes_after_it_has_asked_count() {
+    let asks_first = |has_saved: bool| {
+        play(move |play| {
+            play.pass(300);
+            if has_saved {
+                play.watchers.written(S0, false);
+                play.watchers.judge_sync(labsim::elapsed(), S0)?;
+            }
+            let request = request_vote(1, S0, id(0, 0));
+            play.call(S0, Said::RequestVote(&request), view(S1, 1, &[]).votes_for(S0), Said::Vote(&vote(1)))?;
+            play.show(candidate(S0, 1))?;
+            play.show(leader(&[]))
+        })
+    };
+    assert_eq!(asks_first(true), (vec![], None));
+    assert_eq!(asks_first(false), (vec![Code::VoteRequestWithoutCandidacy], None));
+}
+
+#[test]
 fn a_pre_vote_that_leaves_late_is_no_vote_either() {
     let late = |has_sent_one: bool, sender: View| {
         play(move |play| {
