@@ -63,8 +63,8 @@ struct Sent {
     heard: Duration,
     /// That answer was to a snapshot, and not to entries.
     is_of_snapshot: bool,
-    /// The last AppendEntries with entries, until its reply comes: its call, its first entry, and when it left.
-    unanswered: Option<(u64, Index, Duration)>,
+    /// The AppendEntries whose entries have had no reply and were not sent again: the call, the first entry, and when it left.
+    unanswered: Vec<(u64, Index, Duration)>,
     /// The critical section that made the last of them.
     section: Section,
 }
@@ -114,7 +114,7 @@ impl Watcher for Prompt {
 
     fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         let late = self.check_due(known, wire.at);
-        self.note_message(wire);
+        self.note_message(known, wire);
         late
     }
 }
@@ -139,14 +139,14 @@ impl Prompt {
         }
     }
 
-    fn note_message(&mut self, wire: &Wire<'_>) {
+    fn note_message(&mut self, known: &Known, wire: &Wire<'_>) {
         let last = match wire.said {
             Said::AppendEntries(args) => args.prev.index + args.entries.len() as Index,
             Said::InstallSnapshot(args) => args.last_included.index,
             Said::Appended(_) | Said::Installed(_) if !wire.leaves => {
                 if let Some(sent) = self.sent.get_mut(&(wire.to, wire.from)) {
                     sent.open.retain(|(call, _)| *call != wire.call);
-                    sent.unanswered.take_if(|(call, ..)| *call == wire.call);
+                    sent.unanswered.retain(|(call, ..)| *call != wire.call);
                     sent.heard = wire.at;
                     sent.is_of_snapshot = matches!(wire.said, Said::Installed(_));
                 }
@@ -156,14 +156,17 @@ impl Prompt {
         };
         if wire.leaves {
             let sent = self.sent.entry((wire.from, wire.to)).or_default();
-            let last = if sent.term == wire.term() { last.max(sent.last) } else { last };
+            let confirmed = known.server(wire.from).confirmed(wire.term(), wire.to);
             match wire.said {
                 Said::AppendEntries(args) if !args.entries.is_empty() => {
-                    sent.unanswered = Some((wire.call, args.prev.index + 1, wire.at));
+                    let is_pending = |first: Index| first > confirmed && !(args.prev.index + 1..=last).contains(&first);
+                    sent.unanswered.retain(|(_, first, _)| sent.term == wire.term() && is_pending(*first));
+                    sent.unanswered.push((wire.call, args.prev.index + 1, wire.at));
                 }
                 Said::AppendEntries(_) if sent.term == wire.term() => {}
-                _ => sent.unanswered = None,
+                _ => sent.unanswered.clear(),
             }
+            let last = if sent.term == wire.term() { last.max(sent.last) } else { last };
             (sent.term, sent.at, sent.last, sent.section) = (wire.term(), wire.at, last, last_section());
             sent.open.retain(|(_, since)| *since + CALL > wire.at);
             sent.open.push((wire.call, wire.at));
@@ -194,8 +197,8 @@ impl Prompt {
             return finding.detail(": it must try an earlier entry at once, not with the next heartbeat");
         }
         let confirmed = known.server(leader).confirmed(term, peer);
-        if let Some((_, first, left)) = sent.unanswered.filter(|(_, first, _)| sent.term == term && *first > confirmed)
-        {
+        let lost = sent.unanswered.iter().filter(|(_, first, _)| sent.term == term && *first > confirmed);
+        if let Some(&(_, first, left)) = lost.min_by_key(|(_, first, _)| *first) {
             return finding(Code::LostRequestNotResent, left).index(first).place(sent.section);
         }
         finding(Code::CommandSentLate, since).index(entry).place(section).detail(format!(

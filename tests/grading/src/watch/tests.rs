@@ -404,6 +404,8 @@ fn a_lost_request_that_is_not_sent_again_is_named() {
         let lost = append(1, S0, id(1, 2), &[1]);
         let (at, said) = (labsim::elapsed(), Said::AppendEntries(&lost));
         play.watchers.judge_message(&Wire { at, call: 500, from: S0, to: S1, leaves: true, said, own: &() })?;
+        let again = append(1, S0, id(1, 1), &[1]);
+        play.call(S0, Said::AppendEntries(&again), view(S1, 1, &[1, 1]).votes_for(S0), Said::Appended(&yes(1)))?;
         for _ in 0..90 {
             play.pass(100);
             let heartbeat = append(1, S0, id(1, 2), &[]);
