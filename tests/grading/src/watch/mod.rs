@@ -330,7 +330,7 @@ impl Watchers {
             Sorted::PreVote(warning) => {
                 self.known.close(wire);
                 self.note_other_call(if wire.leaves { wire.from } else { wire.to });
-                warning.map_or(Ok(()), |warning| self.warn(warning))
+                warning.map_or(Ok(()), |warning| self.warn(*warning))
             }
         }
     }

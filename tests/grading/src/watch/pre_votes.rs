@@ -51,7 +51,7 @@ pub(super) enum Sorted {
     /// It is a request that may be either. The end of its critical section will tell, or its reply.
     Doubtful,
     /// It belongs to a pre-vote. The request has a warning if it is certain that its sender is no candidate.
-    PreVote(Option<Finding>),
+    PreVote(Option<Box<Finding>>),
 }
 
 impl PreVotes {
@@ -73,7 +73,9 @@ impl PreVotes {
                 let request = Request { at, call, from, to, args: args.clone(), section: labsim::sync::last_section() };
                 match labsim::watch::is_lock_held_on(NodeId(from.0)) {
                     // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
-                    Some(false) if !sender.is_synced => return Sorted::PreVote(self.unmask(&request, own)),
+                    Some(false) if !sender.is_synced => {
+                        return Sorted::PreVote(self.unmask(&request, own).map(Box::new));
+                    }
                     Some(true) if has_sent_some => return Sorted::Doubtful,
                     Some(true) if !sender.is_synced && !sender.is_down => {
                         self.postponed.push(request);
