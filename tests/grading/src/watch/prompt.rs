@@ -249,18 +249,24 @@ mod tests {
             match *event {
                 Sends(peer, last) => {
                     let heartbeat = append(3, S0, id(3, last), &[]);
-                    watcher.note_message(&cluster.wire(call, S0, peer, true, Said::AppendEntries(&heartbeat)));
+                    watcher.note_message(
+                        &cluster.known,
+                        &cluster.wire(call, S0, peer, true, Said::AppendEntries(&heartbeat)),
+                    );
                 }
                 Answered(peer) | Refused(peer) => {
                     let open = watcher.sent[&(S0, peer)].open.last().expect("it was asked").0;
                     let reply = if matches!(event, Refused(_)) { no(3) } else { yes(3) };
-                    watcher.note_message(&cluster.wire(open, peer, S0, false, Said::Appended(&reply)));
+                    watcher.note_message(&cluster.known, &cluster.wire(open, peer, S0, false, Said::Appended(&reply)));
                     let asked = cluster.ask(S0, peer, Said::AppendEntries(&append(3, S0, id(3, 0), &[])));
                     cluster.answer(asked, peer, S0, Said::Appended(&reply));
                 }
                 Installed(peer) => {
                     let open = watcher.sent[&(S0, peer)].open.last().expect("it was asked").0;
-                    watcher.note_message(&cluster.wire(open, peer, S0, false, Said::Installed(&installed(3))));
+                    watcher.note_message(
+                        &cluster.known,
+                        &cluster.wire(open, peer, S0, false, Said::Installed(&installed(3))),
+                    );
                 }
                 Has(count) => shows(&mut cluster, &mut watcher, view(S0, 3, &vec![3; count]).leads()),
                 Follows => shows(&mut cluster, &mut watcher, view(S0, 3, &[])),
