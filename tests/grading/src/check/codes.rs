@@ -191,7 +191,7 @@ codes! {
         "{node} is a follower in term {term}[; {subject} at {since}, and has had no reason to wait since then; at {at} it]< and> has not become a candidate";
     CandidateWithoutOwnVote = "candidate-without-own-vote", Some(Rule::Candidates1), Safety, Safety,
         "{node} {subject} term {term}[ since {since}]|, and |has not voted for itself in it";
-    VoteRequestOfPastTerm = "vote-request-of-past-term", Some(Rule::Candidates1), Safety, Safety,
+    VoteRequestOfFollower = "vote-request-of-follower", Some(Rule::Candidates1), Safety, Safety,
         "{node} asks for votes in term {term}[ at {at}]|, and |was never a candidate in it";
     VoteRequestWithoutCandidacy = "vote-request-without-candidacy", Some(Rule::Candidates1), Warning, Safety,
         "{node} asks {peer} for its vote in term {actual}[ at {at}]|, and |is no candidate in that term: its own term is {expected}";

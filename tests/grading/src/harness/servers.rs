@@ -88,10 +88,9 @@ impl Lab {
         for server in (0..self.count()).filter(|server| self.is_up(*server)) {
             for thread in threads::of_raft(server_id(server)) {
                 let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
-                let finding = finding.place(Some(thread.place)).detail(format!(
-                    " {} s later: {thread}; `Raft::kill` has to end every wait of the server's threads",
-                    LAST_CALL.as_secs()
-                ));
+                let finding = finding.place(Some(thread.place)).detail(format!(" {} s later", LAST_CALL.as_secs()));
+                let advice = "`Raft::kill` has to end every wait of the server's threads".to_owned();
+                let finding = Finding { notes: vec![thread.to_string(), advice], ..finding };
                 self.report(Finding { thread: Some(thread.name), ..finding }.by_omission());
             }
         }

@@ -63,7 +63,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | CandidateInOldTerm
         | NeedlessStepDown => &[roles::changed],
         ElectionTooEarly | ElectionTooLate | NoElection | NoNewElection => &[timers::restarts],
-        VoteRequestOfPastTerm
+        VoteRequestOfFollower
         | VoteRequestWithoutCandidacy
         | LastEntryOverstated
         | LastEntryUnderstated

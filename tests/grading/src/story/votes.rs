@@ -22,7 +22,8 @@ pub(super) fn second_vote(failed: &Failed<'_>) -> Option<Story> {
     let first = failed.last_before(server, second, |event| vote(event).is_some_and(|(_, then)| then == term))?;
     let one = vote(first).map(|(one, _)| one).filter(|one| *one != other)?;
     let crash = failed.last_before(server, second, is!(Crash)).filter(|crash| crash.number > first.number);
-    let request = failed.trace.origin(second).filter(|cause| cause.arrived().is_some());
+    let asks_for_vote = |message: Message<'_>| matches!(message.body, Body::VoteRequest { .. });
+    let request = failed.trace.origin(second).filter(|cause| cause.arrived().is_some_and(asks_for_vote));
     let steps = [
         failed.said(first),
         crash.map(|crash| step(crash, format!("{server} crashes, and starts again"))),

@@ -62,14 +62,15 @@ impl Scoring {
     ///
     /// # Errors
     ///
-    /// If its `tests/course.toml` is needed and damaged. The text names the file and the mistake.
+    /// If its handout is no number, or its `tests/course.toml` is needed and damaged. The text names the file and the mistake.
     pub fn of_workspace() -> Result<Self, String> {
         let here = std::env::current_dir().unwrap_or_default();
         let handout_of = |folder: &Path| handout_in(&fs::read_to_string(folder.join("Cargo.toml")).ok()?);
         // A starter may lie inside another workspace, whose handout is not its own.
         match here.ancestors().find_map(|folder| Some((handout_of(folder)?, folder))) {
-            Some((3.., root)) => Weights::read(&root.join(COURSE_FILE)).map(Self::ByHarm),
-            Some((2, _)) => Ok(Self::Thrift),
+            Some((Err(error), root)) => Err(format!("{}: {error}", root.join("Cargo.toml").display())),
+            Some((Ok(3..), root)) => Weights::read(&root.join(COURSE_FILE)).map(Self::ByHarm),
+            Some((Ok(2), _)) => Ok(Self::Thrift),
             _ => Ok(Self::FailuresOnly),
         }
     }
@@ -132,11 +133,15 @@ pub(super) fn has_begun_bonus() -> bool {
 }
 
 /// The number in the manifest of a workspace, or 1 if it names none. None if it is the manifest of a package.
-fn handout_in(manifest: &str) -> Option<i64> {
+fn handout_in(manifest: &str) -> Option<Result<i64, &'static str>> {
     let manifest = manifest.parse::<DocumentMut>().ok()?;
     let number =
         ["metadata", "raftlab", "handout"].iter().try_fold(manifest.get("workspace")?, |item, key| item.get(key));
-    Some(number.and_then(Item::as_integer).unwrap_or(1))
+    Some(
+        number
+            .map_or(Some(1), Item::as_integer)
+            .ok_or("`handout` has to be a whole number without quotes: handout = 3"),
+    )
 }
 
 #[cfg(test)]
@@ -167,12 +172,12 @@ mod tests {
             ("[workspace]\nmembers = []\n\n[workspace.metadata.raftlab]\nhandout = 2\n", Some(2)),
             ("[workspace.metadata]\nraftlab = { handout = 3 }\n", Some(3)),
             ("[workspace]", Some(1)),
-            ("[workspace.metadata.raftlab]\nhandout = \"two\"", Some(1)),
             ("[package]\nname = \"raft\"", None),
             ("[[", None),
         ];
         for (manifest, handout) in rows {
-            assert_eq!(handout_in(manifest), handout, "{manifest}");
+            assert_eq!(handout_in(manifest), handout.map(Ok), "{manifest}");
         }
+        assert!(handout_in("[workspace.metadata.raftlab]\nhandout = \"3\"").unwrap().is_err());
     }
 }

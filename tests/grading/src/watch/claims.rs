@@ -51,7 +51,7 @@ fn roles(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
     let Some(last_view) = server.last_view.filter(|_| wire.leaves) else { return Ok(()) };
     let finding = |code| Finding::of(code, me, wire.at).peer(wire.to).term(term).evidence([last_view.at, wire.at]);
     let (role, code) = match wire.said {
-        Said::RequestVote(_) => (RoleName::Candidate, Code::VoteRequestOfPastTerm),
+        Said::RequestVote(_) => (RoleName::Candidate, Code::VoteRequestOfFollower),
         Said::AppendEntries(_) | Said::InstallSnapshot(_) => (RoleName::Leader, Code::LeaderMessageOfNonLeader),
         Said::Appended(_) | Said::Installed(_) => {
             let asked = known.asked(wire.call).map(|asked| asked.term());
@@ -72,8 +72,9 @@ fn roles(known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
     let vote =
         last_view.voted_for.map_or("no vote given".to_owned(), |candidate| format!("its vote given to {candidate}"));
     let own = last_view.term;
-    let advice = if role == RoleName::Candidate && own == term {
-        "a server that is no candidate must not send RequestVote, and a pre-vote needs an RPC of its own"
+    let advice = if role == RoleName::Candidate {
+        "only a candidate sends RequestVote: make it in the critical section that begins the election, and give a pre-vote \
+         an RPC of its own"
     } else {
         "make a message in the critical section that checks the role and the term"
     };

@@ -126,10 +126,8 @@ impl FindingLog {
             }
             let Finding { node, thread, .. } = finding;
             finding = Finding { node, thread, ..Finding::new(Code::ThreadLeftAfterKill) }.since(killed);
-            finding = finding.place(Some(hazard.place)).detail(format!(
-                " at {}: its condition has come true, and `Raft::kill` has not notified the Condvar",
-                hazard.place
-            ));
+            finding = finding.place(Some(hazard.place));
+            finding.notes.push("its condition has come true, and `Raft::kill` has not notified the Condvar".to_owned());
         }
         let Err(fatal) = self.admit(finding) else { return true };
         self.entries.lock().fatal.get_or_insert(fatal);

@@ -37,6 +37,8 @@ pub struct Known {
     pub(super) written: BTreeMap<EntryId, Shown>,
     /// The first commit of each entry, by index, from 1 on, before the event that is judged now.
     pub(super) commits: Vec<Commit>,
+    /// The leader of each term that has sent a message as such.
+    leaders: BTreeMap<Term, ServerId>,
     pub(super) members: Members,
     /// When one server last made a call of another that is not in the paper.
     pub(super) other_calls: BTreeMap<(ServerId, ServerId), Duration>,
@@ -339,6 +341,12 @@ impl Known {
         }
     }
 
+    /// True if another server than `candidate` has won `term`. Its majority has no vote for the candidate in it, so a
+    /// server that forgets such a vote cannot help a second leader.
+    pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
+        self.leaders.get(&term).is_some_and(|leader| *leader != candidate)
+    }
+
     /// A server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
         self.servers[server.0 as usize].is_down = true;
@@ -497,6 +505,9 @@ impl Known {
             let call = usize::try_from(wire.call).expect("calls can be counted");
             self.calls.resize(self.calls.len().max(call + 1), None);
             self.calls[call] = Some((self.corrected(wire.from, asked), wire.at));
+            if wire.is_a_leaders() {
+                self.leaders.entry(wire.term()).or_insert(wire.from);
+            }
             if let Said::AppendEntries(args) = wire.said {
                 args.entries.iter().for_each(|entry| self.read_command(&entry.command));
             }

@@ -3,7 +3,8 @@
 //!
 //! If a server takes back a vote within its term, it could give that vote to another candidate:
 //! that alone breaks the promise. `persisted.rs` checks whether the vote survives a restart. A vote
-//! that no message has carried may be forgotten then.
+//! that no message has carried may be forgotten then. So may a vote for a candidate that has lost, once the
+//! term has its leader.
 //!
 //! Boundary: one table. Knows no elections.
 
@@ -49,15 +50,15 @@ impl Watcher for OneVotePerTerm {
                 if self.left_over.get(&view.server) == Some(&(view.term, candidate)) {
                     return Ok(());
                 }
-                self.votes_for(moment, view.server, (view.term, candidate), false)
+                self.votes_for(known, moment, view.server, (view.term, candidate), false)
             }
-            None => self.takes_back(moment, diff.before, view),
+            None => self.takes_back(known, moment, diff.before, view),
         }
     }
 
     fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
         match known.vote(wire) {
-            Some(vote) if wire.leaves => self.votes_for(wire.at, wire.from, vote, true),
+            Some(vote) if wire.leaves => self.votes_for(known, wire.at, wire.from, vote, true),
             _ => Ok(()),
         }
     }
@@ -65,11 +66,18 @@ impl Watcher for OneVotePerTerm {
 
 impl OneVotePerTerm {
     /// A server has no vote in a term in which an earlier view of it, `before`, had one.
-    fn takes_back(&self, moment: Duration, before: Option<LastView>, view: &View) -> Result<(), Finding> {
+    fn takes_back(
+        &self,
+        known: &Known,
+        moment: Duration,
+        before: Option<LastView>,
+        view: &View,
+    ) -> Result<(), Finding> {
         let View { server: voter, term, .. } = *view;
         let Some(before) = before.filter(|before| before.term == term) else { return Ok(()) };
         let is_given = |candidate: &ServerId| self.left_over.get(&voter) != Some(&(term, *candidate));
-        let Some(candidate) = before.voted_for.filter(is_given) else { return Ok(()) };
+        let counts = |candidate: &ServerId| !known.has_lost(term, *candidate);
+        let Some(candidate) = before.voted_for.filter(is_given).filter(counts) else { return Ok(()) };
         let since = self.votes.get(&(voter, term)).map_or(before.at, |vote| vote.since);
         Err(Finding::of(Code::VoteTakenBack, voter, moment)
             .peer(candidate)
@@ -78,12 +86,27 @@ impl OneVotePerTerm {
             .evidence([since, moment]))
     }
 
-    fn votes_for(&mut self, now: Duration, me: ServerId, vote: (Term, ServerId), is_sent: bool) -> Result<(), Finding> {
+    fn votes_for(
+        &mut self,
+        known: &Known,
+        now: Duration,
+        me: ServerId,
+        vote: (Term, ServerId),
+        is_sent: bool,
+    ) -> Result<(), Finding> {
         let (term, candidate) = vote;
         let new = Vote { candidate, since: now, was_sent: false };
         let Vote { candidate: first, since, was_sent } = self.votes.entry((me, term)).or_insert(new);
         if *first == candidate {
             *was_sent |= is_sent;
+            return Ok(());
+        }
+        if known.has_lost(term, *first) {
+            (*first, *since, *was_sent) = (candidate, now, is_sent);
+            return Ok(());
+        }
+        // A message for the loser may leave after its sender has noted the winner as its vote.
+        if known.has_lost(term, candidate) && is_sent && !*was_sent {
             return Ok(());
         }
         let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(*since);

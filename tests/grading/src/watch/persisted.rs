@@ -65,7 +65,10 @@ impl Promise {
         let more = match (wire.said, confirmed) {
             (Said::Installed(_), Some(last)) => Some(Self::Snapshot(last)),
             (_, Some(last)) => Some(Self::Entry(last)),
-            _ => known.vote(wire).map(|(term, candidate)| Self::Vote(term, candidate)),
+            _ => {
+                let vote = known.vote(wire).filter(|(term, candidate)| !known.has_lost(*term, *candidate));
+                vote.map(|(term, candidate)| Self::Vote(term, candidate))
+            }
         };
         std::iter::once(Self::Term(wire.term())).chain(more).collect()
     }
@@ -107,7 +110,8 @@ impl Watcher for Persisted {
             notes.entry = notes.entry.and_then(kept);
         }
         let mut promises = vec![(Promise::Term(notes.term.0), notes.term.1)];
-        promises.extend(notes.vote.map(|(candidate, since)| (Promise::Vote(notes.term.0, candidate), since)));
+        let vote = notes.vote.filter(|(candidate, _)| !known.has_lost(notes.term.0, *candidate));
+        promises.extend(vote.map(|(candidate, since)| (Promise::Vote(notes.term.0, candidate), since)));
         promises.extend(notes.entry.map(|(id, since)| (Promise::Entry(id), since)));
         for (promise, since) in promises {
             if let Some(knows) = lacks(&knows, &Log::default(), promise) {

@@ -224,6 +224,29 @@ fn the_votes_of_a_candidate_that_publishes_after_it_has_asked_count() {
 }
 
 #[test]
+fn a_vote_may_be_forgotten_only_if_its_candidate_has_lost() {
+    let then = |has_leader: bool, last: View| {
+        play(move |play| {
+            play.elect(vote(1))?;
+            play.show(candidate(S2, 1))?;
+            if has_leader {
+                play.travel(7, S0, S2, Said::AppendEntries(&append(1, S0, id(0, 0), &[])))?;
+            }
+            play.show(last)
+        })
+        .1
+    };
+    let (cleared, for_the_leader) = (view(S2, 1, &[]), view(S2, 1, &[]).votes_for(S0));
+    assert_eq!((then(true, cleared.clone()), then(true, for_the_leader.clone())), (None, None));
+    assert_eq!(
+        (then(false, cleared), then(false, for_the_leader)),
+        (Some(Code::VoteTakenBack), Some(Code::SecondVote))
+    );
+    assert_eq!(then(true, view(S1, 1, &[])), Some(Code::VoteTakenBack), "the leader needs this vote");
+    assert_eq!(then(true, view(S1, 1, &[]).votes_for(S2)), Some(Code::SecondVote));
+}
+
+#[test]
 fn a_pre_vote_that_leaves_late_is_no_vote_either() {
     let late = |has_sent_one: bool, sender: View| {
         play(move |play| {
@@ -240,7 +263,7 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
     assert_eq!(late(true, candidate(S0, 1)), warned);
     assert_eq!(late(true, view(S0, 1, &[])), warned);
     assert_eq!(late(false, candidate(S0, 1)).1, Some(Code::AppendAcceptedInLowerTerm));
-    assert_eq!(late(false, view(S0, 1, &[])).1, Some(Code::VoteRequestOfPastTerm));
+    assert_eq!(late(false, view(S0, 1, &[])).1, Some(Code::VoteRequestOfFollower));
 }
 
 #[test]

@@ -95,9 +95,19 @@ impl Note {
         self.lines.len()
     }
 
-    /// The note without what goes past the last column.
+    /// A table without the columns that do not fit. Its first line has the headings, two spaces or more apart.
     pub(super) fn cut(mut self) -> Self {
         let width = Self::width(self.name);
+        let begins_column = |line: &str, at: usize| line.get(at.saturating_sub(2)..at) == Some("  ");
+        let heading = self.lines.first().cloned().unwrap_or_default();
+        let end = (2..=width + 2).rfind(|at| begins_column(&heading, *at) && heading[*at..].starts_with(|c| c != ' '));
+        if let Some(end) =
+            end.filter(|end| self.lines.iter().any(|line| line.len() > width && begins_column(line, *end)))
+        {
+            for line in self.lines.iter_mut().filter(|line| begins_column(line, end)) {
+                *line = line[..end].trim_end().to_owned();
+            }
+        }
         for line in self.lines.iter_mut().filter(|line| line.chars().count() > width) {
             *line = marked_as_cut(&line.chars().take(width).collect::<String>());
         }
@@ -181,6 +191,14 @@ impl Diagnostic<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_wide_table_loses_whole_columns() {
+        let row = |name: &str, cell: &str| format!("{name:<2}  {:<50}  {cell:<8}  {cell}", "1-8");
+        let table = Note::verbatim("servers", [row("", "applied"), row("S0", "7"), "a remark".to_owned()]).cut();
+        let words = |line: &String| line.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(Vec::from_iter(table.lines.iter().map(words)), ["1-8 applied", "S0 1-8 7", "a remark"]);
+    }
 
     fn rendered(file: &str, place: &str, style: Style) -> String {
         let title = "word \x1b[2J ".repeat(100);

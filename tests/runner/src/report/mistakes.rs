@@ -6,6 +6,7 @@
 //! Boundary: groups the lines of runs, and puts them into words. The caller makes the run for the last report.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use grading::check::{Class, Code, Finding, Kind};
 use grading::suites::Registry;
@@ -162,13 +163,28 @@ impl Mistakes {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
         let Some((worst, others)) = ranked.split_first() else { return String::new() };
         let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
-        let source_lines = if worst.is_warning { SourceLines::Marked } else { SourceLines::None };
+        // Warnings that mark the same line are one habit, which the worst of them explains.
+        let mut places = BTreeSet::from_iter(worst.cases[0].place.clone().filter(|_| worst.is_warning));
+        let is_new = |warning: &&Mistake| {
+            style.is_verbose || warning.cases[0].place.clone().is_none_or(|place| places.insert(place))
+        };
+        let (warnings, repeats): (Vec<&Mistake>, Vec<&Mistake>) = warnings.into_iter().partition(is_new);
+        let has_room = worst.is_warning && warnings.len() <= 1;
+        let source_lines = if has_room { SourceLines::Marked } else { SourceLines::None };
         let mut reports = if worst.is_warning || warnings.len() <= WARNINGS_BESIDE_ERROR {
             Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)))
         } else {
             let lines: String = warnings.iter().rev().map(|warning| warning.line()).collect();
             vec![lines + "--verbose says why these warnings matter, and how to get their reports\n"]
         };
+        if !repeats.is_empty() {
+            let with_reason = |warning: &&Mistake| {
+                let reason = Code::from_name(&warning.name).map(Code::reason).filter(|_| worst.is_warning);
+                let lines = reason.iter().flat_map(|reason| wrapped(reason, COLUMNS - 2, 0));
+                lines.fold(warning.line(), |text, line| format!("{text}  {line}\n"))
+            };
+            reports.push(repeats.iter().rev().map(with_reason).collect());
+        }
         let (shown, hidden) =
             errors.split_at(if style.is_verbose { errors.len() } else { errors.len().min(ERRORS_SHOWN - 1) });
         if !hidden.is_empty() {
@@ -333,6 +349,16 @@ mod tests {
             of_class(Class::Warning).chain(of_class(Class::Safety)).all(|code| text.contains(code.name())),
             "{text}"
         );
+    }
+
+    #[test]
+    fn warnings_at_one_line_have_one_report_and_keep_their_reasons() {
+        let mut mistakes = Mistakes::default();
+        let codes = [Code::NoElection, Code::NoNewElection, Code::ElectionTooLate];
+        mistakes.add(run(0, 3, None, codes.map(|code| finding(code, 7)).into()));
+        let text = rendered(mistakes);
+        assert_eq!(text.matches("= report: ").count(), 1, "{text}");
+        assert!(codes.iter().all(|code| text.contains(code.name()) && text.contains(&code.reason()[..30])), "{text}");
     }
 
     #[test]

@@ -65,7 +65,9 @@ pub(super) fn screen(
     notes.extend(elsewhere);
     notes.push(Note::of("note", text::caveats(run), 0));
     notes.push(Note::verbatim("page", text::page(run)));
-    notes.push(Note::verbatim("again", [text::command(run)]));
+    // The run of a warning is reported whole, and the command would otherwise show a smaller run.
+    let whole = if is_warning && run.saved.is_none() { " --no-shrink" } else { "" };
+    notes.push(Note::verbatim("again", [text::command(run) + whole]));
 
     let mut diagnostic = Diagnostic {
         is_warning,
@@ -123,7 +125,11 @@ fn origin(run: &Run, finding: &Finding) -> String {
     let smaller = if small::is_smaller(run) { ", made smaller" } else { "" };
     // Any thread may be the one that runs when a history is judged, or when the time is over.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
-    let by = run.caused_by.as_ref().filter(|by| !is_by_chance && (by.node.is_some() || finding.place.is_some()));
+    // A finding that leads back to an earlier critical section names no thread.
+    let by = run
+        .caused_by
+        .as_ref()
+        .filter(|by| !is_by_chance && finding.thread.is_some() && (by.node.is_some() || finding.place.is_some()));
     let thread = by.map_or(String::new(), |by| {
         format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
     });
