@@ -7,16 +7,12 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
 use labsim::{environment, note};
-use raft_config::{Limits, Timeouts};
+use raft_config::{Extensions, Limits, Timeouts};
 
 use crate::trial;
 
 /// Each `put` from a command line opens a session. It is part of the replicated state, so it must never differ.
 const SESSIONS_MAX: usize = 10_000;
-/// A large store's log grows to this share of its snapshot.
-const LOG_PERCENT: usize = 25;
-/// And to the whole size of its snapshot while a follower catches up.
-const SNAPSHOTS_SKIPPED: usize = 3;
 
 #[derive(Args, Clone, Copy)]
 #[command(next_help_heading = "Tuning")]
@@ -64,10 +60,10 @@ impl Tuning {
     pub(crate) fn apply(self) -> kvraft::Settings {
         let heartbeat = Duration::from_millis(self.heartbeat_ms);
         environment::set(Timeouts { election: self.election()..2 * self.election(), heartbeat });
-        let mut limits = Limits::default();
-        (limits.window, limits.log_percent, limits.snapshots_skipped) =
-            (self.window.into(), LOG_PERCENT, SNAPSHOTS_SKIPPED);
+        let mut limits = Limits::real_cluster();
+        limits.window = self.window.into();
         environment::set(limits);
+        environment::set(Extensions::real_cluster());
         if !trial::reads_timeouts() {
             note!("start", "this Raft keeps its own timeouts; kvraft/cluster/README.md says how it can read the flags");
         }

@@ -7,10 +7,12 @@
 
 mod configuration;
 mod ends;
+mod extensions;
 mod history;
 mod tuning;
 
 pub use configuration::{Configuration, Servers};
 pub use ends::Ends;
+pub use extensions::{Extensions, TRANSFER_LEADERSHIP};
 pub use history::{Base, Configurations, Latest};
 pub use tuning::{Limits, Timeouts};

@@ -32,10 +32,36 @@ pub struct Limits {
     pub log_percent: usize,
     /// A leader ignores up to so many snapshots in a row, if a follower that answers still needs their entries.
     pub snapshots_skipped: usize,
+    /// A service refuses a command that has more bytes.
+    pub command_bytes: usize,
+    /// A service refuses new commands while the commands that it has started, and that are not committed yet, have so
+    /// many bytes.
+    pub uncommitted_bytes: usize,
+}
+
+impl Limits {
+    /// The limits of a cluster on real machines, whose store may be large and whose clients may be many.
+    pub fn real_cluster() -> Self {
+        Self {
+            log_percent: 25,
+            snapshots_skipped: 3,
+            command_bytes: (4 << 20) + 1024,
+            uncommitted_bytes: 8 << 20,
+            ..Self::default()
+        }
+    }
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { window: 8, batch_bytes: 256 << 10, piece_bytes: 256 << 10, log_percent: 0, snapshots_skipped: 0 }
+        Self {
+            window: 8,
+            batch_bytes: 256 << 10,
+            piece_bytes: 256 << 10,
+            log_percent: 0,
+            snapshots_skipped: 0,
+            command_bytes: usize::MAX,
+            uncommitted_bytes: usize::MAX,
+        }
     }
 }

@@ -1,0 +1,29 @@
+//! Additions to the paper's elections, from Ongaro's thesis. The labs do not ask for them; a real cluster uses them.
+//!
+//! Boundary: plain data, which is set and read as [`Limits`](crate::Limits) are.
+
+/// Which additions a server uses. By default it uses none.
+///
+/// Use both or neither. With pre-vote, followers that hear a leader elect no other leader, so a leader that has lost
+/// its majority has to step down by itself.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Extensions {
+    /// A server raises its term only after a majority has said that it would vote for it (§9.6 of the thesis).
+    pub pre_vote: bool,
+    /// A leader steps down when no majority has answered for an election timeout (§6.2 of the thesis).
+    pub check_quorum: bool,
+}
+
+impl Extensions {
+    /// The additions that a cluster on real machines uses.
+    pub fn real_cluster() -> Self {
+        Self { pre_vote: true, check_quorum: true }
+    }
+}
+
+/// The name of the RPC that asks a leader to hand its leadership to a follower (§3.10 of the thesis).
+///
+/// Its argument is `()`, and its reply is a `bool`. The reply is true as soon as the server does not lead, and false
+/// if the server still leads after an election timeout. A Raft need not offer this RPC.
+pub const TRANSFER_LEADERSHIP: &str = "TransferLeadership";
