@@ -59,9 +59,19 @@ impl ClientEnd {
     #[must_use]
     #[track_caller]
     pub fn to(&self, address: &str) -> Self {
-        let Way::Links(route) = &self.way else { return tcp::end(address) };
+        let route = match &self.way {
+            Way::Links(route) => route,
+            Way::Tcp(caller) => return caller.host().end(address),
+        };
         let node = Node::named(address).unwrap_or_else(|| panic!("no node is called {address}"));
         Network { shared: route.network.upgrade().unwrap_or_default() }.end(route.from, node)
+    }
+
+    /// Over TCP, why the last connection has failed or the server has last refused a request, until a connection opens
+    /// again. It is None in a world, where a caller cannot see causes.
+    pub fn trouble(&self) -> Option<tcp::Trouble> {
+        let Way::Tcp(caller) = &self.way else { return None };
+        caller.trouble()
     }
 
     /// Sends `args` to the server and waits for its reply.
@@ -76,7 +86,8 @@ impl ClientEnd {
     ///
     /// - [`CallError::Lost`]: no reply. The request may have been executed, even twice, or may yet
     ///   be.
-    /// - [`CallError::Refused`]: the server has no such method. It was not executed.
+    /// - [`CallError::Refused`]: the server has no such method, or over TCP does not take the request. It was not
+    ///   executed.
     ///
     /// # Panics
     ///

@@ -12,7 +12,8 @@ pub enum CallError {
     /// have been executed twice. The caller cannot tell a dead server from a
     /// slow one or from a broken link.
     Lost,
-    /// The server has no such method, or over TCP cannot read the arguments. It was not executed, and will not be.
+    /// The server has no such method, or over TCP the arguments are unreadable or too large. The request was not
+    /// executed, and will not be. [`ClientEnd::trouble`](crate::ClientEnd::trouble) has the server's reason.
     Refused,
 }
 
@@ -22,7 +23,9 @@ impl fmt::Display for CallError {
             Self::Lost => {
                 f.write_str("no reply; the request may have been executed, so ask again only if that is harmless")
             }
-            Self::Refused => f.write_str("the server has no such method; check its name on both sides"),
+            Self::Refused => {
+                f.write_str("the server has no such method, or the request is too large; check its name on both sides")
+            }
         }
     }
 }

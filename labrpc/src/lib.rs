@@ -55,7 +55,7 @@
 //! # What is left out
 //!
 //! In a world: connections, flow control and partial messages: a call arrives whole or not
-//! at all. Encryption and authentication: every node is trusted.
+//! at all. Encryption and authentication, which only [`tcp`] has: every node is trusted.
 //!
 //! Boundary: moves bytes between nodes. Does not know what the calls mean.
 

@@ -13,11 +13,16 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::frame::{Frame, Frames, Kind};
+use super::frame::{self, Frame, Frames, Kind};
+use super::host::Host;
 use super::outbox::Outbox;
+use super::stream::{self, Input};
+use super::trouble::Trouble;
 use crate::error::CallError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a server may take to answer the greeting.
+const GREETING_TIME: Duration = Duration::from_secs(2);
 /// Calls to a server that cannot be reached take this long. Else a caller that asks again at once would spin.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(10);
 /// After this much silence the server is asked for a sign of life.
@@ -32,6 +37,7 @@ type Then = Box<dyn FnOnce(Result<&[u8], CallError>) + Send>;
 pub(crate) struct Caller(Arc<Shared>);
 
 struct Shared {
+    host: Host,
     address: String,
     state: Mutex<State>,
 }
@@ -42,28 +48,50 @@ struct State {
     outbox: Option<Arc<Outbox>>,
     open: BTreeMap<u64, Then>,
     calls: u64,
+    /// The server gets this revision of the host's introduction, or a later one, before the next request.
+    revision: u64,
+    trouble: Option<Trouble>,
     /// No end is left: the connection ends with its last call.
     is_dropped: bool,
 }
 
 impl Caller {
-    pub(super) fn new(address: String) -> Self {
-        Self(Arc::new(Shared { address, state: Mutex::default() }))
+    pub(super) fn new(host: Host, address: String) -> Self {
+        Self(Arc::new(Shared { host, address, state: Mutex::default() }))
     }
 
     pub(crate) fn address(&self) -> &str {
         &self.0.address
     }
 
+    pub(crate) fn host(&self) -> &Host {
+        &self.0.host
+    }
+
+    pub(crate) fn trouble(&self) -> Option<Trouble> {
+        self.0.state.lock().trouble.clone()
+    }
+
     /// Sends a request, and does not wait.
     pub(crate) fn call(&self, name: &str, body: &[u8], then: Then) {
         let mut state = self.0.state.lock();
-        if state.outbox.is_none() {
-            state.outbox = self.connect();
+        let revision = self.0.host.revision();
+        let is_introduced = match &state.outbox {
+            Some(outbox) => {
+                revision == state.revision
+                    || outbox.push(&Frame { body: &self.0.host.introduction(), ..Frame::empty(Kind::Hello, 0) })
+            }
+            None => {
+                state.outbox = self.connect();
+                true
+            }
+        };
+        if is_introduced {
+            state.revision = revision;
         }
         state.calls += 1;
         let call = state.calls;
-        let Some(outbox) = state.outbox.clone().filter(|_| state.open.len() < CALLS_MAX) else {
+        let Some(outbox) = state.outbox.clone().filter(|_| is_introduced && state.open.len() < CALLS_MAX) else {
             drop(state);
             return then(Err(CallError::Lost));
         };
@@ -75,8 +103,7 @@ impl Caller {
     }
 
     fn connect(&self) -> Option<Arc<Outbox>> {
-        let outbox = Arc::new(Outbox::new());
-        outbox.push(&Frame { name: super::split(self.address()).0, ..Frame::empty(Kind::Hello, 0) });
+        let outbox = Arc::new(Outbox::new(None));
         let (shared, own) = (Arc::clone(&self.0), Arc::clone(&outbox));
         super::spawn("replies", move || shared.run(&own)).ok().map(|_| outbox)
     }
@@ -97,8 +124,12 @@ impl fmt::Debug for Caller {
 }
 
 impl State {
+    fn is_unused(&self) -> bool {
+        self.is_dropped && self.open.is_empty()
+    }
+
     fn close_if_unused(&self) {
-        if let Some(outbox) = self.outbox.as_ref().filter(|_| self.is_dropped && self.open.is_empty()) {
+        if let Some(outbox) = self.outbox.as_ref().filter(|_| self.is_unused()) {
             outbox.close();
         }
     }
@@ -107,46 +138,96 @@ impl State {
 impl Shared {
     /// The life of a connection. Whatever ends it, its open calls are lost.
     fn run(&self, outbox: &Arc<Outbox>) {
-        if let Some(stream) = self.dial().map(Arc::new) {
-            let _ = catch_unwind(AssertUnwindSafe(|| self.read_replies(&stream, outbox)));
-            let _ = stream.shutdown(Shutdown::Both);
+        let trouble = match self.dial().map(Arc::new) {
+            Ok(stream) => {
+                let ended = catch_unwind(AssertUnwindSafe(|| self.converse(&stream, outbox)));
+                let _ = stream.shutdown(Shutdown::Both);
+                ended.ok().and_then(Result::err)
+            }
+            Err(error) => Some(error.into()),
+        };
+        // The connection of an end that is dropped ends on purpose.
+        let is_needed = !self.state.lock().is_unused();
+        if let Some(trouble) = trouble.as_ref().filter(|_| is_needed) {
+            self.host.reports.cannot_call(&self.address, &trouble.to_string());
         }
         std::thread::sleep(UNREACHABLE_PAUSE);
         let open = {
             let mut state = self.state.lock();
-            state.outbox = None;
+            (state.outbox, state.trouble) = (None, trouble);
             std::mem::take(&mut state.open)
         };
         outbox.close();
         open.into_values().for_each(|then| _ = catch_unwind(AssertUnwindSafe(|| then(Err(CallError::Lost)))));
     }
 
-    fn dial(&self) -> Option<TcpStream> {
-        let mut addresses = super::split(&self.address).1.to_socket_addrs().ok()?;
-        addresses.find_map(|address| TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).ok())
+    fn dial(&self) -> io::Result<TcpStream> {
+        let mut dialed = Err(io::Error::other("the host has no address"));
+        for address in super::split(&self.address).1.to_socket_addrs()? {
+            dialed = dialed.or_else(|_| TcpStream::connect_timeout(&address, CONNECT_TIMEOUT));
+        }
+        dialed
     }
 
-    fn read_replies(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> io::Result<()> {
+    /// Greets, and then reads replies. No request leaves before both sides have accepted each other.
+    fn converse(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), Trouble> {
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PING_INTERVAL))?;
+        let (input, mut output) = stream::halves(stream, GREETING_TIME);
         let silences = Arc::new(AtomicU32::new(0));
-        let (written, requests, counted) = (Arc::clone(stream), Arc::clone(outbox), Arc::clone(&silences));
-        super::spawn("requests", move || requests.run(&written, || counted.store(0, Ordering::Relaxed)))?;
-        let mut frames = Frames::new(Watched { stream, outbox, silences: &silences })?;
-        let mut pinged = Instant::now();
+        let mut frames = Frames::new(Watched { input, outbox, silences: &silences });
+        #[cfg(feature = "tls")]
+        if let Some(tls) = &self.host.tls {
+            tls.connect(&mut frames.get_mut().input, &mut output)?;
+        }
+        let (name, introduction) = (super::split(&self.address).0, self.host.introduction());
+        let hello = Frame { kind: Kind::Hello, call: 0, name, body: &introduction };
+        output.send(&frame::opening(&[hello, Frame::empty(Kind::Ping, 0)]))?;
+        frames.greeting()?;
+        self.judge(&frames.read()?)?;
+        self.state.lock().trouble = None;
+
+        frames.get_mut().input.socket.relax(PING_INTERVAL)?;
+        let (requests, counted) = (Arc::clone(outbox), Arc::clone(&silences));
+        super::spawn("requests", move || requests.run(output, || counted.store(0, Ordering::Relaxed)))?;
+        self.read_replies(&mut frames, outbox)
+    }
+
+    /// Judges the server's first frame.
+    fn judge(&self, first: &Frame<'_>) -> Result<(), Trouble> {
+        let approve = || self.host.approve(first.body).map_err(|why| Trouble::told(why.as_bytes()));
+        match first.kind {
+            Kind::Hello | Kind::Ping => approve(),
+            Kind::Refused if first.body.is_empty() => Err(Trouble::told(first.name.as_bytes())),
+            // The gate may know better why the two sides do not belong together.
+            Kind::Refused => approve().and(Err(Trouble::told(first.name.as_bytes()))),
+            _ => Err(io::Error::from(ErrorKind::InvalidData).into()),
+        }
+    }
+
+    fn read_replies(&self, frames: &mut Frames<Watched<'_>>, outbox: &Outbox) -> Result<(), Trouble> {
+        let (mut pinged, mut has_reply) = (Instant::now(), false);
         loop {
             // The server needs signs of life too, while it only answers.
             if pinged.elapsed() > SILENCES_MAX * PING_INTERVAL {
                 pinged = Instant::now();
                 outbox.push(&Frame::empty(Kind::Ping, 0));
             }
-            let Frame { kind, call, body, .. } = frames.read()?;
+            let Frame { kind, call, name, body } = frames.read()?;
             match kind {
-                Kind::Reply => self.finish(call, Ok(body)),
-                Kind::Refused => self.finish(call, Err(CallError::Refused)),
+                Kind::Reply => {
+                    if !std::mem::replace(&mut has_reply, true) {
+                        self.host.reports.has_called(&self.address);
+                    }
+                    self.finish(call, Ok(body));
+                }
+                Kind::Refused if call == 0 => return Err(Trouble::told(name.as_bytes())),
+                Kind::Refused => {
+                    self.state.lock().trouble = Some(Trouble::told(body));
+                    self.finish(call, Err(CallError::Refused));
+                }
                 Kind::Abandoned => self.finish(call, Err(CallError::Lost)),
                 Kind::Ping => {}
-                Kind::Hello | Kind::Request => return Err(ErrorKind::InvalidData.into()),
+                Kind::Hello | Kind::Request => return Err(io::Error::from(ErrorKind::InvalidData).into()),
             }
         }
     }
@@ -162,7 +243,7 @@ impl Shared {
 
 /// A stream that fails when the server gives no sign of life.
 struct Watched<'a> {
-    stream: &'a TcpStream,
+    input: Input,
     outbox: &'a Outbox,
     silences: &'a AtomicU32,
 }
@@ -171,9 +252,8 @@ impl Read for Watched<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.silences.store(0, Ordering::Relaxed);
         loop {
-            match self.stream.read(buffer) {
-                // Systems differ in which of the two a timeout is.
-                Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
+            match self.input.read(buffer) {
+                Err(error) if error.kind() == ErrorKind::TimedOut && !self.input.socket.has_deadline() => {
                     if self.silences.fetch_add(1, Ordering::Relaxed) + 1 >= SILENCES_MAX {
                         return Err(error);
                     }

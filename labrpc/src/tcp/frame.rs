@@ -5,13 +5,27 @@
 //! frame  = kind:u8  call:u64  length of name:u32  length of body:u32  name  body
 //! ```
 //!
-//! Numbers are little-endian. The caller's first frame is a `Hello`.
+//! Numbers are little-endian. Calls are numbered from 1. A connection opens like this:
+//!
+//! | the caller sends | the server answers |
+//! |---|---|
+//! | `Hello`: the name of the server that is meant, and the caller's introduction | `Hello` with its own introduction, if both sides have one. Or `Refused` for call 0, with the reason as its name and the server's introduction as its body |
+//! | `Ping` | `Ping`, which is the first frame of a server that sends no `Hello` |
+//!
+//! The caller sends `Hello` again when its introduction has changed, which is answered only by a refusal.
 //!
 //! Boundary: bytes. Knows no socket.
 
 use std::io::{self, BufReader, ErrorKind, Read};
 
+use super::limits::SMALL_BYTES;
+use super::trouble::refusal;
+
 pub(super) const GREETING: &[u8; 9] = b"labrpc 1\n";
+/// The first byte of a caller that uses TLS.
+pub(super) const TLS_HANDSHAKE: u8 = 0x16;
+/// The most bytes in a name, and in an introduction.
+const NAME_BYTES_MAX: usize = 64 << 10;
 /// The most bytes in a name and a body together.
 pub(super) const BYTES_MAX: usize = 1 << 30;
 /// A buffer that has grown beyond this is not kept.
@@ -19,12 +33,12 @@ pub(super) const BUFFER_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
-    /// Names the server that is meant.
+    /// Names the server that is meant; the body has the sender's introduction.
     Hello,
     /// Names a method; the body has its arguments.
     Request,
     Reply,
-    /// The request was not understood.
+    /// The request was not executed, and the body says why. For call 0, the connection ends.
     Refused,
     /// There will be no reply.
     Abandoned,
@@ -58,40 +72,103 @@ impl Frame<'_> {
     }
 }
 
+/// The first bytes of a direction.
+pub(super) fn opening(frames: &[Frame<'_>]) -> Vec<u8> {
+    let mut bytes = GREETING.to_vec();
+    frames.iter().for_each(|frame| frame.write(&mut bytes));
+    bytes
+}
+
+/// What is known of a frame before its body is read.
+#[derive(Clone, Copy)]
+pub(super) struct Head {
+    pub(super) kind: Kind,
+    pub(super) call: u64,
+    pub(super) body_bytes: usize,
+}
+
 /// Reads one frame after the other.
 pub(super) struct Frames<R> {
     stream: BufReader<R>,
-    last: Vec<u8>,
+    name: String,
+    body: Vec<u8>,
 }
 
 impl<R: Read> Frames<R> {
-    /// Reads the greeting.
-    pub(super) fn new(stream: R) -> io::Result<Self> {
-        let mut frames = Self { stream: BufReader::with_capacity(64 << 10, stream), last: Vec::new() };
-        if frames.bytes()? == *GREETING { Ok(frames) } else { Err(ErrorKind::InvalidData.into()) }
+    pub(super) fn new(stream: R) -> Self {
+        Self { stream: BufReader::with_capacity(64 << 10, stream), name: String::new(), body: Vec::new() }
+    }
+
+    pub(super) fn get_mut(&mut self) -> &mut R {
+        self.stream.get_mut()
+    }
+
+    /// Reads the greeting. Only the error for another version has a text.
+    pub(super) fn greeting(&mut self) -> io::Result<()> {
+        match &self.bytes()? {
+            GREETING => Ok(()),
+            [b'l', b'a', b'b', b'r', b'p', b'c', b' ', version @ ..] => {
+                let version = version.trim_ascii().escape_ascii();
+                Err(refusal(format!("the other side speaks version {version} of labrpc, and this side version 1")))
+            }
+            _ => Err(ErrorKind::InvalidData.into()),
+        }
     }
 
     pub(super) fn read(&mut self) -> io::Result<Frame<'_>> {
-        self.last.clear();
-        self.last.shrink_to(BUFFER_BYTES_MAX);
+        let head = self.head()?;
+        self.body(head)
+    }
+
+    /// Reads a frame up to its body. Then [`body`](Self::body) or [`skip`](Self::skip) is due.
+    pub(super) fn head(&mut self) -> io::Result<Head> {
+        self.body.clear();
+        self.body.shrink_to(BUFFER_BYTES_MAX);
+        self.name.clear();
         let [kind] = self.bytes()?;
         let kind = *KINDS.get(usize::from(kind)).ok_or(ErrorKind::InvalidData)?;
         let call = u64::from_le_bytes(self.bytes()?);
-        let name = u32::from_le_bytes(self.bytes()?);
-        let length = u64::from(name) + u64::from(u32::from_le_bytes(self.bytes()?));
-        // Memory is taken as the bytes come, not as they are announced.
-        if length > BYTES_MAX as u64 || self.stream.by_ref().take(length).read_to_end(&mut self.last)? as u64 != length
-        {
+        let name_bytes = u32::from_le_bytes(self.bytes()?) as usize;
+        let body_bytes = u32::from_le_bytes(self.bytes()?) as usize;
+        let most = if kind == Kind::Hello { NAME_BYTES_MAX } else { BYTES_MAX };
+        if name_bytes > NAME_BYTES_MAX || body_bytes > most {
             return Err(ErrorKind::InvalidData.into());
         }
-        let (name, body) = self.last.split_at(name as usize);
-        Ok(Frame { kind, call, name: std::str::from_utf8(name).map_err(|_| ErrorKind::InvalidData)?, body })
+        whole(self.stream.by_ref().take(name_bytes as u64).read_to_string(&mut self.name)?, name_bytes)?;
+        Ok(Head { kind, call, body_bytes })
+    }
+
+    /// The name in the last head.
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(super) fn body(&mut self, Head { kind, call, body_bytes }: Head) -> io::Result<Frame<'_>> {
+        // Memory is taken as the bytes come, not as they are announced.
+        whole(self.stream.by_ref().take(body_bytes as u64).read_to_end(&mut self.body)?, body_bytes)?;
+        Ok(Frame { kind, call, name: &self.name, body: &self.body })
+    }
+
+    /// Reads a body, and keeps none of it.
+    pub(super) fn skip(&mut self, head: Head) -> io::Result<()> {
+        let skipped = io::copy(&mut self.stream.by_ref().take(head.body_bytes as u64), &mut io::sink())?;
+        whole(skipped as usize, head.body_bytes)
+    }
+
+    /// Gives the memory of a large body back.
+    pub(super) fn release(&mut self) {
+        self.body.clear();
+        self.body.shrink_to(SMALL_BYTES);
     }
 
     fn bytes<const COUNT: usize>(&mut self) -> io::Result<[u8; COUNT]> {
         let mut bytes = [0; COUNT];
         self.stream.read_exact(&mut bytes).map(|()| bytes)
     }
+}
+
+fn whole(read: usize, announced: usize) -> io::Result<()> {
+    if read == announced { Ok(()) } else { Err(ErrorKind::UnexpectedEof.into()) }
 }
 
 #[cfg(test)]
@@ -107,20 +184,19 @@ mod tests {
         #[test]
         fn a_frame_is_read_whole_or_not_at_all(kind in 0..KINDS.len(), call: u64, name: String, body: Vec<u8>, cut in 1..18_usize) {
             let frame = Frame { kind: KINDS[kind], call, name: &name, body: &body };
-            let mut bytes = GREETING.to_vec();
-            frame.write(&mut bytes);
-            frame.write(&mut bytes);
-            let mut frames = Frames::new(&bytes[..bytes.len() - cut]).unwrap();
+            let bytes = opening(&[frame, frame]);
+            let mut frames = Frames::new(&bytes[..bytes.len() - cut]);
+            frames.greeting().unwrap();
             prop_assert_eq!(frames.read().unwrap(), frame);
             prop_assert!(frames.read().is_err());
         }
 
         #[test]
         fn a_false_length_takes_no_memory(bytes in prop::collection::vec(prop_oneof![Just(0), 0..6_u8], 0..60)) {
-            prop_assert!(Frames::new(&bytes[..]).is_err());
-            let mut frames = Frames::new(GREETING.chain(&bytes[..])).unwrap();
+            prop_assert!(Frames::new(&bytes[..]).greeting().is_err());
+            let mut frames = Frames::new(&bytes[..]);
             while frames.read().is_ok() {}
-            prop_assert!(frames.last.capacity() < 1 << 16);
+            prop_assert!(frames.name.capacity() + frames.body.capacity() < 1 << 16);
         }
     }
 }

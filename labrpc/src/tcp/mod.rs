@@ -23,21 +23,50 @@
 //! | 1 GiB in a message | the call is lost |
 //! | 4,096 open calls of an end, 64 MiB that wait to be sent | further calls are lost at once |
 //! | 1,024 handlers of [`Service::method`](crate::Service::method) at a time | further calls are lost |
-//! | 4,096 connections to a server | further ones are closed |
+//! | 4,096 connections to a server | the connection that is idle longest is closed |
+//! | 5 seconds for a caller's greeting | the connection is closed |
 //!
-//! Nothing is encrypted, and every caller is trusted.
+//! [`Limits`] changes the last two rows, and bounds the memory that clients hold in a server.
+//! [`ClientEnd::trouble`] says why a connection has failed.
+//!
+//! # Who may call
+//!
+//! By default nothing is encrypted, and every caller is trusted. A [`Host`] changes both for its ends and its server:
+//!
+//! - With a [`Gate`], both sides introduce themselves when a connection opens, and no call travels unless both agree.
+//!   The server's gate gives each caller a [`Pass`], which says what it may call, and whether it is a client or a peer.
+//! - With the cargo feature `tls`, a `Tls` gives mutual TLS, and an `Authority` makes the certificates. The gate then
+//!   learns the [`Role`] in a caller's certificate.
 //!
 //! Boundary: sockets, on threads outside of any world.
 
+#[cfg(feature = "tls")]
+mod authority;
 mod caller;
+mod connections;
 mod frame;
+mod host;
+mod limits;
 mod outbox;
 mod pool;
+mod reports;
 mod server;
+mod session;
+mod stream;
+#[cfg(feature = "tls")]
+mod tls;
+mod trouble;
 
+#[cfg(feature = "tls")]
+pub use self::authority::{Authority, Credentials};
 pub(crate) use self::caller::Caller;
+pub use self::host::{Gate, Host, Pass, Role, Visitor};
+pub use self::limits::Limits;
 pub use self::server::{Server, Serving};
-use crate::end::{ClientEnd, Way};
+#[cfg(feature = "tls")]
+pub use self::tls::{SERVER_NAME, Tls};
+pub use self::trouble::Trouble;
+use crate::end::ClientEnd;
 
 /// An end that leads to the server at `address`. It does not connect yet.
 ///
@@ -45,8 +74,7 @@ use crate::end::{ClientEnd, Way};
 ///
 /// In a simulation: its seed would not decide the run.
 pub fn end(address: impl Into<String>) -> ClientEnd {
-    assert!(!labsim::is_simulated(), "a simulation cannot use sockets; use `Network::end`");
-    ClientEnd { way: Way::Tcp(Caller::new(address.into()).into()) }
+    Host::default().end(address)
 }
 
 /// The name in an address, which may be empty, and its `host:port`.

@@ -5,37 +5,55 @@
 //!
 //! Boundary: one direction of one connection.
 
-use std::io::Write;
-use std::net::{Shutdown, TcpStream};
+use std::net::Shutdown;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
-use super::frame::{BUFFER_BYTES_MAX, BYTES_MAX, Frame, GREETING};
+use super::frame::{BUFFER_BYTES_MAX, BYTES_MAX, Frame};
+use super::limits::{Budget, SMALL_BYTES, Share};
+use super::stream::Output;
 
 /// No frame is added to this many bytes.
 const WAITING_BYTES_MAX: usize = 64 << 20;
+/// What a frame holds beside its name and body: its head, and its share.
+const FRAME_OVERHEAD_BYTES: usize = 40;
 /// The writer reports its progress after this many bytes.
 const STEP_BYTES: usize = 256 << 10;
 
 pub(super) struct Outbox {
     /// None once it is closed.
-    waiting: Mutex<Option<Vec<u8>>>,
+    waiting: Mutex<Option<Batch>>,
     changed: Condvar,
+    /// What the outboxes of all clients share, and how many bytes that is. The first few bytes of a batch are free.
+    budget: Option<(Arc<Budget>, usize)>,
+}
+
+#[derive(Default)]
+struct Batch {
+    bytes: Vec<u8>,
+    shares: Vec<Share>,
 }
 
 impl Outbox {
-    pub(super) fn new() -> Self {
-        Self { waiting: Mutex::new(Some(GREETING.to_vec())), changed: Condvar::new() }
+    pub(super) fn new(budget: Option<(Arc<Budget>, usize)>) -> Self {
+        Self { waiting: Mutex::new(Some(Batch::default())), changed: Condvar::new(), budget }
     }
 
     /// Returns false if it is closed or full, or the frame is too large.
     pub(super) fn push(&self, frame: &Frame<'_>) -> bool {
-        let fits = frame.name.len() + frame.body.len() <= BYTES_MAX;
-        match &mut *self.waiting.lock() {
-            Some(bytes) if fits && bytes.len() < WAITING_BYTES_MAX => frame.write(bytes),
-            _ => return false,
+        let (size, mut waiting) = (frame.name.len() + frame.body.len(), self.waiting.lock());
+        let Some(batch) = waiting.as_mut().filter(|batch| size <= BYTES_MAX && batch.bytes.len() < WAITING_BYTES_MAX)
+        else {
+            return false;
+        };
+        if let Some((budget, most)) = self.budget.as_ref().filter(|_| batch.bytes.len() + size > SMALL_BYTES) {
+            let Some(share) = budget.take(size + FRAME_OVERHEAD_BYTES, *most) else { return false };
+            batch.shares.push(share);
         }
+        frame.write(&mut batch.bytes);
+        drop(waiting);
         self.changed.notify_one();
         true
     }
@@ -47,27 +65,31 @@ impl Outbox {
 
     /// Writes until it is closed or the connection breaks, and ends the connection. Calls `progresses` during a long
     /// write, which no sign of life can overtake.
-    pub(super) fn run(&self, mut stream: &TcpStream, progresses: impl Fn()) {
-        let (mut bytes, mut gives_way_from) = (Vec::new(), Instant::now());
+    pub(super) fn run(&self, mut output: Output, progresses: impl Fn()) {
+        let (mut batch, mut gives_way_from) = (Batch::default(), Instant::now());
+        let kept_bytes = if self.budget.is_some() { 2 * SMALL_BYTES } else { BUFFER_BYTES_MAX };
         let mut write = |step: &[u8]| {
             if step.len() == STEP_BYTES {
                 progresses();
             }
-            stream.write_all(step)
+            output.send(step)
         };
-        while self.take(&mut bytes, &mut gives_way_from) && bytes.chunks(STEP_BYTES).try_for_each(&mut write).is_ok() {
-            bytes.clear();
-            bytes.shrink_to(BUFFER_BYTES_MAX);
+        while self.take(&mut batch, &mut gives_way_from)
+            && batch.bytes.chunks(STEP_BYTES).try_for_each(&mut write).is_ok()
+        {
+            batch.bytes.clear();
+            batch.bytes.shrink_to(kept_bytes);
+            batch.shares = Vec::new();
         }
-        let _ = stream.shutdown(Shutdown::Both); // It may have ended already.
+        let _ = output.stream.shutdown(Shutdown::Both); // It may have ended already.
     }
 
-    /// Waits for bytes, and exchanges them for an empty buffer. False if it is closed.
-    fn take(&self, empty: &mut Vec<u8>, gives_way_from: &mut Instant) -> bool {
+    /// Waits for a batch, and exchanges it for an empty batch. False if it is closed.
+    fn take(&self, empty: &mut Batch, gives_way_from: &mut Instant) -> bool {
         let mut waiting = self.waiting.lock();
-        self.changed.wait_while(&mut waiting, |waiting| waiting.as_ref().is_some_and(Vec::is_empty));
+        self.changed.wait_while(&mut waiting, |waiting| waiting.as_ref().is_some_and(|batch| batch.bytes.is_empty()));
         MutexGuard::unlocked(&mut waiting, || give_way(gives_way_from));
-        waiting.as_mut().map(|bytes| std::mem::swap(bytes, empty)).is_some()
+        waiting.as_mut().map(|batch| std::mem::swap(batch, empty)).is_some()
     }
 }
 

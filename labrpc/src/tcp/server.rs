@@ -1,24 +1,24 @@
-//! The serving side: a listener, and for each connection a thread that reads its requests.
+//! The serving side: a listener, and for each connection a thread that runs its session.
 //!
-//! Boundary: from frames to handlers, and back. Bytes that are no frames end their connection, and nothing else.
+//! Boundary: takes connections, and keeps their number within the limits. Reads none of them.
 
-use std::io::{self, ErrorKind};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::io;
+use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::frame::{Frame, Frames, Kind};
-use super::outbox::Outbox;
+use super::connections::{Connections, Place};
+use super::host::Host;
+use super::limits::{Budget, Limits};
 use super::pool::Pool;
-use crate::observe::Message;
-use crate::service::{Service, WayBack};
+use super::session;
+use crate::service::Service;
 
-const CONNECTIONS_MAX: usize = 4096;
-/// A connection is closed after this much silence. A caller that lives asks for a sign of life long before.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// The listener waits while so many connections are closed and still have their file descriptors.
+const CLOSING_MAX: usize = 16;
+const CLOSING_POLL: Duration = Duration::from_millis(1);
 /// The pause after the system has refused a connection, mostly for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -28,6 +28,8 @@ pub struct Server {
     listener: TcpListener,
     address: SocketAddr,
     name: String,
+    host: Host,
+    limits: Limits,
 }
 
 /// A server at work. It goes on if this is dropped.
@@ -37,11 +39,19 @@ pub struct Serving {
     acceptor: JoinHandle<()>,
 }
 
-struct Shared {
-    name: String,
-    service: Service,
-    pool: Arc<Pool>,
-    open: Arc<AtomicUsize>,
+/// What the sessions of a server share.
+pub(super) struct Shared {
+    pub(super) name: String,
+    pub(super) host: Host,
+    pub(super) limits: Limits,
+    pub(super) service: Service,
+    pub(super) connections: Connections,
+    pub(super) clients_pool: Arc<Pool>,
+    pub(super) peers_pool: Arc<Pool>,
+    /// How many requests are not answered yet.
+    pub(super) open: Arc<AtomicUsize>,
+    pub(super) open_bytes: Arc<Budget>,
+    pub(super) unread: Arc<Budget>,
     is_stopped: AtomicBool,
 }
 
@@ -53,13 +63,31 @@ impl Server {
     /// Those of [`TcpListener::bind`].
     pub fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
         let listener = TcpListener::bind(address)?;
-        Ok(Self { address: listener.local_addr()?, listener, name: String::new() })
+        Ok(Self {
+            address: listener.local_addr()?,
+            listener,
+            name: String::new(),
+            host: Host::default(),
+            limits: Limits::default(),
+        })
     }
 
     /// The same, which also answers ends that lead to `name@host:port`.
     #[must_use]
     pub fn named(self, name: impl Into<String>) -> Self {
         Self { name: name.into(), ..self }
+    }
+
+    /// The same, with the gate and the TLS of this host.
+    #[must_use]
+    pub fn on(self, host: Host) -> Self {
+        Self { host, ..self }
+    }
+
+    /// The same, with other limits than the default limits.
+    #[must_use]
+    pub fn limited(self, limits: Limits) -> Self {
+        Self { limits, ..self }
     }
 
     /// Where it listens.
@@ -73,9 +101,20 @@ impl Server {
     ///
     /// If the operating system refuses a thread.
     pub fn serve(self, service: Service) -> Serving {
-        let Self { listener, address, name } = self;
-        let shared =
-            Arc::new(Shared { name, service, pool: Arc::default(), open: Arc::default(), is_stopped: false.into() });
+        let Self { listener, address, name, host, limits } = self;
+        let shared = Arc::new(Shared {
+            name,
+            host,
+            limits,
+            service,
+            connections: Connections::default(),
+            clients_pool: Arc::default(),
+            peers_pool: Arc::default(),
+            open: Arc::default(),
+            open_bytes: Arc::default(),
+            unread: Arc::default(),
+            is_stopped: false.into(),
+        });
         let own = Arc::clone(&shared);
         let acceptor = super::spawn("listener", move || own.accept(&listener));
         Serving { shared, address, acceptor: acceptor.expect("the operating system refuses another thread") }
@@ -96,7 +135,8 @@ impl Serving {
             std::thread::sleep(ACCEPT_PAUSE);
         }
         let _ = self.acceptor.join(); // The panic hook has reported a panic.
-        self.shared.pool.stop();
+        self.shared.clients_pool.stop();
+        self.shared.peers_pool.stop();
     }
 }
 
@@ -108,94 +148,42 @@ impl std::fmt::Debug for Serving {
 
 impl Shared {
     fn accept(self: &Arc<Self>, listener: &TcpListener) {
-        let mut connections: Vec<(Weak<TcpStream>, JoinHandle<()>)> = Vec::new();
+        let mut sessions: Vec<JoinHandle<()>> = Vec::new();
         for stream in listener.incoming().take_while(|_| !self.is_stopped.load(Ordering::SeqCst)) {
-            connections.retain(|(_, reader)| !reader.is_finished());
-            match stream.map(Arc::new) {
-                Ok(stream) if connections.len() < CONNECTIONS_MAX => {
-                    let (shared, weak) = (Arc::clone(self), Arc::downgrade(&stream));
-                    let reader = super::spawn("connection", move || shared.run(&stream));
-                    connections.extend(reader.map(|reader| (weak, reader)));
+            sessions.retain(|session| !session.is_finished());
+            match stream.and_then(|stream| self.start_session(Arc::new(stream))) {
+                Ok(session) => sessions.push(session),
+                // The caller has left before it was taken.
+                Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
+                // Descriptors, threads or memory are used up, and an idle client holds some of each.
+                Err(error) => {
+                    self.host.reports.reached_limit(&format!("cannot take a connection: {error}"));
+                    self.connections.close_longest_idle(Place::Client);
+                    std::thread::sleep(ACCEPT_PAUSE);
                 }
-                _ => std::thread::sleep(ACCEPT_PAUSE),
+            }
+            while self.connections.count(Place::Closed) >= CLOSING_MAX {
+                std::thread::sleep(CLOSING_POLL);
             }
         }
-        for (stream, reader) in connections {
-            let _ = stream.upgrade().map(|stream| stream.shutdown(Shutdown::Both));
-            let _ = reader.join();
-        }
+        self.connections.close_all();
+        sessions.into_iter().for_each(|session| _ = session.join());
     }
 
-    /// The life of a connection. Whatever ends it, the caller learns that its calls are lost.
-    fn run(self: &Arc<Self>, stream: &Arc<TcpStream>) {
-        let outbox = Arc::new(Outbox::new());
-        let _ = catch_unwind(AssertUnwindSafe(|| self.read_requests(stream, &outbox)));
-        outbox.close();
-        let _ = stream.shutdown(Shutdown::Both);
+    fn start_session(self: &Arc<Self>, stream: Arc<TcpStream>) -> io::Result<JoinHandle<()>> {
+        self.make_room(Place::Client, self.limits.clients.saturating_sub(1));
+        let (shared, last_use) = (Arc::clone(self), self.connections.add(&stream));
+        super::spawn("connection", move || session::run(shared, &stream, last_use))
     }
 
-    fn read_requests(self: &Arc<Self>, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> io::Result<()> {
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(SILENCE_MAX))?;
-        let mut frames = Frames::new(&**stream)?;
-        let hello = frames.read()?;
-        if hello.kind != Kind::Hello || !["", &self.name].contains(&hello.name) {
-            return Err(ErrorKind::InvalidData.into());
-        }
-        let (written, replies) = (Arc::clone(stream), Arc::clone(outbox));
-        super::spawn("replies", move || replies.run(&written, || {}))?;
-        loop {
-            let frame = frames.read()?;
-            match frame.kind {
-                Kind::Request => self.handle(&frame, outbox),
-                Kind::Ping => _ = outbox.push(&Frame::empty(Kind::Ping, 0)),
-                _ => return Err(ErrorKind::InvalidData.into()),
-            }
-        }
-    }
-
-    fn handle(self: &Arc<Self>, request: &Frame<'_>, outbox: &Arc<Outbox>) {
-        self.open.fetch_add(1, Ordering::Relaxed);
-        let (outbox, open) = (Arc::clone(outbox), Arc::clone(&self.open));
-        let answer = Box::new(Answer { outbox, open, call: request.call, kind: Kind::Abandoned, body: Vec::new() });
-        match self.service.find(request.name) {
-            None => answer.refuse(String::new()),
-            Some(method) if !method.may_wait => (method.handler)(request.body, answer),
-            Some(_) => {
-                let (shared, name, args) = (Arc::clone(self), request.name.to_owned(), request.body.to_vec());
-                self.pool
-                    .run(Box::new(move || (shared.service.find(&name).expect("it was found").handler)(&args, answer)));
-            }
-        }
-    }
-}
-
-/// The answer to a request. It is sent when it is dropped, so each request has exactly one.
-struct Answer {
-    outbox: Arc<Outbox>,
-    open: Arc<AtomicUsize>,
-    call: u64,
-    kind: Kind,
-    body: Vec<u8>,
-}
-
-impl WayBack for Answer {
-    fn reply(mut self: Box<Self>, _reply: &dyn Message, bytes: Vec<u8>) {
-        (self.kind, self.body) = (Kind::Reply, bytes);
-    }
-
-    fn refuse(mut self: Box<Self>, why: String) {
-        (self.kind, self.body) = (Kind::Refused, why.into_bytes());
-    }
-
-    fn abandon(self: Box<Self>) {}
-}
-
-impl Drop for Answer {
-    fn drop(&mut self) {
-        self.open.fetch_sub(1, Ordering::Relaxed);
-        if !self.outbox.push(&Frame { body: &self.body, ..Frame::empty(self.kind, self.call) }) {
-            self.outbox.close(); // Or the caller would wait for ever.
+    /// Closes a connection if there are more than `most`.
+    pub(super) fn make_room(&self, place: Place, most: usize) {
+        if self.connections.count(place) > most {
+            let (limit, whose) =
+                if place == Place::Peer { (self.limits.peers, "peers") } else { (self.limits.clients, "clients") };
+            let line = format!("{whose} have {limit} connections, so each new one closes the one that is idle longest");
+            self.host.reports.reached_limit(&line);
+            self.connections.close_longest_idle(place);
         }
     }
 }

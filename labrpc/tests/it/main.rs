@@ -33,6 +33,8 @@ mod real;
 mod record;
 mod seeds;
 mod tcp;
+mod tcp_gates;
+mod tcp_limits;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,0 +1,110 @@
+//! A certificate authority for one group of servers and their clients, by rcgen.
+//!
+//! Boundary: makes texts in PEM. Writes no file.
+
+use std::io;
+use std::time::{Duration, SystemTime};
+
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose,
+};
+
+use super::host::Role;
+use super::tls::SERVER_NAME;
+
+/// A certificate is valid from this long before it is made, because the clocks of machines differ.
+const CLOCKS_APART: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The key that signs certificates. All else about an authority follows from its key.
+#[derive(Debug)]
+pub struct Authority(KeyPair);
+
+/// A certificate and its private key, in PEM.
+#[non_exhaustive]
+pub struct Credentials {
+    /// What its holder shows.
+    pub certificate: String,
+    /// What its holder keeps secret.
+    pub key: String,
+}
+
+fn named(name: String) -> CertificateParams {
+    let mut params = CertificateParams::default();
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+    params
+}
+
+impl Authority {
+    /// An authority with a new key.
+    ///
+    /// # Errors
+    ///
+    /// If the system gives no random numbers.
+    pub fn new() -> io::Result<Self> {
+        KeyPair::generate().map(Self).map_err(io::Error::other)
+    }
+
+    /// The authority whose [`key`](Self::key) this is.
+    ///
+    /// # Errors
+    ///
+    /// If the text is no private key in PEM.
+    pub fn from_key(key: &str) -> io::Result<Self> {
+        KeyPair::from_pem(key).map(Self).map_err(io::Error::other)
+    }
+
+    /// Its private key in PEM. Whoever has it can make any certificate.
+    pub fn key(&self) -> String {
+        self.0.serialize_pem()
+    }
+
+    /// Its own certificate in PEM, which every server and client needs. It does not expire.
+    ///
+    /// # Errors
+    ///
+    /// If the key cannot sign.
+    pub fn certificate(&self) -> io::Result<String> {
+        Ok(self.params().self_signed(&self.0).map_err(io::Error::other)?.pem())
+    }
+
+    /// Makes a key, and a certificate for it that is valid `until` then.
+    ///
+    /// # Errors
+    ///
+    /// If the key cannot sign, or the time is not between the years 1970 and 9999.
+    pub fn issue(&self, role: Role, until: SystemTime) -> io::Result<Credentials> {
+        let date = |time: SystemTime| {
+            let (epoch, since) = (rcgen::date_time_ymd(1970, 1, 1), time.duration_since(SystemTime::UNIX_EPOCH).ok());
+            let date = since.and_then(|since| epoch.checked_add(since.try_into().ok()?));
+            date.ok_or_else(|| io::Error::other("a certificate cannot have that date"))
+        };
+        let mut params = named(format!("labrpc {role:?}").to_lowercase());
+        (params.not_before, params.not_after) = (date(SystemTime::now() - CLOCKS_APART)?, date(until)?);
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        params.use_authority_key_identifier_extension = true;
+        if role == Role::Server {
+            params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
+            params.subject_alt_names.push(rcgen::SanType::DnsName(SERVER_NAME.try_into().expect("it is ASCII")));
+        }
+        let key = KeyPair::generate().map_err(io::Error::other)?;
+        let certificate = params.signed_by(&key, &Issuer::new(self.params(), &self.0)).map_err(io::Error::other)?;
+        Ok(Credentials { certificate: certificate.pem(), key: key.serialize_pem() })
+    }
+
+    fn params(&self) -> CertificateParams {
+        let mark: String = self.0.public_key_raw().iter().rev().take(8).map(|byte| format!("{byte:02x}")).collect();
+        let mut params = named(format!("labrpc authority {mark}"));
+        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
+        params
+    }
+}
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Credentials").field("certificate", &self.certificate).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,82 @@
+//! The open connections of a server, and which of them gives way to a new connection.
+//!
+//! A server that refused new connections when it is full could be locked by idle connections. So the longest-idle
+//! connection is closed instead: its end connects again with its next call.
+//!
+//! Boundary: counts and closes sockets. Reads none.
+
+use std::net::{Shutdown, TcpStream};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+
+#[derive(Default)]
+pub(super) struct Connections {
+    entries: Mutex<Vec<Entry>>,
+    /// It advances with each new connection, which is all the precision that the choice needs.
+    clock: AtomicU64,
+}
+
+struct Entry {
+    /// The descriptor is free when the connection's threads have dropped this.
+    stream: Weak<TcpStream>,
+    used: Arc<AtomicU64>,
+    place: Place,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    /// A client's connection, or a connection that has not greeted yet.
+    Client,
+    Peer,
+    /// It was closed, and its threads have not ended yet.
+    Closed,
+}
+
+/// When a connection has last brought a request. A ping does not count.
+pub(super) struct LastUse(Arc<AtomicU64>);
+
+impl Connections {
+    pub(super) fn add(&self, stream: &Arc<TcpStream>) -> LastUse {
+        // What is used from now on is younger than this connection.
+        let used = Arc::new(AtomicU64::new(self.clock.fetch_add(2, Ordering::Relaxed) + 1));
+        let entry = Entry { stream: Arc::downgrade(stream), used: Arc::clone(&used), place: Place::Client };
+        self.entries.lock().push(entry);
+        LastUse(used)
+    }
+
+    pub(super) fn touch(&self, last_use: &LastUse) {
+        last_use.0.store(self.clock.load(Ordering::Relaxed), Ordering::Relaxed);
+    }
+
+    pub(super) fn make_peer(&self, last_use: &LastUse) {
+        let is_meant = |entry: &&mut Entry| entry.place == Place::Client && Arc::ptr_eq(&entry.used, &last_use.0);
+        self.entries.lock().iter_mut().filter(is_meant).for_each(|entry| entry.place = Place::Peer);
+    }
+
+    pub(super) fn count(&self, place: Place) -> usize {
+        let mut entries = self.entries.lock();
+        entries.retain(|entry| entry.stream.strong_count() > 0);
+        entries.iter().filter(|entry| entry.place == place).count()
+    }
+
+    pub(super) fn close_longest_idle(&self, place: Place) {
+        let mut entries = self.entries.lock();
+        let open = entries.iter_mut().filter(|entry| entry.place == place && entry.stream.strong_count() > 0);
+        if let Some(entry) = open.min_by_key(|entry| entry.used.load(Ordering::Relaxed)) {
+            entry.close();
+        }
+    }
+
+    pub(super) fn close_all(&self) {
+        self.entries.lock().iter_mut().for_each(Entry::close);
+    }
+}
+
+impl Entry {
+    fn close(&mut self) {
+        self.place = Place::Closed;
+        let _ = self.stream.upgrade().map(|stream| stream.shutdown(Shutdown::Both)); // It may have ended already.
+    }
+}

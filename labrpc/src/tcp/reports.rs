@@ -1,0 +1,96 @@
+//! The lines that a host has reported, so that a fault which repeats with every heartbeat takes one line of the log.
+//!
+//! Boundary: decides whether a line is new. Its memory and its rate are bounded, whatever callers send.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+
+use super::host::Gate;
+use super::trouble::printable;
+
+/// So many lines are remembered. A further line takes the place of a line that is older than [`PERIOD`], or is dropped.
+const LINES_MAX: usize = 256;
+const PERIOD: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct Reports {
+    gate: Option<Arc<dyn Gate>>,
+    /// Strangers cannot push the lines about dialed servers out.
+    of_servers: Mutex<Lines>,
+    of_callers: Mutex<Lines>,
+}
+
+/// When each line was reported.
+#[derive(Default)]
+struct Lines(BTreeMap<String, Instant>);
+
+impl Reports {
+    pub(super) fn to(gate: Arc<dyn Gate>) -> Self {
+        Self { gate: Some(gate), ..Self::default() }
+    }
+
+    pub(super) fn cannot_call(&self, address: &str, why: &str) {
+        self.report(&self.of_servers, &format!("cannot call {address}: {why}"), Duration::MAX);
+    }
+
+    /// The next trouble with this server is news again.
+    pub(super) fn has_called(&self, address: &str) {
+        let beginning = printable(&format!("cannot call {address}: "));
+        self.of_servers.lock().0.retain(|line, _| !line.starts_with(&beginning));
+    }
+
+    pub(super) fn refused(&self, caller: std::net::IpAddr, why: &str) {
+        self.report(&self.of_callers, &format!("refused a caller at {caller}: {why}"), Duration::MAX);
+    }
+
+    pub(super) fn reached_limit(&self, line: &str) {
+        self.report(&self.of_servers, line, PERIOD);
+    }
+
+    fn report(&self, lines: &Mutex<Lines>, line: &str, pause: Duration) {
+        let Some(gate) = &self.gate else { return };
+        let line = printable(line);
+        let is_new = lines.lock().add(&line, pause, Instant::now());
+        if is_new {
+            gate.report(&line);
+        }
+    }
+}
+
+impl Lines {
+    /// False if the line was reported less than `pause` ago, or if there is no room for it.
+    fn add(&mut self, line: &str, pause: Duration, now: Instant) -> bool {
+        let is_new = match self.0.get(line) {
+            Some(then) => now - *then >= pause,
+            None => {
+                if self.0.len() == LINES_MAX {
+                    self.0.retain(|_, then| now - *then < PERIOD);
+                }
+                self.0.len() < LINES_MAX
+            }
+        };
+        if is_new {
+            self.0.insert(line.to_owned(), now);
+        }
+        is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_are_bounded_in_number_and_in_rate() {
+        let (mut lines, now) = (Lines::default(), Instant::now());
+        assert!(lines.add("limit", PERIOD, now) && !lines.add("limit", PERIOD, now + PERIOD / 2));
+        assert!(lines.add("once", Duration::MAX, now) && !lines.add("once", Duration::MAX, now + 9 * PERIOD));
+        assert!(lines.add("limit", PERIOD, now + PERIOD));
+        let added = (0..1000).filter(|n| lines.add(&n.to_string(), Duration::MAX, now + PERIOD)).count();
+        assert_eq!((added, lines.0.len()), (LINES_MAX - 1, LINES_MAX));
+        assert!(lines.add("later", Duration::MAX, now + 2 * PERIOD));
+    }
+}

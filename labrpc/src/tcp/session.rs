@@ -1,0 +1,261 @@
+//! One connection of a server: its greeting, and then its requests.
+//!
+//! Boundary: from frames to handlers, and back. Bytes that are no frames end their connection, and nothing else.
+
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, Shutdown, TcpStream};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use super::connections::{LastUse, Place};
+use super::frame::{self, Frame, Frames, GREETING, Head, Kind, TLS_HANDSHAKE};
+use super::host::{Pass, Role, Visitor};
+use super::limits::{SMALL_BYTES, Share};
+use super::outbox::Outbox;
+use super::server::Shared;
+use super::stream::{self, Input, Output};
+use super::trouble::{Trouble, refusal};
+use crate::observe::Message;
+use crate::service::WayBack;
+
+/// A connection is closed after this much silence. A caller that lives asks for a sign of life long before.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// How long a request waits for room among the open requests, and how often it looks.
+const ROOM_TIME: Duration = Duration::from_secs(1);
+const ROOM_POLL: Duration = Duration::from_millis(5);
+/// What an open request is taken to hold beside its arguments.
+const REQUEST_OVERHEAD_BYTES: usize = 512;
+
+struct Session {
+    server: Arc<Shared>,
+    last_use: LastUse,
+    caller: IpAddr,
+    certificate: Option<Role>,
+    frames: Frames<Input>,
+}
+
+/// The life of a connection. Whatever ends it, the caller learns that its calls are lost.
+pub(super) fn run(server: Arc<Shared>, stream: &Arc<TcpStream>, last_use: LastUse) {
+    let Ok(caller) = stream.set_nodelay(true).and_then(|()| stream.peer_addr()) else { return };
+    let (input, output) = stream::halves(stream, server.limits.greeting_time);
+    let mut session = Session { server, last_use, caller: caller.ip(), certificate: None, frames: Frames::new(input) };
+    let _ = catch_unwind(AssertUnwindSafe(|| session.converse(output)));
+    let _ = stream.shutdown(Shutdown::Both);
+}
+
+impl Session {
+    fn converse(&mut self, mut output: Output) {
+        let mut pass = match self.greet(&mut output) {
+            Ok(pass) => pass,
+            Err(error) => {
+                if self.report(error, "its greeting").is_some() {
+                    let _ = output.stream.shutdown(Shutdown::Write);
+                    self.frames.get_mut().socket.linger();
+                }
+                return;
+            }
+        };
+        let Shared { limits, unread, .. } = &*self.server;
+        let is_bounded = !pass.is_peer && limits.unread_bytes < usize::MAX;
+        if is_bounded {
+            let _ = output.stream.set_write_timeout(Some(limits.greeting_time.saturating_mul(4)));
+        }
+        let outbox = Arc::new(Outbox::new(is_bounded.then(|| (Arc::clone(unread), limits.unread_bytes))));
+        let replies = Arc::clone(&outbox);
+        if super::spawn("replies", move || replies.run(output, || {})).is_ok()
+            && let Ok(Err(error)) = catch_unwind(AssertUnwindSafe(|| self.read_requests(&mut pass, &outbox)))
+            && let Some(why) = self.report(error, "a request")
+        {
+            outbox.push(&Frame { name: &why, ..Frame::empty(Kind::Refused, 0) });
+            self.frames.get_mut().socket.linger();
+        }
+        outbox.close();
+    }
+
+    /// Reports an error unless the caller has merely left. Returns the reason if the caller is refused.
+    fn report(&mut self, error: io::Error, awaited: &str) -> Option<String> {
+        let reports = &self.server.host.reports;
+        if error.kind() == ErrorKind::TimedOut && self.frames.get_mut().socket.has_deadline() {
+            reports.refused(self.caller, &format!("{awaited} has not come in time"));
+        }
+        let Trouble::Refused(why) = error.into() else { return None };
+        reports.refused(self.caller, &why);
+        Some(why)
+    }
+
+    /// Reads the caller's greeting, and answers it.
+    fn greet(&mut self, output: &mut Output) -> io::Result<Pass> {
+        let turn_away = |output: &mut Output, why: &str, introduction: &[u8]| {
+            let _ =
+                output.send(&frame::opening(&[Frame { kind: Kind::Refused, call: 0, name: why, body: introduction }]));
+            refusal(why)
+        };
+        let asks_for_tls = self.frames.get_mut().socket.peek()? == TLS_HANDSHAKE;
+        #[cfg(feature = "tls")]
+        if let Some(tls) = &self.server.host.tls {
+            if !asks_for_tls {
+                return Err(turn_away(output, "the server uses TLS, and the caller does not", &[]));
+            }
+            self.certificate = Some(tls.accept(self.frames.get_mut(), output)?);
+        }
+        if asks_for_tls && self.certificate.is_none() {
+            return Err(turn_away(output, "the caller uses TLS, and the server does not", &[]));
+        }
+        self.frames.greeting().inspect_err(|error| {
+            // A caller of another version reads this server's version, and reports the mismatch too.
+            if error.get_ref().is_some() {
+                let _ = output.send(GREETING);
+            }
+        })?;
+        let head = self.frames.head()?;
+        let (admitted, is_introduced) = (self.admit(head)?, head.body_bytes > 0);
+        // It is read after the admission, so it has what the gate has learned from this caller.
+        let introduction = if is_introduced { self.server.host.introduction() } else { Vec::new() };
+        let pass = admitted.map_err(|why| turn_away(output, &why, &introduction))?;
+        if pass.is_peer {
+            self.server.connections.make_peer(&self.last_use);
+            self.server.make_room(Place::Peer, self.server.limits.peers);
+        }
+        let hello = [Frame { body: &introduction, ..Frame::empty(Kind::Hello, 0) }];
+        output.send(&frame::opening(if introduction.is_empty() { &[] } else { &hello }))?;
+        self.frames.get_mut().socket.relax(SILENCE_MAX)?;
+        Ok(pass)
+    }
+
+    /// Reads the rest of a `Hello`, and judges it. The inner error is the reason to refuse the caller.
+    fn admit(&mut self, head: Head) -> io::Result<Result<Pass, String>> {
+        if head.kind != Kind::Hello {
+            return Err(ErrorKind::InvalidData.into());
+        }
+        let (hello, own) = (self.frames.body(head)?, &self.server.name);
+        let admitted = if ["", own].contains(&hello.name) {
+            self.server.host.admit(Visitor { introduction: hello.body, certificate: self.certificate })
+        } else {
+            Err(format!("the caller asks for `{}`, and the server is `{own}`", hello.name))
+        };
+        Ok(admitted.map_err(|why| super::trouble::printable(&why)))
+    }
+
+    fn read_requests(&mut self, pass: &mut Pass, outbox: &Arc<Outbox>) -> io::Result<()> {
+        loop {
+            let head = self.frames.head()?;
+            match head.kind {
+                Kind::Request => {
+                    (pass.check)(self.frames.name()).map_err(refusal)?;
+                    self.server.connections.touch(&self.last_use);
+                    self.read_request(head, pass.is_peer, outbox)?;
+                }
+                Kind::Ping if head.body_bytes == 0 => _ = outbox.push(&Frame::empty(Kind::Ping, 0)),
+                // A caller stays a peer or a client for the life of its connection.
+                _ => pass.check = self.admit(head)?.map_err(refusal)?.check,
+            }
+        }
+    }
+
+    fn read_request(&mut self, head: Head, is_peer: bool, outbox: &Arc<Outbox>) -> io::Result<()> {
+        let Shared { limits, host, .. } = &*self.server;
+        if !is_peer && head.body_bytes > limits.request_bytes {
+            let most = limits.request_bytes;
+            host.reports.reached_limit(&format!("refused a client's request of more than {most} bytes"));
+            let why = format!("the request has {} bytes, and the server takes at most {most}", head.body_bytes);
+            Answer::new(&self.server, outbox, head.call, None).refuse(why);
+            return self.frames.skip(head);
+        }
+        if is_peer || limits.open_bytes == usize::MAX {
+            let answer = |server| Answer::new(server, outbox, head.call, None);
+            return self.frames.body(head).map(|request| handle(&self.server, &request, is_peer, answer(&self.server)));
+        }
+        // A small request takes its share when it has come, so that a caller that stalls holds nothing.
+        let is_small = head.body_bytes <= SMALL_BYTES;
+        let mut share = None;
+        if !is_small {
+            share = take_share(&self.server, head.body_bytes, limits.open_bytes / 2);
+            if share.is_none() {
+                Answer::new(&self.server, outbox, head.call, None).abandon();
+                return self.frames.skip(head);
+            }
+            self.frames.get_mut().socket.hurry(limits.greeting_time.saturating_mul(4));
+        }
+        let request = self.frames.body(head)?;
+        match share.or_else(|| take_share(&self.server, head.body_bytes, limits.open_bytes)) {
+            Some(share) => {
+                handle(&self.server, &request, false, Answer::new(&self.server, outbox, head.call, Some(share)))
+            }
+            None => Answer::new(&self.server, outbox, head.call, None).abandon(),
+        }
+        if !is_small {
+            self.frames.release();
+            self.frames.get_mut().socket.relax(SILENCE_MAX)?;
+        }
+        Ok(())
+    }
+}
+
+/// Waits for room among the open requests. Meanwhile nothing is read from this caller, which slows it down.
+fn take_share(server: &Shared, bytes: usize, most: usize) -> Option<Share> {
+    let mut deadline = None;
+    loop {
+        if let Some(share) = server.open_bytes.take(bytes + REQUEST_OVERHEAD_BYTES, most) {
+            return Some(share);
+        }
+        if Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + ROOM_TIME) {
+            server.host.reports.reached_limit(&format!("dropped a client's request: open requests hold {most} bytes"));
+            return None;
+        }
+        std::thread::sleep(ROOM_POLL);
+    }
+}
+
+fn handle(server: &Arc<Shared>, request: &Frame<'_>, is_peer: bool, answer: Box<Answer>) {
+    match server.service.find(request.name) {
+        None => answer.refuse(format!("the server has no method `{}`", super::trouble::printable(request.name))),
+        Some(method) if !method.may_wait => (method.handler)(request.body, answer),
+        Some(_) => {
+            let (shared, name, args) = (Arc::clone(server), request.name.to_owned(), request.body.to_vec());
+            let pool = if is_peer { &server.peers_pool } else { &server.clients_pool };
+            pool.run(Box::new(move || (shared.service.find(&name).expect("it was found").handler)(&args, answer)));
+        }
+    }
+}
+
+/// The answer to a request. It is sent when it is dropped, so each request has exactly one.
+struct Answer {
+    outbox: Arc<Outbox>,
+    open: Arc<AtomicUsize>,
+    share: Option<Share>,
+    call: u64,
+    kind: Kind,
+    body: Vec<u8>,
+}
+
+impl Answer {
+    fn new(server: &Shared, outbox: &Arc<Outbox>, call: u64, share: Option<Share>) -> Box<Self> {
+        server.open.fetch_add(1, Ordering::Relaxed);
+        let (outbox, open) = (Arc::clone(outbox), Arc::clone(&server.open));
+        Box::new(Self { outbox, open, share, call, kind: Kind::Abandoned, body: Vec::new() })
+    }
+}
+
+impl WayBack for Answer {
+    fn reply(mut self: Box<Self>, _reply: &dyn Message, bytes: Vec<u8>) {
+        (self.kind, self.body) = (Kind::Reply, bytes);
+    }
+
+    fn refuse(mut self: Box<Self>, why: String) {
+        (self.kind, self.body) = (Kind::Refused, why.into_bytes());
+    }
+
+    fn abandon(self: Box<Self>) {}
+}
+
+impl Drop for Answer {
+    fn drop(&mut self) {
+        self.open.fetch_sub(1, Ordering::Relaxed);
+        self.share = None;
+        if !self.outbox.push(&Frame { body: &self.body, ..Frame::empty(self.kind, self.call) }) {
+            self.outbox.close(); // Or the caller would wait for ever.
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The two directions of a connection, plain or under TLS. One thread reads the input, and another writes the output.
+//!
+//! Boundary: bytes and deadlines. Knows no frame.
+
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::TcpStream;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+#[cfg(feature = "tls")]
+use super::tls;
+
+/// A socket whose reads may have a common deadline, which a sender of one byte at a time cannot put off.
+pub(super) struct Socket {
+    pub(super) stream: Arc<TcpStream>,
+    deadline: Option<Instant>,
+}
+
+pub(super) struct Input {
+    pub(super) socket: Socket,
+    #[cfg(feature = "tls")]
+    pub(super) tls: Option<tls::Decrypter>,
+}
+
+pub(super) struct Output {
+    pub(super) stream: Arc<TcpStream>,
+    #[cfg(feature = "tls")]
+    pub(super) tls: Option<tls::Encrypter>,
+}
+
+/// Both directions of a new connection, which has `time` for its greeting.
+pub(super) fn halves(stream: &Arc<TcpStream>, time: Duration) -> (Input, Output) {
+    let input = Input {
+        socket: Socket { stream: Arc::clone(stream), deadline: Instant::now().checked_add(time) },
+        #[cfg(feature = "tls")]
+        tls: None,
+    };
+    let output = Output {
+        stream: Arc::clone(stream),
+        #[cfg(feature = "tls")]
+        tls: None,
+    };
+    (input, output)
+}
+
+impl Socket {
+    /// All reads from now on have to end within `time`.
+    pub(super) fn hurry(&mut self, time: Duration) {
+        self.deadline = Instant::now().checked_add(time);
+    }
+
+    /// Each read from now on may wait for `silence`.
+    pub(super) fn relax(&mut self, silence: Duration) -> io::Result<()> {
+        self.deadline = None;
+        self.stream.set_read_timeout(Some(silence))
+    }
+
+    pub(super) fn has_deadline(&self) -> bool {
+        self.deadline.is_some()
+    }
+
+    /// The next byte, which stays unread.
+    pub(super) fn peek(&mut self) -> io::Result<u8> {
+        let mut byte = [0];
+        match self.wait(|stream| stream.peek(&mut byte))? {
+            0 => Err(ErrorKind::UnexpectedEof.into()),
+            _ => Ok(byte[0]),
+        }
+    }
+
+    /// Reads until the other side closes, for a second at most. A socket that is closed with unread bytes resets its
+    /// connection, and the other side may then lose the reason that was just sent.
+    pub(super) fn linger(&mut self) {
+        self.hurry(Duration::from_secs(1));
+        let _ = io::copy(self, &mut io::sink());
+    }
+
+    fn wait(&self, mut read: impl FnMut(&TcpStream) -> io::Result<usize>) -> io::Result<usize> {
+        loop {
+            if let Some(deadline) = self.deadline {
+                let left = deadline.checked_duration_since(Instant::now()).filter(|left| !left.is_zero());
+                self.stream.set_read_timeout(Some(left.ok_or(ErrorKind::TimedOut)?))?;
+            }
+            match read(&self.stream) {
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                // Systems differ in which of the two a timeout is.
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(ErrorKind::TimedOut.into()),
+                read => return read,
+            }
+        }
+    }
+}
+
+impl Read for Socket {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.wait(|mut stream| stream.read(buffer))
+    }
+}
+
+impl Read for Input {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        #[cfg(feature = "tls")]
+        if let Some(tls) = &mut self.tls {
+            return tls.read(&mut self.socket, buffer);
+        }
+        self.socket.read(buffer)
+    }
+}
+
+impl Output {
+    pub(super) fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        #[cfg(feature = "tls")]
+        if let Some(tls) = &self.tls {
+            return (&*self.stream).write_all(&tls.encrypt(bytes)?);
+        }
+        (&*self.stream).write_all(bytes)
+    }
+}

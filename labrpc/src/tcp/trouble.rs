@@ -1,0 +1,55 @@
+//! Why a connection has failed, in words for an operator.
+//!
+//! Boundary: a cause and its text. What a caller may conclude about its call is in `CallError`.
+
+use std::fmt;
+use std::io::{self, ErrorKind};
+
+/// Why the last connection of an end has failed, or why its server has refused a request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Trouble {
+    /// Nothing has answered at the address, or the connection has broken.
+    Unreachable(String),
+    /// A process runs at the address, and one side has refused the other side or its request.
+    Refused(String),
+}
+
+impl Trouble {
+    /// A refusal whose text the other side has sent.
+    pub(super) fn told(why: &[u8]) -> Self {
+        Self::Refused(printable(&String::from_utf8_lossy(why)))
+    }
+}
+
+impl From<io::Error> for Trouble {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            ErrorKind::InvalidData if error.get_ref().is_some() => Self::Refused(error.to_string()),
+            ErrorKind::InvalidData => Self::Refused("the bytes that came are not labrpc's".to_owned()),
+            ErrorKind::WouldBlock | ErrorKind::TimedOut => Self::Unreachable("no answer came in time".to_owned()),
+            ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
+                Self::Unreachable("the connection was closed".to_owned())
+            }
+            _ => Self::Unreachable(error.to_string()),
+        }
+    }
+}
+
+impl fmt::Display for Trouble {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Unreachable(why) | Self::Refused(why)) = self;
+        f.write_str(why)
+    }
+}
+
+/// An error that becomes a [`Trouble::Refused`].
+pub(super) fn refusal(why: impl Into<String>) -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, why.into())
+}
+
+/// One short line, whatever a stranger has put into the text.
+pub(super) fn printable(text: &str) -> String {
+    const CHARS_MAX: usize = 600;
+    text.chars().take(CHARS_MAX).map(|char| if char.is_control() { '?' } else { char }).collect()
+}

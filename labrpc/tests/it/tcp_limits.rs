@@ -1,0 +1,172 @@
+//! What idle, slow and greedy clients can take from a server over TCP.
+//!
+//! Boundary: one process on 127.0.0.1, outside of any world.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::sync::{Arc, Barrier, mpsc};
+use std::time::Duration;
+
+use labrpc::tcp::{self, Limits};
+use labrpc::{CallError, ClientEnd, Responder, Service};
+
+use crate::tcp_gates::{Team, team};
+
+struct Bench {
+    gate: Arc<Team>,
+    address: String,
+    client: ClientEnd,
+    peer: ClientEnd,
+    /// The requests of `keep`, which the test answers.
+    kept: mpsc::Receiver<Responder<()>>,
+}
+
+fn bench(service: Service, change: impl FnOnce(&mut Limits)) -> Bench {
+    let (mut limits, (gate, host), (kept_tx, kept)) = (Limits::default(), team(1, 0), mpsc::channel());
+    limits.greeting_time = Duration::from_secs(600);
+    change(&mut limits);
+    let server = tcp::Server::bind("127.0.0.1:0").expect("a port is free").on(host).limited(limits);
+    let address = server.address().to_string();
+    let service = service
+        .method_later("keep", move |_: String, responder| kept_tx.send(responder).unwrap())
+        .method("measure", |text: String| text.len())
+        .method("make", |bytes: usize| "x".repeat(bytes));
+    server.serve(service);
+    Bench { gate, client: tcp::end(&address), peer: team(1, 0).1.end(&address), address, kept }
+}
+
+impl Bench {
+    /// Makes a call of `keep`, and waits until it has arrived.
+    fn keep(&self, end: &ClientEnd, bytes: usize) -> impl FnOnce() -> Result<(), CallError> + use<> {
+        let (done_tx, done_rx) = mpsc::channel();
+        end.call_then("", "keep", "x".repeat(bytes), move |_, reply| _ = done_tx.send(reply));
+        let responder = self.kept.recv().unwrap();
+        move || {
+            responder.send(());
+            done_rx.recv().unwrap()
+        }
+    }
+
+    /// A connection that has greeted, and was answered.
+    fn greeted(&self) -> TcpStream {
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        stream.write_all(&[&b"labrpc 1\n"[..], &[0; 17]].concat()).unwrap();
+        stream.read_exact(&mut [0; 9]).unwrap();
+        stream
+    }
+
+    fn lines_with(&self, part: &str) -> usize {
+        self.gate.log.lock().iter().filter(|line| line.contains(part)).count()
+    }
+}
+
+fn measure(end: &ClientEnd, bytes: usize) -> Result<usize, CallError> {
+    end.call("measure", &"x".repeat(bytes))
+}
+
+/// A request up to its body.
+fn head(method: &str, body_bytes: usize) -> Vec<u8> {
+    let lengths = [method.len(), body_bytes].map(|length| (length as u32).to_le_bytes());
+    [&[1][..], &1_u64.to_le_bytes(), &lengths.concat(), method.as_bytes()].concat()
+}
+
+/// Returns when the server has closed the connection.
+fn wait_for_close(mut stream: &TcpStream) {
+    assert_eq!(stream.read(&mut [0]).unwrap_or(0), 0);
+}
+
+#[test]
+fn the_longest_idle_client_gives_way_and_a_peer_does_not() {
+    let bench = bench(Service::new(), |limits| limits.clients = 3);
+    let (of_peer, of_client) = (bench.keep(&bench.peer, 0), bench.keep(&bench.client, 0));
+    let mut idle = vec![bench.greeted()];
+    for round in 0..40 {
+        idle.push(bench.greeted());
+        assert_eq!(measure(&bench.client, 1), Ok(1));
+        idle.iter().take(round).for_each(wait_for_close);
+    }
+    assert_eq!((of_peer(), of_client()), (Ok(()), Ok(())));
+    let _mute: Vec<_> = (0..20).map(|_| TcpStream::connect(&bench.address).unwrap()).collect();
+    assert_eq!(measure(&tcp::end(&bench.address), 1), Ok(1));
+    assert!((1..5).contains(&bench.lines_with("clients have 3 connections")));
+}
+
+#[test]
+fn peers_displace_only_each_other() {
+    let bench = bench(Service::new(), |limits| limits.peers = 1);
+    let (of_client, of_peer) = (bench.keep(&bench.client, 0), bench.keep(&bench.peer, 0));
+    assert_eq!(measure(&bench.peer.to(&bench.address), 1), Ok(1));
+    assert_eq!((of_client(), of_peer()), (Ok(()), Err(CallError::Lost)));
+}
+
+#[test]
+fn a_greeting_that_does_not_come_ends_its_connection() {
+    let bench = bench(Service::new(), |limits| limits.greeting_time = Duration::from_millis(50));
+    let mut stream = TcpStream::connect(&bench.address).unwrap();
+    let _ = stream.write_all(b"labrpc");
+    wait_for_close(&stream);
+    assert_eq!(bench.lines_with("its greeting has not come in time"), 1);
+}
+
+#[test]
+fn a_large_request_of_a_client_is_refused_before_it_has_come() {
+    let bench = bench(Service::new(), |limits| limits.request_bytes = 1003);
+    assert_eq!(measure(&bench.client, 1001), Err(CallError::Refused));
+    let why = bench.client.trouble().unwrap().to_string();
+    assert_eq!(why, "the request has 1004 bytes, and the server takes at most 1003");
+    assert_eq!((measure(&bench.client, 1000), measure(&bench.peer, 1 << 20)), (Ok(1000), Ok(1 << 20)));
+
+    let (mut stream, mut kind) = (bench.greeted(), [0]);
+    stream.write_all(&head("measure", 1 << 29)).and_then(|()| stream.read_exact(&mut kind)).unwrap();
+    assert_eq!(kind, [3], "it is refused");
+}
+
+#[test]
+fn open_requests_of_all_clients_share_a_budget() {
+    let bench = bench(Service::new(), |limits| limits.open_bytes = 200_000);
+    let large = bench.keep(&tcp::end(&bench.address), 100_000);
+    assert_eq!(measure(&bench.client, 50_000), Err(CallError::Lost));
+    assert_eq!(bench.lines_with("open requests hold 100000 bytes"), 1);
+    assert_eq!((measure(&bench.client, 100), measure(&bench.peer, 500_000)), (Ok(100), Ok(500_000)));
+    let small: Vec<_> = (0..10).map(|_| bench.keep(&bench.client, 10_000)).collect();
+    assert_eq!(measure(&bench.client, 100), Err(CallError::Lost));
+    small.into_iter().chain([large]).for_each(|answer| assert_eq!(answer(), Ok(())));
+    assert_eq!(measure(&bench.client, 50_000), Ok(50_000));
+}
+
+#[test]
+fn a_client_that_stalls_in_a_request_loses_its_share() {
+    let bench = bench(Service::new(), |limits| {
+        (limits.open_bytes, limits.greeting_time) = (200_000, Duration::from_millis(100));
+    });
+    // On a busy machine the greeting itself may be late.
+    while bench.lines_with("a request has not come in time") == 0 {
+        let mut stream = TcpStream::connect(&bench.address).unwrap();
+        let _ = stream.write_all(&[&b"labrpc 1\n"[..], &[0; 17], &head("measure", 100_000)].concat());
+        let _ = stream.read_to_end(&mut Vec::new());
+    }
+    assert!((0..20).any(|_| measure(&bench.client, 50_000) == Ok(50_000)));
+}
+
+#[test]
+fn replies_that_nobody_reads_share_a_budget() {
+    let bench = bench(Service::new(), |limits| limits.unread_bytes = 1 << 20);
+    let make = |end: &ClientEnd, bytes: usize| end.call("make", &bytes).map(|text: String| text.len());
+    // No socket's buffer holds this reply.
+    let (mut deaf, args) = (bench.greeted(), labrpc::encode(&(40_usize << 20)));
+    deaf.write_all(&[head("make", args.len()), args].concat()).and_then(|()| deaf.read_exact(&mut [0])).unwrap();
+    assert_eq!((make(&bench.client, 100), make(&bench.peer, 100_000)), (Ok(100), Ok(100_000)));
+    assert_eq!(make(&bench.client, 100_000), Err(CallError::Lost));
+    drop(deaf);
+    while make(&bench.client, 100_000).is_err() {}
+}
+
+#[test]
+fn clients_cannot_take_the_threads_of_peers() {
+    let barrier = Arc::new(Barrier::new(1025));
+    let waited = Arc::clone(&barrier);
+    let bench = bench(Service::new().method("wait", move |()| _ = waited.wait()), |_| {});
+    (0..1024).for_each(|_| bench.client.call_then("", "wait", (), |(), _: Result<(), _>| {}));
+    assert_eq!((measure(&bench.client, 1), measure(&bench.peer, 1)), (Err(CallError::Lost), Ok(1)));
+    barrier.wait();
+}
