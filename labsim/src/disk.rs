@@ -10,6 +10,7 @@
 //!
 //! Boundary: bytes under names. Does not know what they mean.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::panic::Location;
 use std::path::Path;
@@ -75,6 +76,18 @@ const SNAPSHOT_FILE: &str = "snapshot";
 pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
     let observer: DiskObserver = Arc::new(observer);
     dispatch::on_world(|world| world.watchers.lock().disks.push(observer));
+}
+
+/// The files of the disk in a folder, as its last complete sync wrote them.
+///
+/// This takes no lock and changes nothing, so another process may have the disk [open](Disk::open). If that process
+/// writes at the same moment, the folder may seem damaged: then try again.
+///
+/// # Errors
+///
+/// See [`OpenError`].
+pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
+    directory::read_files(folder.as_ref())
 }
 
 /// A node's disk, as one of its lives sees it. Clones are the same disk.

@@ -76,11 +76,15 @@ impl Blob {
         Ok((len, hasher.finalize()) == (self.id.len, self.id.crc))
     }
 
+    /// Its contents; None if they have changed.
+    pub(super) fn read_whole(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(Some(fs::read(&self.path)?).filter(|bytes| crc32fast::hash(bytes) == self.id.crc))
+    }
+
     pub(super) fn read(&self) -> Vec<u8> {
         let path = self.path.display();
-        let bytes = fs::read(&self.path).unwrap_or_else(|error| panic!("{path} cannot be read: {error}"));
-        assert!(crc32fast::hash(&bytes) == self.id.crc, "{path} has changed since it was written");
-        bytes
+        let bytes = self.read_whole().unwrap_or_else(|error| panic!("{path} cannot be read: {error}"));
+        bytes.unwrap_or_else(|| panic!("{path} has changed since it was written"))
     }
 }
 

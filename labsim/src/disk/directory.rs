@@ -16,7 +16,7 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use super::blob::Blob;
-use super::journal::{self, Edit, Unreadable};
+use super::journal::{self, Edit, End, Unreadable};
 use super::writer::{JOURNAL, NEXT_JOURNAL, Writer, sync_folder, with_room};
 use super::{Activity, OpenError};
 use crate::{note, watch};
@@ -243,8 +243,8 @@ fn lock(path: &Path) -> Result<File, OpenError> {
     Ok(file)
 }
 
-/// Reads the journal, and checks the blobs that it names. Only then it cuts a torn record off.
-fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
+/// Reads the journal. Returns its files, its bytes, and the end of its whole records.
+fn read_journal(folder: &Path) -> Result<(Files, Vec<u8>, End), OpenError> {
     let file = folder.join(JOURNAL);
     let bytes = fs::read(&file).map_err(refused(&file))?;
     let mut files = Files::default();
@@ -255,11 +255,29 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
             content.extend_from_slice(bytes);
         }),
     });
-    let end = match read {
-        Ok(end) => end,
-        Err(Unreadable::Damaged(at)) => return Err(OpenError::Damaged { file, at: at as u64 }),
-        Err(Unreadable::Newer(version)) => return Err(OpenError::Newer { file, version }),
+    match read {
+        Ok(end) => Ok((files, bytes, end)),
+        Err(Unreadable::Damaged(at)) => Err(OpenError::Damaged { file, at: at as u64 }),
+        Err(Unreadable::Newer(version)) => Err(OpenError::Newer { file, version }),
+    }
+}
+
+/// The contents of all files, without a lock and without any write.
+pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
+    let read = |content| match content {
+        Content::Bytes(bytes) => Ok(bytes),
+        Content::Blob(blob) => {
+            let bytes = blob.read_whole().map_err(refused(&blob.path))?;
+            bytes.ok_or_else(|| OpenError::Damaged { file: blob.path.clone(), at: 0 })
+        }
     };
+    read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
+}
+
+/// Reads the journal, and checks the blobs that it names. Only then it cuts a torn record off.
+fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
+    let file = folder.join(JOURNAL);
+    let (files, bytes, end) = read_journal(folder)?;
     for blob in files.blobs() {
         if !blob.is_whole().map_err(refused(&blob.path))? {
             return Err(OpenError::Damaged { file: blob.path.clone(), at: 0 });
