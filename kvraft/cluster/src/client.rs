@@ -16,6 +16,7 @@ use crate::history::{Call, History};
 use crate::load::Load;
 use crate::member::Member;
 use crate::survey::{self, Silent, Survey};
+use crate::value::Value;
 use crate::{say, status};
 
 /// The most bytes of a key and a value in one call. A larger entry would hold up heartbeats.
@@ -30,7 +31,7 @@ pub(crate) struct Options {
     pub(crate) cluster: Vec<String>,
     /// A client gives a call up after this long
     #[arg(long, global = true, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
-    timeout: Duration,
+    pub(crate) timeout: Duration,
     /// A client adds its calls to this file, for `cargo lab history --model kv`
     #[arg(long, global = true, value_name = "FILE")]
     history: Option<PathBuf>,
@@ -45,13 +46,21 @@ pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
 pub(crate) enum Request {
     /// Give a key a value
     #[command(allow_negative_numbers = true)]
-    Put { key: String, value: String },
+    Put {
+        key: String,
+        #[command(flatten)]
+        value: Value,
+    },
     /// Print a key's value; an empty line if it has none
     #[command(allow_negative_numbers = true)]
     Get { key: String },
     /// Add to the end of a key's value
     #[command(allow_negative_numbers = true)]
-    Append { key: String, value: String },
+    Append {
+        key: String,
+        #[command(flatten)]
+        value: Value,
+    },
     /// Print a line for each server
     Status {
         /// As JSON
@@ -159,9 +168,9 @@ impl Client {
 
     pub(crate) fn run(&mut self, request: Request) -> Result<()> {
         let result = match request {
-            Request::Put { key, value } => self.call(&key, Call::Put(&value))?,
+            Request::Put { key, value } => self.call(&key, Call::Put(&value.read()?))?,
             Request::Get { key } => self.call(&key, Call::Get)?,
-            Request::Append { key, value } => self.call(&key, Call::Append(&value))?,
+            Request::Append { key, value } => self.call(&key, Call::Append(&value.read()?))?,
             Request::Status { json } => return status::show(&Survey::all(&self.addresses())?, json),
             Request::Member(member) => return member.run(&self.addresses()),
             Request::Load(load) => return load.run(self),

@@ -34,6 +34,30 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
+    /// The identities of the servers of a new cluster, who know each other's tokens. Their numbers begin at `least`.
+    pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
+        let tokens: BTreeMap<u32, u32> = (least..).zip(tokens.iter().copied()).collect();
+        let new = |(id, address)| Self { id, address, first: addresses.to_vec(), tokens: tokens.clone() };
+        (least..).zip(addresses.iter().cloned()).map(new).collect()
+    }
+
+    /// Reads the identity in a server's folder, also while that server runs.
+    pub(crate) fn read(folder: &Path) -> Result<Self> {
+        ensure!(folder.join(FOLDER).exists(), "{} is no folder of a server", folder.display());
+        Self::parse(&labsim::disk::read_folder(folder.join(FOLDER))?.remove(FILE).unwrap_or_default(), folder)
+    }
+
+    fn parse(file: &[u8], folder: &Path) -> Result<Self> {
+        let shown = folder.display();
+        let unreadable = || format!("{shown} is no folder of a server");
+        let (version, identity): (u64, serde_json::Value) = serde_json::from_slice(file).with_context(unreadable)?;
+        ensure!(
+            version <= VERSION,
+            "{shown} has format {version}, and this release reads up to {VERSION}; use a later one"
+        );
+        serde_json::from_value(identity).with_context(unreadable)
+    }
+
     /// The name under which a server answers. So a call for a removed server never reaches a new one at its port.
     pub(crate) fn name_of(&self, id: u32) -> String {
         let cluster = format!("S{id} of {}", self.first.join(","));
@@ -68,23 +92,18 @@ impl Stored {
         if !folder.join(FOLDER).join("journal").exists() {
             return Ok(None);
         }
-        let (disk, shown) = (open_disk(&folder.join(FOLDER))?, folder.display());
+        let disk = open_disk(&folder.join(FOLDER))?;
         if disk.is_empty() {
             return Ok(None);
         }
-        let unreadable = || format!("{shown} is no folder of a server");
-        let (version, identity): (u64, serde_json::Value) =
-            serde_json::from_slice(&disk.read(FILE)).with_context(unreadable)?;
-        ensure!(
-            version <= VERSION,
-            "{shown} has format {version}, and this release reads up to {VERSION}; use a later one"
-        );
-        Ok(Some(Self { disk, identity: Mutex::new(serde_json::from_value(identity).with_context(unreadable)?) }))
+        let identity = Identity::parse(&disk.read(FILE), folder)?;
+        Ok(Some(Self { disk, identity: Mutex::new(identity) }))
     }
 
     /// Gives a folder an identity.
-    pub(crate) fn create(folder: &Path, identity: Identity, token: u32) -> Result<Self> {
+    pub(crate) fn create(folder: &Path, mut identity: Identity, token: u32) -> Result<Self> {
         let id = identity.id;
+        identity.tokens.remove(&id); // `meet` writes the file only for a token that is new.
         let stored = Self { disk: open_disk(&folder.join(FOLDER))?, identity: Mutex::new(identity) };
         stored.meet(id, token);
         Ok(stored)

@@ -3,26 +3,36 @@
 //! | file | is |
 //! |---|---|
 //! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs` | one server |
+//! | `exporter.rs`, `shutdown.rs`, `removal.rs` | its page of metrics, and how it ends |
+//! | `backup.rs`, `restore.rs`, `archive.rs`, `replay.rs` | backups |
 //! | `survey.rs`, `status.rs` | how servers are found, and what they say of themselves |
-//! | `client.rs`, `history.rs`, `load.rs` | clients |
+//! | `client.rs`, `history.rs`, `load.rs`, `value.rs` | clients |
 //! | `member.rs`, `trial.rs` | changes of members, and whether this workspace's Raft can make them |
 //! | `up.rs`, `shell.rs` | a cluster on this machine |
 //!
 //! Boundary: uses of raft and kvraft only the interface of the handouts, so a student's crates work here too.
 
+mod archive;
+mod backup;
 mod client;
+mod exporter;
 mod history;
 mod identity;
 mod load;
 mod member;
 mod metrics;
+mod removal;
+mod replay;
+mod restore;
 mod serve;
 mod shell;
+mod shutdown;
 mod status;
 mod survey;
 mod trial;
 mod tuning;
 mod up;
+mod value;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -51,6 +61,10 @@ enum Command {
     Up(up::Up),
     /// Run one server
     Serve(serve::Serve),
+    /// Copy the data of a running cluster into a file
+    Backup(backup::Backup),
+    /// Make the folders of a new cluster, from a backup or from the folder of one server
+    Restore(restore::Restore),
     #[command(flatten)]
     Request(Request),
 }
@@ -70,6 +84,8 @@ fn main() -> ExitCode {
     let done = match command {
         Command::Up(up) => up.run(options),
         Command::Serve(serve) => serve.run(&options.cluster),
+        Command::Backup(backup) => backup.run(options.timeout),
+        Command::Restore(restore) => restore.run(&options.cluster),
         Command::Request(request) => Client::new(options).and_then(|mut client| client.run(request)),
     };
     done.inspect_err(complain).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
@@ -81,6 +97,12 @@ fn say(line: impl std::fmt::Display) -> Result<()> {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
         _ => Ok(()),
     }
+}
+
+/// Starts a thread, whose name its notes show.
+fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<()> {
+    std::thread::Builder::new().name(name.to_owned()).spawn(body)?;
+    Ok(())
 }
 
 fn complain(error: &anyhow::Error) {

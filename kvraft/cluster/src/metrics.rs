@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use anyhow::{Result, anyhow};
 use labrpc::tcp::Serving;
 use labsim::disk::Activity;
 use labsim::watch::subscribe_outside;
@@ -16,7 +15,6 @@ use parking_lot::Mutex;
 use prometheus::{Gauge, GaugeVec, Histogram, HistogramOpts, IntCounter, Opts, Registry, TextEncoder};
 use raft::{Raft, RoleName, View};
 use raft_config::Latest;
-use tiny_http::{Header, Response};
 
 use crate::status::{Figures, Log};
 
@@ -77,6 +75,7 @@ impl Metrics {
     fn see(&self, view: &View) {
         let Seen { figures, campaigned, appended, .. } = &mut *self.seen.lock();
         let (log, last) = (figures.log.get_or_insert_default(), view.last.index);
+        figures.is_candidate = matches!(view.role, RoleName::Candidate);
         if !matches!(view.role, RoleName::Follower) && view.term > *campaigned {
             *campaigned = view.term;
             figures.elections += 1;
@@ -112,6 +111,10 @@ impl Metrics {
         self.seen.lock().members.clone().expect("`watch` was called")
     }
 
+    pub(crate) fn open_requests(&self) -> usize {
+        self.serving.get().map_or(0, Serving::open_requests)
+    }
+
     pub(crate) fn figures(&self) -> Figures {
         let (term, is_leader) = self.raft.get().map(|raft| raft.status()).unwrap_or_default();
         let mean_ms = |of: &Histogram| {
@@ -124,12 +127,13 @@ impl Metrics {
             commit_ms: mean_ms(&self.commit_seconds),
             syncs: self.sync_seconds.get_sample_count(),
             sync_ms: mean_ms(&self.sync_seconds),
-            open_requests: self.serving.get().map_or(0, Serving::open_requests) as u64,
+            open_requests: self.open_requests() as u64,
             ..self.seen.lock().figures.clone()
         }
     }
 
-    fn page(&self) -> prometheus::Result<String> {
+    /// The text for Prometheus.
+    pub(crate) fn page(&self) -> prometheus::Result<String> {
         let (registry, figures) = (Registry::new(), self.figures());
         let mut gauges = vec![
             ("raft_term", "The current term.", figures.term),
@@ -169,24 +173,5 @@ impl Metrics {
         registry.register(Box::new(self.commit_seconds.clone()))?;
         registry.register(Box::new(self.sync_seconds.clone()))?;
         TextEncoder::new().encode_to_string(&registry.gather())
-    }
-
-    /// Answers `GET /metrics`, on a thread of its own.
-    pub(crate) fn serve_page(self: &Arc<Self>, address: &str) -> Result<()> {
-        let server =
-            tiny_http::Server::http(address).map_err(|error| anyhow!("cannot serve metrics on {address}: {error}"))?;
-        let (metrics, kind) =
-            (Arc::clone(self), Header::from_bytes("Content-Type", prometheus::TEXT_FORMAT).expect("it is ASCII"));
-        std::thread::spawn(move || {
-            for request in server.incoming_requests() {
-                let response = if request.url().split('?').next() == Some("/metrics") {
-                    Response::from_string(metrics.page().expect("all names are valid")).with_header(kind.clone())
-                } else {
-                    Response::from_string("The page is /metrics\n").with_status_code(404)
-                };
-                let _ = request.respond(response); // The reader may have left.
-            }
-        });
-        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! `serve`: one server, until its process is killed. Any way to end it is safe.
+//! `serve`: one server, until it is stopped or removed. Any way to end it is safe.
 //!
 //! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Meet` and `cluster.Change`.
 //!
@@ -19,10 +19,12 @@ use raft_config::{Configuration, Latest};
 
 use crate::identity::{Identity, REPLACE, Stored, open_disk};
 use crate::metrics::Metrics;
+use crate::removal::{self, Removal};
+use crate::shutdown::Shutdown;
 use crate::status::Status;
 use crate::survey::{self, ANSWER_TIME, Survey};
-use crate::trial;
 use crate::tuning::Tuning;
+use crate::{exporter, trial};
 
 #[derive(Args)]
 #[command(after_help = "A new cluster:  serve --id 0 --cluster A,B,C --dir D
@@ -54,11 +56,10 @@ pub(crate) struct Serve {
 impl Serve {
     pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
         self.tuning.check()?;
-        if self.attached {
-            std::thread::spawn(|| {
-                let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
-                std::process::exit(0)
-            });
+        let shutdown = Shutdown::listen(self.attached)?;
+        if let Some(message) = removal::recorded(&self.dir) {
+            note!("stop", "{message}");
+            return Ok(());
         }
         let (metrics, folder) = (Metrics::collect(), self.dir.display());
         let stored = Stored::open(&self.dir)?;
@@ -73,7 +74,7 @@ impl Serve {
         // A wrong address fails before it is stored. While the data is read, callers are refused and do not wait.
         drop(bind()?);
         if let Some(address) = &self.metrics {
-            metrics.serve_page(address)?;
+            exporter::serve(address, Arc::clone(&metrics))?;
         }
         let disk = open_disk(&self.dir)?;
         if stored.is_none() && self.join.is_some() {
@@ -97,10 +98,14 @@ impl Serve {
             );
         }
 
+        let removal = Removal::listen(identity.id);
         let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
         metrics.watch(Arc::clone(server.raft()), first);
         metrics.watch_requests(bind()?.named(identity.name_of(identity.id)).serve(service(&server, &stored, &metrics)));
+        shutdown.set_running(tcp::end(address), Arc::clone(&metrics));
         note!("start", "S{} listens on {address}, with its data in {folder}", identity.id);
+        let (described, measured) = (Arc::clone(&stored), Arc::clone(&metrics));
+        removal.watch(self.dir.clone(), shutdown, move || status(&described, &measured))?;
         loop {
             introduce(&stored, &metrics.members().configuration, &mut met)?;
             std::thread::sleep(Duration::from_millis(500));
@@ -141,14 +146,17 @@ impl Serve {
     }
 }
 
+fn status(stored: &Stored, metrics: &Metrics) -> Status {
+    Status { identity: stored.get(), members: metrics.members(), figures: metrics.figures() }
+}
+
 fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>) -> Service {
     let (raft, metrics) = (Arc::clone(server.raft()), Arc::clone(metrics));
     let (described, meeting) = (Arc::clone(stored), Arc::clone(stored));
     server
         .service()
         .method("cluster.Status", move |()| {
-            let status = Status { identity: described.get(), members: metrics.members(), figures: metrics.figures() };
-            serde_json::to_string(&status).expect("its keys are numbers and texts")
+            serde_json::to_string(&status(&described, &metrics)).expect("its keys are numbers and texts")
         })
         .method("cluster.Meet", move |(id, token, expected): (u32, u32, Option<u32>)| {
             let own = meeting.get();

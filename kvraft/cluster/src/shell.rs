@@ -5,7 +5,7 @@
 use std::io::{BufRead, IsTerminal, Write, stdin, stdout};
 use std::ops::ControlFlow;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Parser;
 
 use crate::client::{Client, Request};
@@ -20,6 +20,11 @@ const QUOTE_BYTES_MAX: usize = 64 << 10;
 enum Line {
     #[command(flatten)]
     Request(Request),
+    /// End a server cleanly, as SIGTERM does; a leader hands over first
+    Stop {
+        #[arg(value_parser = member::server)]
+        server: u32,
+    },
     /// Kill a server's process, as kill -9 does
     Kill {
         #[arg(value_parser = member::server)]
@@ -39,7 +44,7 @@ enum Line {
 pub(crate) fn run(local: &mut Local, client: &mut Client) -> Result<()> {
     let (is_typed, mut failed) = (stdin().is_terminal(), 0);
     if is_typed {
-        say("try: put x 1, get x, status, kill S0, member add, member remove S0, help, quit")?;
+        say("try: put x 1, get x, status, stop S0, kill S0, member add, member remove S0, help, quit")?;
     }
     let mut lines = stdin().lock().split(b'\n');
     loop {
@@ -90,12 +95,18 @@ fn obey(line: &[u8], local: &mut Local, client: &mut Client) -> Result<ControlFl
     match parse(line)? {
         None => {}
         Some(Line::Quit) => return Ok(ControlFlow::Break(())),
+        Some(Line::Stop { server }) => local.stop(server)?,
         Some(Line::Kill { server }) => local.kill(server)?,
         Some(Line::Start { server }) => local.start(server)?,
         Some(Line::Request(Request::Member(member))) => {
             let changed = change(member, local);
             client.move_to(local.addresses());
             changed?;
+        }
+        Some(Line::Request(Request::Put { value, .. } | Request::Append { value, .. }))
+            if value.is_standard_input() =>
+        {
+            bail!("standard input has the commands of this shell; give --file the name of a file")
         }
         Some(Line::Request(request)) => client.run(request)?,
     }

@@ -28,6 +28,7 @@ pub(crate) struct Figures {
     pub(crate) process: u32,
     pub(crate) term: u64,
     pub(crate) is_leader: bool,
+    pub(crate) is_candidate: bool,
     /// None if the Raft does not publish it.
     pub(crate) log: Option<Log>,
     /// For each follower of a leader, how many entries it has not confirmed.
@@ -72,6 +73,7 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
         let role = match figures {
             None => "no answer",
             Some(figures) if figures.is_leader => "leader",
+            Some(figures) if figures.is_candidate && configuration.is_member(id) => "candidate",
             Some(_) if configuration.is_voter(id) => "follower",
             Some(_) if configuration.address(id).is_some() => "catching up",
             Some(_) => "no member",

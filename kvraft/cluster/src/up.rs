@@ -6,9 +6,11 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::io::Write;
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -18,9 +20,11 @@ use crate::client::{Client, Options};
 use crate::identity::Stored;
 use crate::survey::{PORT, PORTS, Survey};
 use crate::tuning::Tuning;
-use crate::{complain, say, shell};
+use crate::{complain, removal, say, shell, shutdown};
 
 const POLL: Duration = Duration::from_millis(30);
+/// A server that has not ended this long after it was asked to is killed.
+const STOP_TIME: Duration = Duration::from_secs(5);
 /// The file that says how the cluster began: its first port, and how many servers it had.
 const PLAN: &str = "up.json";
 
@@ -35,7 +39,7 @@ pub(crate) struct Up {
     /// The first of a new cluster's 20 ports: ten for servers, then ten for their metrics [default: 7400]
     #[arg(long, value_parser = value_parser!(u16).range(1..=65_500))]
     port: Option<u16>,
-    /// Read no commands, and run until this process is killed
+    /// Read no commands, and run until SIGTERM or SIGINT
     #[arg(long)]
     no_shell: bool,
     #[command(flatten)]
@@ -81,10 +85,13 @@ impl Up {
         local.start_all()?;
         client.move_to(local.addresses());
         if local.up.no_shell {
-            loop {
+            let (signal_tx, signal_rx) = mpsc::channel();
+            let signalled = signal_tx.clone();
+            shutdown::on_signal(move |_| _ = signalled.send(()))?;
+            while signal_rx.recv_timeout(10 * POLL).is_err() {
                 local.report_ended();
-                std::thread::sleep(10 * POLL);
             }
+            return Ok(());
         }
         shell::run(&mut local, &mut client)
     }
@@ -95,9 +102,10 @@ impl Up {
             let plan = Plan { version: 1, port: self.port.unwrap_or(PORT), servers: self.servers.unwrap_or(3) };
             let is_taken = !(plan.port..plan.port + plan.servers).all(is_free);
             ensure!(!is_taken, "a port from {} on is taken; does a cluster run already? Else give --port", plan.port);
-            fs::create_dir_all(&self.dir)?;
+            create_private_folder(&self.dir)?;
             ensure!(fs::read_dir(&self.dir)?.next().is_none(), "it has other files; give a new folder with --dir");
-            fs::write(&path, serde_json::to_vec(&plan)?).inspect_err(|_| _ = fs::remove_file(&path))?;
+            let text = serde_json::to_vec(&plan)?;
+            open_private_file(&path)?.write_all(&text).inspect_err(|_| _ = fs::remove_file(&path))?;
         }
         let file = File::options().read(true).write(true).open(&path)?;
         file.try_lock().ok().context("another `up` runs there; use its shell, or give another --dir and --port")?;
@@ -171,7 +179,7 @@ impl Local {
         } else {
             (format!("--join={}", address(port)), [self.addresses(), vec![address(port)]].concat())
         };
-        let log = File::options().append(true).create(true).open(self.path(id, "log"))?;
+        let log = open_private_file(&self.path(id, "log"))?;
         let mut serve = Command::new(std::env::current_exe()?);
         serve.args([
             "serve",
@@ -220,6 +228,9 @@ impl Local {
         let Some(process) = &mut server.process else { return Ok(None) };
         let Some(status) = process.try_wait()? else { return Ok(Some(process.id())) };
         server.process = None;
+        if let Some(message) = removal::recorded(&self.path(id, "")) {
+            bail!(message);
+        }
         let text = String::from_utf8_lossy(&fs::read(&log)?).into_owned();
         let reason = ["error: ", "thread '"]
             .iter()
@@ -236,7 +247,12 @@ impl Local {
 
     pub(crate) fn report_ended(&mut self) {
         for id in Vec::from_iter(self.servers.keys().copied()) {
-            let _ = self.check(id).inspect_err(complain);
+            let checked = if removal::recorded(&self.path(id, "")).is_some() {
+                say(format!("S{id} was removed from the cluster")).and_then(|()| self.retire(id))
+            } else {
+                self.check(id).map(drop)
+            };
+            let _ = checked.inspect_err(complain);
         }
     }
 
@@ -244,6 +260,14 @@ impl Local {
         ensure!(self.check(id)?.is_none(), "S{id} runs already");
         self.spawn(id, self.servers[&id].port)?;
         self.wait_for(id)
+    }
+
+    pub(crate) fn stop(&mut self, id: u32) -> Result<()> {
+        ensure!(self.check(id)?.is_some(), "S{id} does not run; `start S{id}` starts it");
+        let server = self.servers.get_mut(&id).expect("it runs");
+        server.process.iter_mut().try_for_each(shutdown::request)?;
+        server.wait_for_end();
+        say(format!("S{id} is stopped"))
     }
 
     pub(crate) fn kill(&mut self, id: u32) -> Result<()> {
@@ -275,7 +299,26 @@ impl Local {
     }
 }
 
+impl Drop for Local {
+    /// All servers end at the same time.
+    fn drop(&mut self) {
+        let processes = self.servers.values_mut().filter_map(|server| server.process.as_mut());
+        processes.for_each(|process| drop(process.stdin.take()));
+    }
+}
+
 impl Server {
+    /// Waits for the end of a process that was asked to end, and kills it if that takes too long.
+    fn wait_for_end(&mut self) {
+        let deadline = Instant::now() + STOP_TIME;
+        while let Some(Ok(None)) = self.process.as_mut().map(Child::try_wait)
+            && Instant::now() < deadline
+        {
+            std::thread::sleep(POLL);
+        }
+        self.kill();
+    }
+
     fn kill(&mut self) {
         if let Some(mut process) = self.process.take() {
             let _ = process.kill().and_then(|()| process.wait()); // Else it ends now that its input is closed.
@@ -285,6 +328,24 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        self.kill();
+        drop(self.process.as_mut().map(|process| process.stdin.take()));
+        self.wait_for_end();
     }
+}
+
+/// Makes a folder that only its owner can open, and the folders above it.
+fn create_private_folder(folder: &Path) -> std::io::Result<()> {
+    folder.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let mut builder = fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(folder)
+}
+
+/// Opens a file for appending. If the file is new, only its owner can read it.
+fn open_private_file(path: &Path) -> std::io::Result<File> {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.append(true).create(true).open(path)
 }

@@ -40,7 +40,7 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     machines.replace(0, 0);
     machines.ask("member remove S1").unwrap();
     has(&machines.ask("member remove S2").unwrap(), "the members are S3\n");
-    machines.kill(&[0, 1, 2]);
+    machines.kill(&[0]);
     machines.start(0, &[]);
     assert_eq!(machines.ask("get key").unwrap(), "precious\n");
 }

@@ -98,6 +98,13 @@ impl Machines {
         assert!(Command::new("sh").args(["-c", &format!("kill -{signal} {id}")]).status().unwrap().success());
     }
 
+    /// Waits until a server has ended by itself, and returns its exit code.
+    pub(crate) fn wait_for_exit(&mut self, machine: usize) -> Option<i32> {
+        let status = eventually("an exit", || self.processes[machine].as_mut().unwrap().try_wait().unwrap());
+        self.processes[machine] = None;
+        status.code()
+    }
+
     /// kill -9, for all of these at once.
     pub(crate) fn kill(&mut self, machines: &[usize]) {
         machines.iter().for_each(|machine| self.processes[*machine].as_mut().unwrap().kill().unwrap());

@@ -4,11 +4,16 @@
 
 #![cfg(target_os = "linux")]
 
+mod backups;
+mod endings;
 mod faults;
 mod files;
+mod lone;
 mod machines;
 mod proxy;
+mod scrapes;
 mod uses;
+mod values;
 
 use std::io::Write;
 use std::net::TcpListener;

@@ -1,0 +1,109 @@
+//! `backup`: copies the disk of a running server into a file, with every write that was acknowledged before.
+//!
+//! The copy is the disk as one of its syncs left it. It is complete if its log is at least as up-to-date (§5.4.1) as the
+//! current term and the leader's commit index. Until that is so, the disk is copied again.
+//!
+//! Boundary: reads a folder and asks its cluster. Changes neither.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use kvraft::Clerk;
+
+use crate::archive::{self, Files};
+use crate::identity::Identity;
+use crate::survey::{ANSWER_TIME, Survey};
+use crate::{replay, say};
+
+const POLL: Duration = Duration::from_millis(200);
+
+#[derive(Args)]
+pub(crate) struct Backup {
+    /// The file to make
+    file: PathBuf,
+    /// The folder of a server that runs on this machine
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+}
+
+impl Backup {
+    /// Each of its two steps is tried again for as long as `patience`.
+    pub(crate) fn run(self, patience: Duration) -> Result<()> {
+        let shown = self.file.display();
+        ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");
+        let identity = Identity::read(&self.dir)?;
+        let needed = retry(patience, || committed(&identity)).context(
+            "no backup was made, since the cluster cannot confirm one. If it is lost, `restore` takes a server's folder",
+        )?;
+        let needed = needed.context(
+            "this Raft publishes no view, so nothing shows that a copy is complete. Stop the clients and then the \
+             leader, and copy the leader's folder: `restore` takes that",
+        )?;
+        let files = retry(patience, || self.copy(&identity, needed)).context("no backup was made")?;
+        self.save(&files).with_context(|| format!("cannot write {shown}"))?;
+        say(format!("{shown} has the data of S{}, with all writes up to entry {}", identity.id, needed.1))
+    }
+
+    fn copy(&self, identity: &Identity, needed: (u64, u64)) -> Result<Arc<Files>> {
+        let files = Arc::new(labsim::disk::read_folder(&self.dir)?);
+        ensure!(
+            replay::inspect(&files, &identity.first)?.last >= Some(needed),
+            "{} lacks writes that the cluster has acknowledged; try again, or use the folder of another server",
+            self.dir.display()
+        );
+        Ok(files)
+    }
+
+    /// The file gets its name when it is complete and durable. Only its owner can read it.
+    fn save(&self, files: &Files) -> Result<()> {
+        let folder = parent(&self.file)?;
+        let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(&folder)?;
+        archive::write(files, &mut file)?;
+        file.as_file().sync_all()?;
+        file.persist_noclobber(&self.file)?;
+        sync_folder(&folder)
+    }
+}
+
+/// The current term and its leader's commit index, which cover every acknowledged write; None without a view.
+fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
+    let own = [identity.named_address()];
+    // A new leader has no entry of its term until a client calls.
+    Clerk::new(Survey::all(&own)?.ends()).with_patience(ANSWER_TIME).get("").ok().context("it answers no client")?;
+    let survey = Survey::all(&own)?;
+    let leader = &survey.leader().context("there is no leader")?.figures;
+    // If a majority knows no later term, no later leader has acknowledged anything.
+    let is_current = survey.answers.iter().all(|status| status.figures.term <= leader.term)
+        && survey.configuration().voters().all(|voters| survey.has_majority_of(voters));
+    ensure!(is_current, "no majority follows the leader");
+    Ok(leader.log.map(|log| (leader.term, log.committed)))
+}
+
+/// Tries at least twice: one try with a large store may take longer than `patience`.
+fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
+    let (deadline, mut result) = (Instant::now() + patience, attempt());
+    while result.is_err() {
+        std::thread::sleep(POLL);
+        result = attempt();
+        if Instant::now() >= deadline {
+            break;
+        }
+    }
+    result
+}
+
+/// The folder that has `path`.
+pub(crate) fn parent(path: &Path) -> Result<PathBuf> {
+    Ok(std::path::absolute(path)?.parent().context("it is the root of the file system")?.to_owned())
+}
+
+/// Makes the names in a folder durable. Only Unix has a way to ask for that.
+pub(crate) fn sync_folder(folder: &Path) -> Result<()> {
+    if cfg!(unix) {
+        std::fs::File::open(folder)?.sync_all()?;
+    }
+    Ok(())
+}

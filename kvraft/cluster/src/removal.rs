@@ -1,0 +1,137 @@
+//! Notices that this server was removed from its cluster, says so, and ends it.
+//!
+//! A leader sends nothing to a removed server, so the server's own log may never have the configuration that removes
+//! it. Instead the server asks the members for their status. It is removed if it has been a member, and a configuration
+//! without it is committed that is newer than every configuration with it.
+//!
+//! Boundary: reads the status of servers, and writes one file. Needs nothing of Raft but what part 2E publishes.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use kvraft::Clerk;
+use labsim::note;
+use labsim::watch::subscribe_outside;
+use parking_lot::Mutex;
+use raft_config::Latest;
+
+use crate::shutdown::Shutdown;
+use crate::spawn;
+use crate::status::Status;
+use crate::survey::{ANSWER_TIME, Survey};
+
+/// The file in the folder of a removed server. It has the message for later starts, when no member may be left to ask.
+const FILE: &str = "removed";
+/// How often a server that commits nothing asks the members.
+const POLL: Duration = Duration::from_secs(1);
+
+/// What the server of this folder has said when it was removed; None if it was not.
+pub(crate) fn recorded(folder: &Path) -> Option<String> {
+    std::fs::read_to_string(folder.join(FILE)).ok().filter(|message| !message.is_empty())
+}
+
+pub(crate) struct Removal {
+    id: u32,
+    membership: Arc<Mutex<Membership>>,
+}
+
+/// What the server's own log has said about it in this life.
+#[derive(Clone, Copy, Default)]
+struct Membership {
+    /// The highest index of a configuration that has this server.
+    index: u64,
+    /// True if its addition is known to be committed. Until then it waits to be added, whatever the others say.
+    is_certain: bool,
+}
+
+impl Removal {
+    /// Begins to listen. Call it before Raft reads its log.
+    pub(crate) fn listen(id: u32) -> Self {
+        let membership = Arc::new(Mutex::new(Membership::default()));
+        let noted = Arc::clone(&membership);
+        subscribe_outside(move |Latest { index, configuration }: &Latest| {
+            if configuration.is_member(id) {
+                let mut membership = noted.lock();
+                membership.index = membership.index.max(*index);
+                // A server becomes a voter only after its addition is committed.
+                membership.is_certain |= configuration.is_voter(id);
+            }
+        });
+        Self { id, membership }
+    }
+
+    /// Watches on a thread of its own. `status` returns this server's status.
+    pub(crate) fn watch(
+        self,
+        folder: PathBuf,
+        shutdown: Shutdown,
+        status: impl Fn() -> Status + Send + 'static,
+    ) -> Result<()> {
+        spawn("removal", move || {
+            let Latest { configuration, .. } = self.wait(status);
+            let message = format!(
+                "S{} was removed from its cluster, which went on as {configuration}, and ends. Its folder is no longer \
+                 needed; to add this machine again, use `serve --join` with a new folder",
+                self.id
+            );
+            note!("stop", "{message}");
+            let _ = std::fs::write(folder.join(FILE), message); // Without the file, the next start asks the members.
+            shutdown.exit()
+        })
+    }
+
+    /// Returns the committed configuration that has removed this server, when there is one.
+    fn wait(&self, status: impl Fn() -> Status) -> Latest {
+        let (mut committed_before, mut found_before) = (None, None);
+        loop {
+            let own = status();
+            let committed = own.figures.log.map(|log| log.committed);
+            let is_member = own.members.configuration.is_member(self.id);
+            self.membership.lock().is_certain |= is_member && committed >= Some(own.members.index);
+            // A member whose commit index rises hears a leader, and need not ask.
+            let is_served = is_member && committed_before.is_some() && committed > committed_before;
+            let found = if is_served { None } else { self.find(own) };
+            // A status is not of one moment: its configuration may have been replaced before its commit index was read.
+            match found {
+                Some(latest) if found_before.as_ref() == Some(&latest) => return latest,
+                Some(_) => {}
+                None => std::thread::sleep(POLL),
+            }
+            (committed_before, found_before) = (committed, found);
+        }
+    }
+
+    /// Asks the members once.
+    fn find(&self, own: Status) -> Option<Latest> {
+        if !self.membership.lock().is_certain {
+            return None;
+        }
+        let members: Vec<_> = own.members.configuration.members().map(|(_, address)| address.to_owned()).collect();
+        let mut survey = Survey::all(&members).ok()?;
+        survey.answers.push(own);
+        let with_this = survey.answers.iter().filter(|status| status.members.configuration.is_member(self.id));
+        let member_at = with_this.map(|status| status.members.index).fold(self.membership.lock().index, u64::max);
+        let has_removed = |status: &&Status| {
+            let Latest { index, configuration } = &status.members;
+            !configuration.is_member(self.id)
+                && match status.figures.log {
+                    Some(log) => log.committed >= member_at.max(*index),
+                    // This Raft publishes no commit index. As for `member remove`, an answer to a client stands for it.
+                    None => {
+                        status.figures.is_leader
+                            && *index > member_at
+                            && Clerk::new(survey.ends()).with_patience(ANSWER_TIME).get("").is_ok()
+                    }
+                }
+        };
+        survey
+            .answers
+            .iter()
+            .filter(has_removed)
+            .map(|status| &status.members)
+            .max_by_key(|latest| latest.index)
+            .cloned()
+    }
+}

@@ -1,0 +1,139 @@
+//! Lets this workspace's Raft open the files of a disk, in a simulation.
+//!
+//! The files have the format of that Raft, which this program does not know. So only that Raft can say how far their log
+//! reaches and which members it names, and only that Raft can give the log other members.
+//!
+//! Boundary: simulations. Touches no file and no socket.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use labrpc::Network;
+use labsim::disk::Image;
+use labsim::node::Node;
+use labsim::{Config, channel, simulate, thread, watch};
+use parking_lot::Mutex;
+use raft::{Raft, ServerId, View};
+use raft_config::{Configuration, Latest, Servers};
+
+use crate::archive::Files;
+
+/// The virtual time for an election, or for a step of a change of members.
+const PAUSE: Duration = Duration::from_secs(2);
+/// A change of members is given up after so many pauses.
+const PAUSES_MAX: usize = 60;
+
+/// What a Raft publishes about the files with which it starts.
+#[derive(Clone, Default)]
+pub(crate) struct Contents {
+    /// The term and the index of the last entry; None if the Raft publishes no view.
+    pub(crate) last: Option<(u64, u64)>,
+    /// The configurations of the log, in their order; none if the Raft lacks part 2E.
+    pub(crate) configurations: Vec<Latest>,
+}
+
+/// A simulated cluster in which every server starts with the same files.
+struct Copies {
+    network: Network,
+    image: Image,
+    /// The addresses of the first configuration.
+    first: Vec<String>,
+    published: Arc<Mutex<Contents>>,
+}
+
+/// Reads the files as those of a cluster whose first configuration has these addresses.
+pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> {
+    run(files, first, |copies| copies.inspect())
+}
+
+/// Returns the files after a change of members, by which the `new` servers have replaced all others.
+pub(crate) fn replace_members(files: &Arc<Files>, first: &[String], new: Servers) -> Result<Files> {
+    let replaced = run(files, first, move |copies| {
+        let present = copies.inspect().configurations.pop()?.configuration;
+        let members = present.members().chain(new.iter().map(|(id, address)| (*id, address.as_str())));
+        let rafts: Vec<_> = members.map(|(id, address)| copies.start(id, node(address))).collect();
+        for _ in 0..PAUSES_MAX {
+            thread::sleep(PAUSE);
+            let latest = copies.published.lock().configurations.iter().max_by_key(|latest| latest.index)?.clone();
+            let (old, asked) = latest.configuration.old_and_new();
+            if *asked != new {
+                let command = Configuration::CatchingUp { old: old.clone(), new: new.clone() }.to_command();
+                let _ = rafts.iter().find(|raft| raft.start(command.clone().into()).is_ok());
+            } else if latest.configuration.next().is_none() {
+                thread::sleep(PAUSE);
+                let disk = node(new.values().next()?).disk();
+                return Some(disk.files().into_iter().map(|(name, _)| (name.clone(), disk.read(&name))).collect());
+            }
+        }
+        None
+    });
+    replaced?.ok_or_else(|| anyhow!("this workspace's Raft does not finish the change to the new members"))
+}
+
+fn run<T: Send + 'static>(
+    files: &Arc<Files>,
+    first: &[String],
+    body: impl FnOnce(Copies) -> T + Send + 'static,
+) -> Result<T> {
+    // The limits that protect a test would refuse a large store.
+    let day = Duration::from_secs(24 * 3600);
+    let config = Config {
+        stall_limit: day,
+        cpu_limit: day,
+        memory_limit: 1 << 60,
+        busy_limit: 1 << 60,
+        channel_limit: usize::MAX,
+        ..Config::lenient(1)
+    };
+    let (files, first) = (Arc::clone(files), first.to_vec());
+    simulate(config, move || body(Copies::new(&files, first))).result.map_err(|failure| {
+        let why = failure.message.lines().next().unwrap_or_default();
+        anyhow!("this workspace's Raft fails on the data; use the build that wrote it (in a simulation: {why})")
+    })
+}
+
+/// In a simulation, an address is the name of a node.
+fn node(address: &str) -> Node {
+    Node::named(address).unwrap_or_else(|| Node::new(address))
+}
+
+impl Copies {
+    fn new(files: &Files, first: Vec<String>) -> Self {
+        let disk = Node::new("source").disk();
+        files.iter().for_each(|(name, bytes)| disk.replace(name, bytes.clone()));
+        disk.sync();
+        let published = Arc::new(Mutex::new(Contents::default()));
+        let [views, configurations] = [(); 2].map(|()| Arc::clone(&published));
+        watch::subscribe(move |_, view: &View| _ = views.lock().last.get_or_insert((view.last.term, view.last.index)));
+        watch::subscribe(move |_, latest: &Latest| {
+            // Raft may ask for an end to each member.
+            latest.configuration.members().for_each(|(_, address)| _ = node(address));
+            configurations.lock().configurations.push(latest.clone());
+        });
+        Self { network: Network::new(), image: disk.image(), first, published }
+    }
+
+    /// Starts one server by itself, for less time than an election takes.
+    fn inspect(&self) -> Contents {
+        let reader = Node::new("reader");
+        let _raft = self.start(0, reader);
+        thread::sleep(Duration::from_millis(1));
+        reader.crash();
+        self.published.lock().clone()
+    }
+
+    /// Starts a Raft without a service: what it commits is dropped.
+    fn start(&self, id: u32, own: Node) -> Arc<Raft> {
+        own.disk().restore(&self.image);
+        let ends = self.first.iter().map(|address| self.network.end(own, node(address))).collect();
+        let raft = own.spawn("start", move || {
+            let (apply_tx, apply_rx) = channel::unbounded();
+            thread::spawn("applier", move || while apply_rx.recv().is_ok() {});
+            Raft::new(ends, ServerId(id), own.disk(), apply_tx, raft::Settings::default())
+        });
+        let raft = raft.join().expect("a panic ends the run");
+        self.network.serve(own, raft.service());
+        raft
+    }
+}

@@ -1,0 +1,104 @@
+//! `restore`: makes the folders of a new cluster, from a backup or from the folder of one surviving server.
+//!
+//! Every new server gets the same files and a new identity. If the files name members, Raft itself replaces them by the
+//! new servers first, and the new servers get numbers that no old server had.
+//!
+//! Boundary: reads its source, and makes one new folder. Starts no server, and calls none.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use labsim::disk::{self, Disk};
+use raft_config::{Configuration, Servers};
+
+use crate::archive::{self, Files};
+use crate::backup::{parent, sync_folder};
+use crate::identity::{Identity, Stored};
+use crate::{replay, say, trial};
+
+#[derive(Args)]
+#[command(after_help = "--cluster has the addresses of the new servers:  restore FILE --cluster A,B,C --dir NEW")]
+pub(crate) struct Restore {
+    /// A file of `backup`, or the folder of a server
+    source: PathBuf,
+    /// The folder to make; it gets a folder for each new server
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+}
+
+impl Restore {
+    pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
+        let (source, shown) = (self.source.display(), self.dir.display());
+        ensure!(!cluster.is_empty(), "give the addresses of the new servers with --cluster");
+        ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster has an address twice");
+        ensure!(!self.dir.exists(), "{shown} exists, and a restore overwrites nothing; name a new folder with --dir");
+        let files = self.read().with_context(|| format!("cannot restore {source}"))?;
+
+        // The folder gets its name when all servers are complete.
+        let above = parent(&self.dir)?;
+        let unfinished = tempfile::Builder::new().prefix(".restore-").tempdir_in(&above);
+        let unfinished = unfinished.with_context(|| format!("cannot make {shown}"))?;
+        let servers = make_servers(files, cluster, unfinished.path())?;
+        fs::rename(&unfinished, &self.dir).with_context(|| format!("cannot make {shown}"))?;
+        sync_folder(&above)?;
+
+        if self.source.is_dir() {
+            say(format!("writes that had not reached {source} are lost, also if they were acknowledged"))?;
+        }
+        for Identity { id, address, .. } in servers {
+            say(format!("S{id} at {address}: serve --dir {}", self.dir.join(format!("S{id}")).display()))?;
+        }
+        Ok(())
+    }
+
+    fn read(&self) -> Result<Files> {
+        if !self.source.is_dir() {
+            return archive::read(&fs::read(&self.source)?);
+        }
+        Identity::read(&self.source)?;
+        Ok(disk::read_folder(&self.source)?)
+    }
+}
+
+/// Makes a folder in `folder` for the server at each address.
+fn make_servers(files: Files, addresses: &[String], folder: &Path) -> Result<Vec<Identity>> {
+    let places: Vec<_> = (0..addresses.len()).map(|place| folder.join(place.to_string())).collect();
+    let disks = places.iter().map(Disk::open).collect::<Result<Vec<_>, _>>()?;
+    let (files, servers) = adopt(Arc::new(files), addresses, &Vec::from_iter(disks.iter().map(Disk::id)))?;
+    for ((disk, place), identity) in disks.into_iter().zip(places).zip(&servers) {
+        files.iter().for_each(|(name, bytes)| disk.replace_staged(name, disk.stage(&[bytes])));
+        disk.sync();
+        Stored::create(&place, identity.clone(), disk.id())?;
+        drop(disk);
+        fs::rename(place, folder.join(format!("S{}", identity.id)))?;
+    }
+    sync_folder(folder)?;
+    Ok(servers)
+}
+
+/// Returns the identities of the new servers, and files that name no other members.
+fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(Arc<Files>, Vec<Identity>)> {
+    let members = |servers: &[Identity]| Servers::from_iter(servers.iter().map(|new| (new.id, new.named_address())));
+    let servers = Identity::of_new_cluster(addresses, 0, disk_ids);
+    let first = Vec::from_iter(members(&servers).into_values());
+    let stored = replay::inspect(&files, &first)?.configurations;
+    if stored.iter().all(|latest| latest.configuration == Configuration::Stable(members(&servers))) {
+        return Ok((files, servers));
+    }
+
+    trial::changes_members()
+        .context("the data names the old servers, and only a change of members can replace them")?;
+    let used = stored.iter().flat_map(|latest| latest.configuration.members().map(|(id, _)| id + 1));
+    let servers = Identity::of_new_cluster(addresses, used.fold(addresses.len() as u32, u32::max), disk_ids);
+    let files = Arc::new(replay::replace_members(&files, &first, members(&servers))?);
+    let latest = replay::inspect(&files, &first)?.configurations.pop().map(|latest| latest.configuration);
+    ensure!(
+        latest == Some(Configuration::Stable(members(&servers))),
+        "this workspace's Raft has not saved the new members"
+    );
+    Ok((files, servers))
+}

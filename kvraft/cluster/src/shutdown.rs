@@ -1,0 +1,120 @@
+//! The clean end of a server: a leader hands over, the open requests are answered, and the process exits with 0.
+//!
+//! Any other end is safe too. A clean end only spares the clients an election timeout.
+//!
+//! Boundary: signals, and the last moments of the process. Each wait here has a limit, and none takes a lock of Raft.
+
+use std::sync::{Arc, OnceLock, mpsc};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use labrpc::{CallError, ClientEnd};
+use labsim::note;
+use raft_config::TRANSFER_LEADERSHIP;
+
+use crate::metrics::Metrics;
+use crate::spawn;
+
+/// The longest wait for another server to take the leadership.
+const TRANSFER_TIME: Duration = Duration::from_secs(3);
+/// The longest wait for the answers to open requests.
+const DRAIN_TIME: Duration = Duration::from_secs(1);
+/// The time in which the last answers leave the process.
+const FLUSH_TIME: Duration = Duration::from_millis(20);
+
+/// Ends the process. Until the server [runs](Self::set_running), it does so at once.
+#[derive(Clone, Default)]
+pub(crate) struct Shutdown(Arc<OnceLock<Running>>);
+
+struct Running {
+    /// Leads to this server's own Raft.
+    raft: ClientEnd,
+    metrics: Arc<Metrics>,
+}
+
+impl Shutdown {
+    /// Begins to wait for SIGTERM and SIGINT, and for the end of standard input if the server `is_attached`.
+    pub(crate) fn listen(is_attached: bool) -> Result<Self> {
+        let shutdown = Self::default();
+        let signalled = shutdown.clone();
+        on_signal(move |signal| {
+            note!("stop", "{signal}: this server ends");
+            signalled.hand_over();
+            signalled.exit()
+        })?;
+        if is_attached {
+            let detached = shutdown.clone();
+            // The other servers of `up` end at the same moment, so there is nobody to hand over to.
+            spawn("shutdown", move || {
+                let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+                note!("stop", "standard input is closed: this server ends");
+                detached.exit()
+            })?;
+        }
+        Ok(shutdown)
+    }
+
+    /// The server answers calls now, and `raft` leads to it.
+    pub(crate) fn set_running(&self, raft: ClientEnd, metrics: Arc<Metrics>) {
+        self.0.get_or_init(|| Running { raft, metrics });
+    }
+
+    /// Asks Raft to give the leadership away, if it has it. A Raft that does not offer this RPC refuses at once.
+    fn hand_over(&self) {
+        let Some(Running { raft, .. }) = self.0.get() else { return };
+        let (reply_tx, reply_rx) = mpsc::channel();
+        raft.call_then("transfer", TRANSFER_LEADERSHIP, (), move |(), reply| _ = reply_tx.send(reply));
+        match reply_rx.recv_timeout(TRANSFER_TIME) {
+            Ok(Ok(true) | Err(CallError::Refused)) => {}
+            _ => note!("stop", "if this server leads, no other server has taken over"),
+        }
+    }
+
+    /// Lets the open requests be answered, and exits.
+    pub(crate) fn exit(&self) -> ! {
+        if let Some(Running { metrics, .. }) = self.0.get() {
+            let deadline = Instant::now() + DRAIN_TIME;
+            while metrics.open_requests() > 0 && Instant::now() < deadline {
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            std::thread::sleep(FLUSH_TIME);
+        }
+        std::process::exit(0)
+    }
+}
+
+/// Calls `first` on a thread of its own, with the name of the first SIGTERM or SIGINT. A second signal ends the process
+/// at once, with the exit code that a shell shows for it.
+///
+/// SIGXFSZ no longer kills the process: a write beyond `ulimit -f` fails instead, as on a full disk.
+#[cfg(unix)]
+pub(crate) fn on_signal(first: impl FnOnce(&str) + Send + 'static) -> Result<()> {
+    use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};
+
+    let mut signals = signal_hook::iterator::Signals::new([SIGTERM, SIGINT, SIGXFSZ])?;
+    spawn("signals", move || {
+        let mut first = Some(first);
+        for signal in signals.forever().filter(|signal| *signal != SIGXFSZ) {
+            let Some(first) = first.take() else { std::process::exit(128 + signal) };
+            let name = if signal == SIGTERM { "SIGTERM" } else { "SIGINT" };
+            if spawn("shutdown", move || first(name)).is_err() {
+                std::process::exit(128 + signal);
+            }
+        }
+    })
+}
+
+/// Other systems end a process without asking it.
+#[cfg(not(unix))]
+pub(crate) fn on_signal(_first: impl FnOnce(&str) + Send + 'static) -> Result<()> {
+    Ok(())
+}
+
+/// Asks a server that was started with `--attached` to end cleanly.
+pub(crate) fn request(process: &mut std::process::Child) -> Result<()> {
+    #[cfg(unix)]
+    rustix::process::kill_process(rustix::process::Pid::from_child(process), rustix::process::Signal::TERM)?;
+    #[cfg(not(unix))]
+    drop(process.stdin.take());
+    Ok(())
+}

@@ -1,0 +1,44 @@
+//! The value of a `put` or an `append`: a word of the command line, or the contents of a file or of standard input.
+//!
+//! Boundary: from arguments to a text. Makes no call.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use clap::Args;
+
+use crate::client::BYTES_MAX;
+
+#[derive(Args)]
+pub(crate) struct Value {
+    #[arg(required_unless_present = "file")]
+    value: Option<String>,
+    /// Take the value from this file, byte for byte; - is standard input
+    #[arg(long, value_name = "FILE", conflicts_with = "value")]
+    file: Option<PathBuf>,
+}
+
+impl Value {
+    pub(crate) fn is_standard_input(&self) -> bool {
+        self.file.as_deref() == Some(Path::new("-"))
+    }
+
+    /// Reads no more than one byte beyond the limit, so an endless input is refused too.
+    pub(crate) fn read(self) -> Result<String> {
+        let Some(path) = &self.file else { return Ok(self.value.unwrap_or_default()) };
+        let (limit, mut bytes) = (BYTES_MAX as u64 + 1, Vec::new());
+        let (source, read) = if self.is_standard_input() {
+            ("standard input".to_owned(), std::io::stdin().take(limit).read_to_end(&mut bytes))
+        } else {
+            (path.display().to_string(), File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes)))
+        };
+        read.with_context(|| format!("cannot read {source}"))?;
+        ensure!(bytes.len() <= BYTES_MAX, "{source} has more than the limit of 4 MiB; append the value in parts");
+        String::from_utf8(bytes).map_err(|error| {
+            let at = error.utf8_error().valid_up_to();
+            anyhow!("{source} is not UTF-8 at byte {at}, and a value is a text; encode it first, as with base64")
+        })
+    }
+}

@@ -1,0 +1,117 @@
+//! `backup` and `restore`, as `docs/operations.md` describes them.
+//!
+//! Boundary: commands and their files.
+
+use std::fs;
+use std::path::Path;
+
+use crate::lone::Lone;
+use crate::machines::Machines;
+use crate::{eventually, has, ports, run};
+
+fn text(path: &Path) -> &str {
+    path.to_str().unwrap()
+}
+
+fn back_up(folder: &Path, file: &Path) -> Result<String, String> {
+    run(&["backup", text(file), "--dir", text(folder), "--timeout=60"], "")
+}
+
+/// Restores `source` into `folder`, and starts each server as the command says.
+fn restore(source: &Path, folder: &Path, cluster: &str) -> Vec<Lone> {
+    let said = run(&["restore", text(source), "--dir", text(folder), cluster], "").unwrap();
+    let folders = said.lines().filter_map(|line| Some(line.split_once(": serve --dir ")?.1));
+    folders.map(|folder| Lone::start(Path::new(folder), &[])).collect()
+}
+
+fn ask(words: &str, cluster: &str) -> String {
+    run(&words.split(' ').chain(["--timeout=60", cluster]).collect::<Vec<_>>(), "").unwrap()
+}
+
+fn new_addresses(count: u16) -> String {
+    let first = ports();
+    format!("--cluster={}", Vec::from_iter((first..first + count).map(|port| format!("127.0.0.1:{port}"))).join(","))
+}
+
+#[test]
+fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
+    let mut machines = Machines::new();
+    let [file, new] = ["backup", "new"].map(|name| machines.folder.path().join(name));
+    machines.ask("load --calls=4 --clients=1 --keys=4 --value-bytes=100000").unwrap();
+
+    // The disk of this follower lacks the last write, so its copy is refused until it has room.
+    let follower = (machines.leader() + 1) % 3;
+    let data = machines.path(follower, "data");
+    machines.set_disk(follower, "full", true);
+    machines.ask("put key before").unwrap();
+    has(&run(&["backup", text(&file), "--dir", text(&data), "--timeout=1"], "").unwrap_err(), "no backup was made");
+    machines.set_disk(follower, "full", false);
+    back_up(&data, &file).unwrap();
+    has(&back_up(&data, &file).unwrap_err(), "overwrites nothing");
+    machines.ask("put key after").unwrap();
+
+    let cluster = new_addresses(2);
+    let _servers = restore(&file, &new, &cluster);
+    assert_eq!(ask("get key", &cluster), "before\n");
+    assert_eq!(ask("get load/00000000", &cluster).len(), 100_001);
+    ask("put key restored", &cluster);
+    assert_eq!(machines.ask("get key").unwrap(), "after\n");
+    has(&run(&["restore", text(&file), "--dir", text(&new), &cluster], "").unwrap_err(), "overwrites nothing");
+
+    // At the old addresses, an old server does not become a part of the restored cluster.
+    machines.kill(&[0, 1, 2]);
+    let (old, again) = (machines.cluster(3), machines.folder.path().join("again"));
+    let mut servers = restore(&file, &again, &old);
+    servers.pop();
+    let _ = machines.try_start(2, &[]);
+    let restored = machines.cluster(2);
+    ask("append key +new", &restored);
+    assert_eq!(ask("get key", &restored), "before+new\n");
+    assert!(
+        !run(&["status", &restored], "")
+            .unwrap_or_else(|said| said)
+            .contains(&format!("{} follower", machines.address(2)))
+    );
+}
+
+#[test]
+fn the_folder_of_one_survivor_becomes_a_new_cluster_also_after_changes_of_members() {
+    let mut machines = Machines::new();
+    machines.kill(&[0]);
+    machines.replace(0, 3);
+    machines.ask("load --calls=4 --clients=1 --keys=4 --value-bytes=100000").unwrap();
+    machines.ask("put key survives").unwrap();
+    machines.leader();
+    machines.kill(&[1, 2, 3]);
+
+    let (survivor, new, cluster) = (machines.path(3, "data"), machines.folder.path().join("new"), new_addresses(3));
+    let journal = fs::read(survivor.join("journal")).unwrap();
+    let mut servers = restore(&survivor, &new, &cluster);
+    assert!(fs::read(survivor.join("journal")).unwrap() == journal);
+    assert_eq!(ask("get key", &cluster), "survives\n");
+    has(&eventually("a removal", || run(&["member", "remove", "S6", &cluster], "").ok()), "the members are S4, S5\n");
+    assert_eq!(servers[2].end_by(&[]), Some(0));
+    assert_eq!(ask("get load/00000000", &cluster).len(), 100_001);
+}
+
+#[test]
+fn a_damaged_backup_is_refused() {
+    let (folder, cluster) = (tempfile::tempdir().unwrap(), new_addresses(1));
+    let [data, file, new] = ["data", "backup", "new"].map(|name| folder.path().join(name));
+    let _server = Lone::start(&data, &["--id=0", &cluster]);
+    ask("put key value", &cluster);
+    back_up(&data, &file).unwrap();
+    let whole = fs::read(&file).unwrap();
+    let refusal = |bytes: &[u8]| {
+        fs::write(&file, bytes).unwrap();
+        run(&["restore", text(&file), "--dir", text(&new), &cluster], "").unwrap_err()
+    };
+    for at in (0..whole.len()).step_by(7) {
+        let mut flipped = whole.clone();
+        flipped[at] ^= 0x40;
+        has(&refusal(&flipped), "damaged");
+        has(&refusal(&whole[..at]), "damaged");
+    }
+    has(&refusal(&[b"RAFTLAB BACKUP 2", &whole[16..]].concat()), "it has format 2");
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 2, "nothing was made");
+}

@@ -1,0 +1,86 @@
+//! How a server ends: by a signal, with `up`, and when it is removed.
+//!
+//! Boundary: exit codes and last words.
+
+use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
+
+use crate::lone::Lone;
+use crate::machines::Machines;
+use crate::{eventually, has, ports, run};
+
+#[test]
+fn a_signal_ends_a_server_cleanly_at_any_moment_and_a_second_signal_at_once() {
+    let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
+    assert_eq!(Lone::start(folder.path(), &["--id=0", &cluster]).end_by(&["INT"]), Some(0));
+
+    // No file may grow, so the server gets SIGXFSZ, and never finishes its start.
+    let mut starting = Lone::spawn(folder.path(), "-f 0", &[]);
+    starting.wait_for("File too large");
+    assert_eq!(starting.end_by(&["TERM"]), Some(0));
+
+    eventually("an end by the second signal", || {
+        let code = Lone::start(folder.path(), &[]).end_by(&["STOP", "TERM", "INT", "CONT"]);
+        matches!(code, Some(130 | 143)).then_some(())
+    });
+}
+
+#[test]
+fn up_ends_its_servers_cleanly_and_keeps_its_files_private() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
+    let data = folder.path().join("data");
+    let flags = ["up", "--timeout=60", "--servers=2", "--port", &port, "--dir", data.to_str().unwrap()];
+    has(&run(&flags, "stop S0\nstart S0\nput key value\nquit\n").unwrap(), "S0 is stopped\n");
+    let log = |name: &str| std::fs::read_to_string(data.join(name)).unwrap();
+    has(&log("S0.log"), "SIGTERM: this server ends");
+    has(&log("S1.log"), "standard input is closed: this server ends");
+    let mode = |name: &str| data.join(name).metadata().unwrap().permissions().mode() & 0o777;
+    assert_eq!(["", "up.json", "S0.log"].map(mode), [0o700, 0o600, 0o600]);
+}
+
+#[test]
+fn a_removed_server_says_so_and_ends() {
+    let mut machines = Machines::new();
+    machines.start(3, &["--join", &machines.address(3), &machines.cluster(3)]);
+    machines.ask(&format!("member add {}", machines.address(3))).unwrap();
+    let remove = |machines: &mut Machines, machine: usize, is_absent: bool| {
+        if is_absent {
+            machines.kill(&[machine]);
+        }
+        eventually("a removal", || machines.ask(&format!("member remove S{machine}")).ok());
+        if !is_absent || machines.try_start(machine, &[]).is_ok() {
+            assert_eq!(machines.wait_for_exit(machine), Some(0));
+        }
+        has(&machines.log(machine), &format!("S{machine} was removed from its cluster"));
+    };
+    machines.leader();
+    remove(&mut machines, 3, true);
+    let follower = (machines.leader() + 1) % 3;
+    remove(&mut machines, follower, false);
+    let leader = machines.leader();
+    remove(&mut machines, leader, false);
+
+    // It remembers, also if no member is left to ask.
+    machines.kill(&machines.running());
+    let said = machines.try_start(follower, &[]).unwrap_err();
+    ["exit status: 0", "was removed from its cluster"].iter().for_each(|part| has(&said, part));
+}
+
+#[test]
+fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
+    // In this time a server asks the members twice. `kill` fails if the server has ended.
+    let pause = || std::thread::sleep(Duration::from_millis(2500));
+    let mut machines = Machines::new();
+    machines.start(3, &["--join", &machines.address(3), &machines.cluster(3)]);
+    machines.ask("put key value").unwrap();
+    pause();
+    machines.kill(&[0]);
+    machines.ask(&format!("member add {}", machines.address(3))).unwrap();
+    machines.leader();
+
+    // No leader is elected, so S0 stays with the first configuration, which is committed and lacks S3.
+    machines.kill(&[1, 2, 3]);
+    [0, 3].into_iter().for_each(|machine| machines.start(machine, &[]));
+    pause();
+    machines.kill(&[3]);
+}

@@ -1,0 +1,61 @@
+//! One server process, under limits of the shell's `ulimit`.
+//!
+//! Boundary: a process and what it prints. Judges nothing.
+
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::{Arc, Mutex};
+
+use crate::{PROGRAM, eventually};
+
+pub(crate) struct Lone {
+    pub(crate) process: Child,
+    /// It comes through a pipe, for which no limit on files holds.
+    log: Arc<Mutex<String>>,
+}
+
+impl Lone {
+    /// Runs `serve` with these flags, after `ulimit` with this `limit`.
+    pub(crate) fn spawn(folder: &Path, limit: &str, flags: &[&str]) -> Self {
+        let mut serve = Command::new("sh");
+        serve.args(["-c", &format!("ulimit {limit} && exec \"$@\""), "sh", PROGRAM, "serve", "--attached"]);
+        serve.args(flags).arg("--dir").arg(folder).stdin(Stdio::piped()).stderr(Stdio::piped());
+        let (mut process, log) = (serve.spawn().unwrap(), Arc::new(Mutex::new(String::new())));
+        let (lines, written) = (BufReader::new(process.stderr.take().unwrap()).lines(), Arc::clone(&log));
+        std::thread::spawn(move || {
+            lines.map_while(Result::ok).for_each(|line| *written.lock().unwrap() += &(line + "\n"))
+        });
+        Self { process, log }
+    }
+
+    /// Starts the server of a folder, and waits until it listens.
+    pub(crate) fn start(folder: &Path, flags: &[&str]) -> Self {
+        let server = Self::spawn(folder, "-n 256", flags);
+        server.wait_for("listens on");
+        server
+    }
+
+    /// Waits until it has printed this.
+    pub(crate) fn wait_for(&self, part: &str) {
+        eventually(part, || self.log.lock().unwrap().contains(part).then_some(()));
+    }
+
+    /// Sends these signals, and returns the exit code.
+    pub(crate) fn end_by(&mut self, signals: &[&str]) -> Option<i32> {
+        for signal in signals {
+            let kill = format!("kill -{signal} {}", self.process.id());
+            assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+        }
+        eventually("its end", || self.process.try_wait().unwrap()).code()
+    }
+}
+
+impl Drop for Lone {
+    fn drop(&mut self) {
+        let _ = self.process.kill().and_then(|()| self.process.wait());
+        if std::thread::panicking() {
+            eprintln!("a server's log:\n{}", self.log.lock().unwrap());
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Readers of the metrics that misbehave.
+//!
+//! Boundary: the port of the metrics, of a server that has 256 file descriptors.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use crate::lone::Lone;
+use crate::{has, ports, run};
+
+const GET: &[u8] = b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
+
+#[test]
+fn no_reader_of_metrics_ends_a_server_or_locks_a_scraper_out() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports());
+    let (cluster, metrics) = (format!("--cluster=127.0.0.1:{port}"), format!("127.0.0.1:{}", port + 1));
+    let mut server = Lone::start(folder.path(), &["--id=0", &cluster, "--metrics", &metrics]);
+    let send = |bytes: &[u8]| {
+        let mut stream = TcpStream::connect(&metrics).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(90))).unwrap();
+        let _ = stream.write_all(bytes); // The server may have closed the connection.
+        stream
+    };
+    let ask = |bytes: &[u8]| {
+        let mut response = String::new();
+        send(bytes).read_to_string(&mut response).unwrap();
+        response
+    };
+
+    // A connection that is closed with unread bytes is reset.
+    (0..50).for_each(|_| drop(send(GET)));
+    (0..50).for_each(|_| send(GET).read_exact(&mut [0]).unwrap());
+    let long_head = [b"GET /metrics HTTP/1.1\r\nCookie: ", &[b'x'; 1 << 20][..]].concat();
+    let stalls: [&[u8]; 7] = [
+        b"",
+        b"GET /metr",
+        GET,
+        b"POST /metrics HTTP/1.1\r\nContent-Length: 5000\r\n\r\n",
+        b"POST / HTTP/1.1\r\nContent-Length: 99999999999999\r\n\r\n",
+        b"\x16\x03\x01 no HTTP",
+        &long_head,
+    ];
+    let mut held = Vec::from(stalls.map(send));
+    held.extend((0..300).map(|_| send(b"")));
+
+    has(&ask(GET), "\nraft_term ");
+    has(&ask(b"GET / HTTP/1.0\r\n\r\n"), "404 Not Found");
+    run(&["put", "key", "value", "--timeout=60", &cluster], "").unwrap();
+    let sockets = std::fs::read_dir(format!("/proc/{}/fd", server.process.id())).unwrap().count();
+    assert!(sockets < 100, "the server has {sockets} open files");
+    assert_eq!(server.end_by(&["TERM"]), Some(0));
+}
