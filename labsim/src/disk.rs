@@ -131,10 +131,14 @@ pub enum Activity {
         /// How long that took.
         took: Duration,
     },
-    /// A write begins to wait for room.
+    /// A sync begins to wait for room, so nothing becomes durable.
     Full,
-    /// A write that has waited for room is done.
+    /// A sync that has waited for room is done.
     HasRoom,
+    /// [`Disk::stage`] begins to wait for room. Syncs go on, as long as they fit.
+    StageWaits,
+    /// A [`Disk::stage`] that has waited for room is done.
+    StageDone,
 }
 
 impl Disk {

@@ -38,6 +38,7 @@ struct Seen {
     /// A leader's entries that are not committed, and when they were appended.
     appended: VecDeque<(u64, Instant)>,
     waiting_for_room: u32,
+    waiting_snapshots: u32,
 }
 
 fn histogram(name: &str, help: &str) -> Histogram {
@@ -102,8 +103,11 @@ impl Metrics {
             }
             Activity::Full => seen.waiting_for_room += 1,
             Activity::HasRoom => seen.waiting_for_room -= 1,
+            Activity::StageWaits => seen.waiting_snapshots += 1,
+            Activity::StageDone => seen.waiting_snapshots -= 1,
             _ => {}
         }
+        seen.figures.is_snapshot_waiting = seen.waiting_snapshots > 0;
         seen.figures.is_disk_full = seen.waiting_for_room > 0;
     }
 
@@ -135,10 +139,11 @@ impl Metrics {
     /// The text for Prometheus.
     pub(crate) fn page(&self) -> prometheus::Result<String> {
         let (registry, figures) = (Registry::new(), self.figures());
+        let is_waiting = figures.is_disk_full || figures.is_snapshot_waiting;
         let mut gauges = vec![
             ("raft_term", "The current term.", figures.term),
             ("raft_is_leader", "1 if this server leads.", figures.is_leader.into()),
-            ("raft_disk_full", "1 while a write waits for room.", figures.is_disk_full.into()),
+            ("raft_disk_full", "1 while a write waits for room.", is_waiting.into()),
             ("raft_open_requests", "Requests that wait for their answers.", figures.open_requests),
         ];
         if let Some(Log { snapshot, applied, committed, last }) = figures.log {

@@ -39,7 +39,10 @@ pub(crate) struct Figures {
     pub(crate) sync_ms: Option<f64>,
     pub(crate) synced_bytes: u64,
     pub(crate) open_requests: u64,
+    /// True while the server can make nothing durable.
     pub(crate) is_disk_full: bool,
+    /// True while a snapshot does not fit on the disk. Entries may still fit.
+    pub(crate) is_snapshot_waiting: bool,
 }
 
 /// Indexes.
@@ -54,7 +57,12 @@ pub(crate) struct Log {
 impl fmt::Display for Figures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mean = |ms: Option<f64>| ms.map_or(String::new(), |ms| format!(" ({ms:.1} ms)"));
-        write!(f, "{}term {}", if self.is_disk_full { "DISK FULL, " } else { "" }, self.term)?;
+        if self.is_disk_full {
+            write!(f, "DISK FULL, ")?;
+        } else if self.is_snapshot_waiting {
+            write!(f, "NO ROOM FOR A SNAPSHOT, ")?;
+        }
+        write!(f, "term {}", self.term)?;
         if let Some(Log { committed, last, .. }) = self.log {
             write!(f, ", committed {committed} of {last}{}, elections {}", mean(self.commit_ms), self.elections)?;
         }

@@ -5,6 +5,7 @@
 #![cfg(target_os = "linux")]
 
 mod backups;
+mod disks;
 mod endings;
 mod faults;
 mod files;
