@@ -29,6 +29,8 @@ mod directory;
 mod error;
 mod image;
 mod journal;
+mod private;
+mod shortage;
 mod writer;
 
 pub use self::error::OpenError;
@@ -146,11 +148,14 @@ impl Disk {
         Self { backing: Backing::Node(life) }
     }
 
-    /// The disk in a folder of this machine, which is made if there is none. It is locked until the last clone is
-    /// dropped. What a crash has left of an unfinished sync is cut off.
+    /// The disk in a folder of this machine, which is made if there is none; only its owner can use what is made. It
+    /// is locked until the last clone is dropped.
     ///
-    /// While the file system is full, [`sync`](Self::sync) and [`stage`](Self::stage) wait; on any other error they
-    /// panic. Images and delays are only for the disks of nodes.
+    /// What a crash has left of an unfinished sync is cut off. Since some damage looks the same, the bytes are kept in a
+    /// file of the folder, and a [`note!`](crate::note!) names that file.
+    ///
+    /// While the file system is full or the process has no free file descriptor, [`sync`](Self::sync) and
+    /// [`stage`](Self::stage) wait; on any other error they panic. Images and delays are only for the disks of nodes.
     ///
     /// # Errors
     ///

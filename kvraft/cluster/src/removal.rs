@@ -6,6 +6,7 @@
 //!
 //! Boundary: reads the status of servers, and writes one file. Needs nothing of Raft but what part 2E publishes.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +31,13 @@ const POLL: Duration = Duration::from_secs(1);
 /// What the server of this folder has said when it was removed; None if it was not.
 pub(crate) fn recorded(folder: &Path) -> Option<String> {
     std::fs::read_to_string(folder.join(FILE)).ok().filter(|message| !message.is_empty())
+}
+
+fn record(folder: &Path, message: &str) -> Result<()> {
+    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    file.write_all(message.as_bytes())?;
+    file.persist(folder.join(FILE))?;
+    Ok(())
 }
 
 pub(crate) struct Removal {
@@ -77,7 +85,7 @@ impl Removal {
                 self.id
             );
             note!("stop", "{message}");
-            let _ = std::fs::write(folder.join(FILE), message); // Without the file, the next start asks the members.
+            let _ = record(&folder, &message); // Without the file, the next start asks the members.
             shutdown.exit()
         })
     }

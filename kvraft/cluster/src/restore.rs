@@ -47,7 +47,7 @@ impl Restore {
         sync_folder(&above)?;
 
         if self.source.is_dir() {
-            say(format!("writes that had not reached {source} are lost, also if they were acknowledged"))?;
+            say(format!("writes that {source} does not have in full are lost, also if they were acknowledged"))?;
         }
         for Identity { id, address, .. } in servers {
             say(format!("S{id} at {address}: serve --dir {}", self.dir.join(format!("S{id}")).display()))?;

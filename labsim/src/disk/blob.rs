@@ -9,6 +9,9 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::private;
+use super::shortage::Step;
+
 /// So much is synced at a time: a file system may let the journal's sync wait for all that is unwritten.
 const STEP_BYTES: usize = 4 << 20;
 const PREFIX: &str = "blob-";
@@ -44,7 +47,7 @@ impl Blob {
     /// Writes a new one, and syncs its contents.
     pub(super) fn write(folder: &Path, parts: &[&[u8]]) -> io::Result<Self> {
         let mut blob = Self::named(folder, BlobId { number: rand::random(), len: 0, crc: 0 });
-        let mut file = File::create_new(&blob.path)?;
+        let mut file = private::writing().create_new(true).open(&blob.path)?;
         blob.set_named(false);
         let mut hasher = crc32fast::Hasher::new();
         for step in parts.iter().flat_map(|part| part.chunks(STEP_BYTES)) {
@@ -82,9 +85,8 @@ impl Blob {
     }
 
     pub(super) fn read(&self) -> Vec<u8> {
-        let path = self.path.display();
-        let bytes = self.read_whole().unwrap_or_else(|error| panic!("{path} cannot be read: {error}"));
-        bytes.unwrap_or_else(|| panic!("{path} has changed since it was written"))
+        let bytes = Step::Read.insist(&self.path, || self.read_whole());
+        bytes.unwrap_or_else(|| panic!("{} has changed since it was written", self.path.display()))
     }
 }
 

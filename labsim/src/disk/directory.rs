@@ -17,8 +17,9 @@ use parking_lot::Mutex;
 
 use super::blob::Blob;
 use super::journal::{self, Edit, End, Unreadable};
-use super::writer::{JOURNAL, NEXT_JOURNAL, Writer, sync_folder, with_room};
-use super::{Activity, OpenError};
+use super::shortage::Step;
+use super::writer::{JOURNAL, NEXT_JOURNAL, Writer, keep_aside, sync_folder};
+use super::{Activity, OpenError, private};
 use crate::{note, watch};
 
 const LOCK: &str = "lock";
@@ -121,11 +122,12 @@ impl Directory {
     }
 
     pub(super) fn stage(&self, parts: &[&[u8]]) -> Content {
-        if parts.iter().map(|part| part.len()).sum::<usize>() < BLOB_BYTES_MIN {
+        let bytes = parts.iter().map(|part| part.len()).sum();
+        if bytes < BLOB_BYTES_MIN {
             return Content::Bytes(parts.concat());
         }
-        let blob = with_room(&self.folder, || Blob::write(&self.folder, parts));
-        with_room(&self.folder, || sync_folder(&self.folder));
+        let blob = Step::Stage(bytes).insist(&self.folder, || Blob::write(&self.folder, parts));
+        Step::Stage(0).insist(&self.folder, || sync_folder(&self.folder));
         Content::Blob(Arc::new(blob))
     }
 
@@ -150,12 +152,12 @@ impl Directory {
         self.is_unfinished.store(true, Ordering::Relaxed);
         blobs.iter().for_each(|blob| blob.set_named(true));
         if is_outdated {
-            let former =
-                std::mem::replace(writer, with_room(&self.folder, || Writer::create(&self.folder, self.id, &changes)));
+            let create = || Writer::create(&self.folder, self.id, &changes);
+            let former = std::mem::replace(writer, Step::Compaction(changes.len()).insist(&self.folder, create));
             // Closing it frees its blocks, which takes long.
             let _ = std::thread::Builder::new().spawn(move || drop(former));
         } else {
-            with_room(&self.folder, || writer.append(&changes));
+            Step::Sync.insist(&self.folder, || writer.append(&changes));
         }
         self.is_unfinished.store(false, Ordering::Relaxed);
         for former in std::mem::replace(named, blobs) {
@@ -224,12 +226,12 @@ fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
 fn create_folder(folder: &Path) -> io::Result<()> {
     let folder = std::path::absolute(folder)?;
     let missing = folder.ancestors().take_while(|above| !above.exists()).count();
-    fs::create_dir_all(&folder)?;
+    private::create_folder(&folder)?;
     folder.ancestors().skip(1).take(missing).try_for_each(sync_folder)
 }
 
 fn lock(path: &Path) -> Result<File, OpenError> {
-    let mut file = File::options().write(true).create(true).truncate(false).open(path).map_err(refused(path))?;
+    let mut file = private::writing().create(true).truncate(false).open(path).map_err(refused(path))?;
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::Error(error)) => return Err(refused(path)(error)),
@@ -274,7 +276,7 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
 }
 
-/// Reads the journal, and checks the blobs that it names. Only then it cuts a torn record off.
+/// Reads the journal, and checks the blobs that it names. Only then it keeps a torn record aside, and cuts it off.
 fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;
@@ -284,11 +286,15 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
         }
     }
     if let Some(last) = bytes[end.at..].iter().rposition(|byte| *byte != 0) {
+        let kept = keep_aside(folder, &bytes[end.at..][..=last]);
         note!(
             "disk",
-            "{} ends with {} bytes of a sync that was not finished; they are cut off",
+            "{} ends with {} bytes of a sync that was not finished, or is damaged. Unless a crash or a full disk \
+             explains this, acknowledged writes may be lost. The bytes are cut off at byte {}, and kept in {}",
             file.display(),
-            last + 1
+            last + 1,
+            end.at,
+            kept.display()
         );
     }
     let writer = Writer::resume(folder, &bytes, end).map_err(refused(&file))?;

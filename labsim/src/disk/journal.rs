@@ -14,9 +14,13 @@
 //!
 //! # Torn or damaged
 //!
-//! A crash can tear only the last record, and no sync has returned for that one: it is cut off. Any other fault may
+//! A crash can tear only the last record, and no sync has returned for that record: it is cut off. Any other fault may
 //! have destroyed a promise. Records are written over zeros, and a disk writes whole sectors. So a bad record counts as
-//! torn only if no later one follows, and its end or one of its sectors is missing.
+//! torn only if nothing follows it, and its end or one of its sectors is missing. If its first frame is bad, the
+//! missing part has to be in that frame.
+//!
+//! Damage that leaves only zeros, or that strikes a last record with a sector of zeros in its data, can look the same.
+//! So whoever cuts a record off has to keep its bytes, and has to say that promises may be lost.
 //!
 //! Boundary: bytes. Opens no file.
 
@@ -139,13 +143,29 @@ impl End {
         if self.number == 0 || frames.iter().any(|frame| frame.number > self.number) {
             return false;
         }
-        let own = frames.iter().find(|frame| frame.number == self.number);
-        let record = own.and_then(|frame| journal[self.at..].get(..frame.length.checked_add(2 * FRAME_BYTES)?));
-        let Some(record) = record else { return true };
-        let (first, rest) = record.split_at((SECTOR_BYTES - self.at % SECTOR_BYTES).min(record.len()));
-        let is_missing = |sector: &[u8]| sector.iter().all(|byte| *byte == 0);
-        record.ends_with(&[0]) || is_missing(first) || rest.chunks(SECTOR_BYTES).any(is_missing)
+        let rest = &journal[self.at..];
+        if self.frame(rest).is_none() && !self.lacks_part(rest, FRAME_BYTES) {
+            return false;
+        }
+        let Some(own) = frames.iter().find(|frame| frame.number == self.number) else { return true };
+        let length = own.length.saturating_add(2 * FRAME_BYTES);
+        is_zero(rest.get(length..).unwrap_or_default()) && self.lacks_part(rest, length)
     }
+
+    /// True if some of the first `length` bytes after the last whole record were never written: the write has ended
+    /// before the last of these bytes, or a sector with some of them is missing.
+    fn lacks_part(&self, rest: &[u8], length: usize) -> bool {
+        if is_zero(rest.get(length - 1..).unwrap_or_default()) {
+            return true;
+        }
+        let (first, others) = rest.split_at((SECTOR_BYTES - self.at % SECTOR_BYTES).min(rest.len()));
+        let count = length.saturating_sub(first.len()).div_ceil(SECTOR_BYTES);
+        is_zero(first) || others.chunks(SECTOR_BYTES).take(count).any(is_zero)
+    }
+}
+
+fn is_zero(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| *byte == 0)
 }
 
 /// Calls `apply` with each change of each whole record, in order.
@@ -272,10 +292,23 @@ mod tests {
         }
 
         #[test]
-        fn other_bytes_after_the_last_record_change_nothing(writes in writes(), more: Vec<u8>) {
-            let (journal, last) = journal(&writes);
-            prop_assert_eq!(writes_in(&[&journal[..last.end], &more].concat()), Ok(writes));
-            prop_assert_eq!(writes_in(&more), Err(Unreadable::Damaged(0)));
+        fn noise_up_to_the_end_is_damage_wherever_it_begins(writes in writes(), at: Index, noise in 1..MARK) {
+            let (mut journal, last) = journal(&writes);
+            journal[at.index(last.end)..last.end].fill(noise);
+            prop_assert!(matches!(writes_in(&journal), Err(Unreadable::Damaged(_))));
+        }
+
+        #[test]
+        fn any_sectors_of_the_last_record_may_be_missing(writes in writes(), missing in 1..32_u8) {
+            let (mut journal, last) = journal(&writes);
+            let is_missing = |at: &usize| missing >> (at / SECTOR_BYTES - last.start / SECTOR_BYTES) & 1 == 1;
+            let is_torn = last.clone().filter(is_missing).map(|at| journal[at] = 0).count() > 0;
+            prop_assert_eq!(writes_in(&journal), Ok(writes[..writes.len() - usize::from(is_torn)].to_vec()));
+        }
+
+        #[test]
+        fn other_bytes_are_no_journal(bytes: Vec<u8>) {
+            prop_assert_eq!(writes_in(&bytes), Err(Unreadable::Damaged(0)));
         }
     }
 

@@ -1,23 +1,22 @@
-//! The journal of a directory as a real file: appended to, replaced, and waited for while the disk is full.
+//! The journal of a directory as a real file: appended to, replaced, and cut.
 //!
 //! Boundary: system calls. The bytes are those of `journal.rs`.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
-use std::path::Path;
-use std::time::Duration;
+use std::io::{self, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
 
-use super::Activity;
 use super::journal::{self, End};
-use crate::{note, watch};
+use super::private;
+use super::shortage::Step;
 
 pub(super) const JOURNAL: &str = "journal";
 /// A journal that is not complete yet.
 pub(super) const NEXT_JOURNAL: &str = "journal.next";
+/// The name of a file with bytes that were cut off the journal, before its number.
+const CUT_JOURNAL: &str = "journal.cut-";
 /// The file grows by this many zeros at a time: a sync is quicker if the file's length stays the same.
 const GROWTH_BYTES: usize = 256 << 10;
-/// How often a full disk is tried.
-const RETRY: Duration = Duration::from_millis(200);
 
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -33,7 +32,7 @@ impl Writer {
         let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
         file.set_len(end.at as u64)?;
         // After a failed sync the last record may be only in the cache, which takes it for written.
-        with_room(folder, || {
+        Step::Sync.insist(folder, || {
             file.seek(SeekFrom::Start(end.last_at as u64)).and_then(|_| file.write_all(&journal[end.last_at..end.at]))
         });
         file.sync_all()?;
@@ -44,10 +43,10 @@ impl Writer {
     /// Puts a journal with only these changes in the place of the present one, if there is one.
     pub(super) fn create(folder: &Path, salt: u32, changes: &[u8]) -> io::Result<Self> {
         let (head, mut end) = journal::head(salt);
-        let mut file = File::create(folder.join(NEXT_JOURNAL))?;
-        file.write_all(&head)?;
-        file.write_all(&end.record(changes))?;
-        file.sync_all()?;
+        let mut file = private::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
+        let written = file.write_all(&head).and_then(|()| file.write_all(&end.record(changes)));
+        // A part of a journal would only take the last room of a full disk.
+        written.and_then(|()| file.sync_all()).inspect_err(|_| _ = file.set_len(0))?;
         fs::rename(folder.join(NEXT_JOURNAL), folder.join(JOURNAL))?;
         sync_folder(folder)?;
         Ok(Self { file, end, len: end.at })
@@ -83,29 +82,19 @@ pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
     if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
 }
 
-/// Repeats `write` until the disk has room for it.
-///
-/// # Panics
-///
-/// On any other error: what is on the disk is not known then.
-pub(super) fn with_room<T>(folder: &Path, mut write: impl FnMut() -> io::Result<T>) -> T {
-    const FULL: [ErrorKind; 3] = [ErrorKind::StorageFull, ErrorKind::QuotaExceeded, ErrorKind::FileTooLarge];
-    let (folder, mut was_full) = (folder.display(), false);
-    loop {
-        match write() {
-            Ok(written) if was_full => {
-                note!("disk", "{folder} has room again");
-                watch::publish(|| Activity::HasRoom);
-                return written;
-            }
-            Ok(written) => return written,
-            Err(error) if !FULL.contains(&error.kind()) => panic!("{folder} cannot be written: {error}"),
-            Err(_) if was_full => std::thread::sleep(RETRY),
-            Err(error) => {
-                note!("disk", "{folder} is full: {error}; this write waits until you free some space");
-                watch::publish(|| Activity::Full);
-                was_full = true;
-            }
+/// Writes bytes that will be cut off the journal into a new file, and makes it durable. Returns its path.
+pub(super) fn keep_aside(folder: &Path, bytes: &[u8]) -> PathBuf {
+    let mut path = folder.join(format!("{CUT_JOURNAL}1"));
+    for number in 2.. {
+        if path.symlink_metadata().is_err() {
+            break;
         }
+        path.set_file_name(format!("{CUT_JOURNAL}{number}"));
     }
+    Step::Sync.insist(folder, || {
+        let mut file = private::writing().create_new(true).open(&path)?;
+        let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| sync_folder(folder));
+        written.inspect_err(|_| _ = fs::remove_file(&path))
+    });
+    path
 }

@@ -4,11 +4,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc;
 
-use labsim::disk::{Disk, OpenError};
+use labsim::disk::{self, Disk, OpenError};
 use labsim::node::Node;
+use labsim::note::Note;
 use labsim::rand::Stream;
-use labsim::{Config, simulate};
+use labsim::{Config, simulate, watch};
 
 const LARGE: usize = 300_000;
 
@@ -116,4 +118,145 @@ fn a_damaged_or_missing_file_is_named() {
         assert!(matches!(Disk::open(&folder), Err(OpenError::Damaged { file, .. }) if file == path));
         assert!(fs::read(&path).ok() == before);
     }
+}
+
+/// Damages a journal, whose records end at `end`, from the byte `at` on.
+type Damage = fn(journal: &mut Vec<u8>, at: usize, end: usize, draws: &mut Stream);
+
+const DAMAGES: [(&str, Damage); 6] = [
+    ("a flipped bit", |journal, at, _, draws| journal[at] ^= 1 << draws.below(8)),
+    ("noise to the end", |journal, at, end, draws| journal[at..end].fill_with(|| draws.below(256) as u8)),
+    ("a sector of noise", |journal, at, _, draws| {
+        journal[at / 512 * 512..][..512].fill_with(|| draws.below(256) as u8)
+    }),
+    ("zeros to the end", |journal, at, _, _| journal[at..].fill(0)),
+    ("a sector of zeros", |journal, at, _, _| journal[at / 512 * 512..][..512].fill(0)),
+    ("a shorter file", |journal, at, _, _| journal.truncate(at)),
+];
+
+/// The length of `bytes` without the zeros at their end.
+fn used(bytes: &[u8]) -> usize {
+    bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
+}
+
+#[test]
+fn damage_is_refused_or_else_reported_and_kept_aside() {
+    let (folder, (note_tx, note_rx)) = (tempfile::tempdir().unwrap(), mpsc::channel());
+    let (path, own) = (folder.path().join("journal"), folder.path().display().to_string());
+    watch::subscribe_outside(move |note: &Note| {
+        if note.to_string().contains(&own) {
+            let _ = note_tx.send(note.to_string());
+        }
+    });
+    // Where the journal ends after each sync, and what the file has then. The last record has a sector of zeros.
+    let (disk, mut syncs) = (Disk::open(&folder).unwrap(), Vec::new());
+    for bytes in [vec![], vec![1; 30], vec![0; 1100], vec![2; 700], vec![3; 5], vec![4; 9], vec![0; 1100]] {
+        if !bytes.is_empty() {
+            disk.append("log", &bytes);
+            disk.sync();
+        }
+        syncs.push((used(&fs::read(&path).unwrap()), disk.read("log")));
+    }
+    drop(disk);
+    let end = syncs[syncs.len() - 1].0;
+    let whole = fs::read(&path).unwrap()[..end + 1024].to_vec();
+
+    let (mut draws, mut kept) = (Stream::new(1, "damage", 0, 0), Vec::new());
+    for (name, damage) in DAMAGES.iter().cycle().take(360) {
+        // Half of the places are in the first frame of a record, which says how long the record is.
+        let in_frame = syncs[draws.below(syncs.len() as u64 - 1) as usize].0 + draws.below(26) as usize;
+        let (at, mut journal) =
+            (if draws.chance(0.5) { in_frame } else { draws.below(end as u64) as usize }, whole.clone());
+        damage(&mut journal, at, end, &mut draws);
+        fs::write(&path, &journal).unwrap();
+        let log = match Disk::open(&folder) {
+            Ok(disk) => disk.read("log"),
+            Err(error) => {
+                assert!(matches!(error, OpenError::Damaged { .. }), "{name} at {at}: {error}");
+                assert!(fs::read(&path).unwrap() == journal, "{name} at {at}");
+                let is_like_a_crash = ["zeros to the end", "a shorter file"].contains(name) && at >= syncs[0].0;
+                assert!(!is_like_a_crash, "{name} at {at} is refused");
+                continue;
+            }
+        };
+        let (cut_at, _) = syncs.iter().find(|(_, synced)| *synced == log).expect("the file is that of a sync");
+        let is_in_last_record = *cut_at >= syncs[syncs.len() - 2].0;
+        assert!(is_in_last_record || !name.contains("noise"), "{name} at {at} has cost several records");
+        // Records that have left no trace look as if they had never been written.
+        if used(&journal) > *cut_at {
+            let note = note_rx.try_recv().unwrap_or_else(|_| panic!("{name} at {at} is not reported"));
+            assert!(note.contains("acknowledged writes may be lost"), "{note}");
+            kept.push((note.split_once("kept in ").unwrap().1.to_owned(), journal[*cut_at..used(&journal)].to_vec()));
+        }
+        assert!(note_rx.try_recv().is_err(), "{name} at {at}");
+    }
+    assert!(kept.len() > 50 && kept.iter().all(|(file, bytes)| fs::read(file).unwrap() == *bytes));
+}
+
+#[test]
+fn a_folder_is_read_while_it_is_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = Disk::open(&folder).unwrap();
+    disk.append("log", b"synced");
+    disk.replace_staged("snapshot", disk.stage(&[&vec![1; LARGE]]));
+    disk.sync();
+    disk.append("log", b" and not synced");
+    let synced = [("log".to_owned(), b"synced".to_vec()), ("snapshot".to_owned(), vec![1; LARGE])];
+    assert!(disk::read_folder(&folder).unwrap() == synced.into());
+    fs::write(blobs(folder.path()).remove(0), vec![2; LARGE]).unwrap();
+    assert!(matches!(disk::read_folder(&folder), Err(OpenError::Damaged { .. })));
+}
+
+#[cfg(unix)]
+#[test]
+fn only_the_owner_can_use_a_new_folder_and_an_old_folder_stays_as_it_is() {
+    use std::os::unix::fs::PermissionsExt;
+    let above = tempfile::tempdir().unwrap();
+    let (folder, mode) =
+        (above.path().join("data"), |path: &Path| path.metadata().unwrap().permissions().mode() & 0o777);
+    let disk = Disk::open(&folder).unwrap();
+    disk.replace_staged("snapshot", disk.stage(&[&vec![1; LARGE]]));
+    disk.sync();
+    drop(disk);
+    assert_eq!(mode(&folder), 0o700);
+    assert_eq!(Vec::from_iter(fs::read_dir(&folder).unwrap().map(|file| mode(&file.unwrap().path()))), [0o600; 3]);
+    fs::set_permissions(&folder, fs::Permissions::from_mode(0o755)).unwrap();
+    assert_eq!((Disk::open(&folder).unwrap().len("snapshot"), mode(&folder)), (LARGE, 0o755));
+}
+
+/// It runs itself in a process of its own, whose descriptors it can use up.
+#[cfg(unix)]
+#[test]
+fn a_disk_waits_for_a_free_file_descriptor() {
+    const IS_LIMITED: &str = "LABSIM_TEST_IS_LIMITED";
+    if std::env::var_os(IS_LIMITED).is_none() {
+        let mut limited = std::process::Command::new("sh");
+        limited.args(["-c", "ulimit -n 64 && exec \"$@\"", "sh"]).arg(std::env::current_exe().unwrap());
+        let output = limited.arg("a_disk_waits_for_a_free_file_descriptor").env(IS_LIMITED, "1").output().unwrap();
+        let said = String::from_utf8_lossy(&output.stdout);
+        return assert!(said.contains("ok. 1 passed"), "{said}");
+    }
+    let (folder, (wait_tx, wait_rx)) = (tempfile::tempdir().unwrap(), mpsc::channel());
+    let disk = Disk::open(&folder).unwrap();
+    let held = std::sync::Arc::new(std::sync::Mutex::new(Vec::new()));
+    let freed = std::sync::Arc::clone(&held);
+    watch::subscribe_outside(move |note: &Note| {
+        if note.to_string().contains("waits for a free file descriptor") {
+            freed.lock().unwrap().clear();
+            wait_tx.send(()).unwrap();
+        }
+    });
+    let use_up = || held.lock().unwrap().extend(std::iter::from_fn(|| fs::File::open("/dev/null").ok()));
+    use_up();
+    disk.replace_staged("snapshot", disk.stage(&[&vec![1; LARGE]]));
+    use_up();
+    assert_eq!(disk.read("snapshot").len(), LARGE);
+    // The second sync finds the journal outdated, and makes a new one.
+    disk.replace("state", vec![1; 17 << 20]);
+    disk.sync();
+    disk.replace("state", vec![2]);
+    use_up();
+    disk.sync();
+    assert_eq!(wait_rx.try_iter().count(), 3);
+    assert_eq!(disk::read_folder(&folder).unwrap()["state"], [2]);
 }

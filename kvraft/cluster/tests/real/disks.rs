@@ -2,8 +2,10 @@
 //!
 //! Boundary: one server under a limit on the size of its files.
 
+use std::time::{Duration, Instant};
+
 use crate::lone::Lone;
-use crate::{has, ports, run};
+use crate::{eventually, has, ports, run};
 
 #[test]
 fn a_limit_on_the_size_of_files_is_a_full_disk() {
@@ -14,4 +16,35 @@ fn a_limit_on_the_size_of_files_is_a_full_disk() {
     has(&run(&["put", "key", "--file=-", "--timeout=1", &cluster], &large).unwrap_err(), "error");
     server.wait_for("is full: File too large");
     assert_eq!(server.end_by(&["TERM"]), Some(0));
+}
+
+#[test]
+fn a_snapshot_that_does_not_fit_is_tried_seldom_and_stops_no_put() {
+    let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
+    let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
+    let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input).unwrap();
+
+    // A restored folder has a large snapshot and a short journal, so a limit can let only the journal grow.
+    let mut server = Lone::start(&old, &["--id=0", &cluster, "--snapshot-kib=32"]);
+    ask(&["put", "large", "--file=-"], &"x".repeat(3 << 20));
+    let has_snapshot = || labsim::disk::read_folder(&old).is_ok_and(|files| files.contains_key("snapshot"));
+    eventually("a snapshot", || has_snapshot().then_some(()));
+    server.end_by(&["TERM"]);
+    ask(&["restore", old.to_str().unwrap(), "--dir", new.to_str().unwrap()], "");
+    // The shell counts in blocks of 512 bytes.
+    let server = Lone::spawn(&new.join("S0"), "-f 4096", &["--snapshot-kib=32"]);
+    server.wait_for("listens on");
+    ask(&["put", "more", "--file=-"], &"x".repeat(1 << 20));
+    server.wait_for("a large file waits");
+
+    let written = || {
+        let counts = std::fs::read_to_string(format!("/proc/{}/io", server.process.id())).unwrap();
+        counts.lines().find_map(|line| line.strip_prefix("wchar: ")?.parse::<u64>().ok()).unwrap()
+    };
+    let (begun, before) = (Instant::now(), written());
+    ask(&["put", "key", "value"], "");
+    has(&ask(&["status"], ""), "NO ROOM FOR A SNAPSHOT");
+    std::thread::sleep(Duration::from_secs(1));
+    let tries = (written() - before) >> 21;
+    assert!(tries <= 1 + begun.elapsed().as_secs() / 4, "{tries} tries in {:?}", begun.elapsed());
 }

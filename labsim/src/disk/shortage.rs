@@ -1,0 +1,88 @@
+//! Waits while the machine lacks room on its disk, or file descriptors. Both can come back, so neither is fatal.
+//!
+//! Boundary: repeats a step that may be repeated, and says so. Does not know what the step does.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::time::Duration;
+
+use super::Activity;
+use crate::{note, watch};
+
+/// The shortest and the longest pause between two tries.
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// A new file that does not fit is tried so seldom that it wastes about so many bytes in a second.
+const WASTE_BYTES: f64 = (1 << 20) as f64;
+
+/// A step that may have to wait.
+#[derive(Clone, Copy)]
+pub(super) enum Step {
+    /// A write for which all syncs wait.
+    Sync,
+    /// The same, of a new journal with so many bytes.
+    Compaction(usize),
+    /// The write of a blob with so many bytes.
+    Stage(usize),
+    /// The read of a blob.
+    Read,
+}
+
+impl Step {
+    /// Repeats `attempt` until the machine has what it needs.
+    ///
+    /// # Panics
+    ///
+    /// On any other error: what is on the disk is not known then.
+    pub(super) fn insist<T>(self, path: &Path, mut attempt: impl FnMut() -> io::Result<T>) -> T {
+        const FULL: [ErrorKind; 3] = [ErrorKind::StorageFull, ErrorKind::QuotaExceeded, ErrorKind::FileTooLarge];
+        let (what, verb, activities) = match self {
+            Self::Sync | Self::Compaction(_) => ("this write", "written", Some((Activity::Full, Activity::HasRoom))),
+            Self::Stage(_) => ("a large file", "written", Some((Activity::StageWaits, Activity::StageDone))),
+            Self::Read => ("this read", "read", None),
+        };
+        let (path, mut has_waited) = (path.display(), false);
+        loop {
+            let error = match attempt() {
+                Ok(done) if has_waited => {
+                    note!("disk", "{path} has room again, and {what} is done");
+                    activities.into_iter().for_each(|(_, done)| watch::publish(|| done));
+                    return done;
+                }
+                Ok(done) => return done,
+                Err(error) => error,
+            };
+            let is_full = FULL.contains(&error.kind());
+            assert!(is_full || lacks_descriptors(&error), "{path} cannot be {verb}: {error}");
+            if !std::mem::replace(&mut has_waited, true) {
+                if is_full {
+                    note!("disk", "{path} is full: {error}; {what} waits until you free some space");
+                } else {
+                    note!("disk", "{path} cannot be opened: {error}; {what} waits for a free file descriptor");
+                }
+                activities.into_iter().for_each(|(waits, _)| watch::publish(|| waits));
+            }
+            std::thread::sleep(if is_full { self.pause() } else { PAUSE_MIN });
+        }
+    }
+
+    /// Each try of a new file fills the disk, and gives the room back.
+    fn pause(self) -> Duration {
+        match self {
+            Self::Compaction(bytes) | Self::Stage(bytes) => {
+                Duration::from_secs_f64(bytes as f64 / WASTE_BYTES).clamp(PAUSE_MIN, PAUSE_MAX)
+            }
+            Self::Sync | Self::Read => PAUSE_MIN,
+        }
+    }
+}
+
+#[cfg(unix)]
+fn lacks_descriptors(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE))
+}
+
+#[cfg(not(unix))]
+fn lacks_descriptors(_error: &io::Error) -> bool {
+    false
+}
