@@ -34,8 +34,10 @@ pub use self::json::{summary_line, test_line};
 pub use self::line::{RunLine, RunSummary, Verdict, micros};
 pub(crate) use self::mistakes::{Mistakes, repeated, warnings};
 pub use self::points::PartPoints;
+pub(crate) use self::recorded::{
+    USUAL_FOLDER, lab_folder, store_page, write_page_of_error, write_run_page, write_run_record,
+};
 pub use self::recorded::{file_of, page_of, write_page_of};
-pub(crate) use self::recorded::{store_page, write_page_of_error, write_run_page, write_run_record};
 pub(crate) use self::screen::whole;
 pub(crate) use self::small::file_verdict;
 pub use self::text::{announce, to_stderr};

@@ -2,9 +2,10 @@
 //!
 //! Boundary: what is known of the run itself. The events are written by others.
 
+use std::env;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use grading::events::{Header, Recorded, VERSION, write_events};
 use grading::story::{Story, labelled};
@@ -51,8 +52,20 @@ pub(crate) fn write_run_page(run: &Run, record: &Record, to: &mut dyn Write) -> 
     page::write(&header, &labelled(record, header.header.servers), to)
 }
 
-/// The folder of the pages, from the root of a workspace.
-const PAGES: &str = "target/lab";
+/// The folder of pages and records, from the root of a workspace, unless `CARGO_TARGET_DIR` names another.
+pub(crate) const USUAL_FOLDER: &str = "target/lab";
+
+/// The folder of pages and records, from the root of a workspace: `lab` in cargo's target folder.
+pub(crate) fn lab_folder() -> PathBuf {
+    let Some(target) = env::var_os("CARGO_TARGET_DIR").filter(|target| !target.is_empty()) else {
+        return USUAL_FOLDER.into();
+    };
+    // A relative path begins where cargo was called. `cargo test` leaves that folder, and the shell's `PWD` does not.
+    let bases = [env::current_dir().ok(), env::var_os("PWD").map(PathBuf::from)];
+    let targets: Vec<PathBuf> = bases.iter().flatten().map(|base| base.join(&target)).collect();
+    let found = targets.iter().find(|target| target.is_dir()).or(targets.first());
+    found.map_or_else(|| USUAL_FOLDER.into(), |target| target.join("lab"))
+}
 
 /// The file with the page of a test, from the root of a workspace.
 pub fn page_of(test: &str) -> String {
@@ -65,7 +78,7 @@ pub fn file_of(job: Job, suffix: &str) -> String {
 }
 
 fn stem(test: &str) -> String {
-    format!("{PAGES}/{}", test.replace(" --", "-").replace(' ', "-"))
+    format!("{}/{}", lab_folder().display(), test.replace(" --", "-").replace(' ', "-"))
 }
 
 /// Writes the page of a failed run into its workspace, in place of that test's last one. Returns its path from there;
@@ -73,12 +86,13 @@ fn stem(test: &str) -> String {
 pub(crate) fn store_page(result: &Run, record: &Record) -> Option<String> {
     result.broken.as_ref()?;
     // A student's own file may be reported beside a seed of its test.
-    let own = result.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|path| !path.starts_with(PAGES));
+    let is_own = |path: &&Path| !path.starts_with(USUAL_FOLDER) && !path.starts_with(lab_folder());
+    let own = result.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(is_own);
     let name = own.and_then(Path::file_stem).map(|stem| format!("run-{}", stem.display()));
     let (root, path) = (root()?, page_of(name.as_deref().unwrap_or(result.test.name)));
     // Another process may write it too, or a browser read it.
     let new = root.join(format!("{path}.{}", std::process::id()));
-    let written = fs::create_dir_all(root.join(PAGES)).and_then(|()| {
+    let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {
         let mut to = BufWriter::new(File::create(&new)?);
         write_run_page(result, record, &mut to)?;
         to.into_inner()?;

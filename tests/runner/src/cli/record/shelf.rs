@@ -1,4 +1,4 @@
-//! The folder of a workspace with the records of its sweeps: `target/lab`.
+//! The folder of a workspace with the records of its sweeps: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
 //!
 //! Each sweep has a number, which is also the name of its record: `target/lab/12.ndjson`. The latest records are kept.
 //! `last.ndjson` is the newest, for programs that look for it there: earlier releases had no other.
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::{Asked, Found, Made, Writer, read};
-use crate::report::RunLine;
+use crate::report::{RunLine, USUAL_FOLDER, lab_folder};
 use grading::suites::Registry;
 
 /// How many records are kept, and their greatest total size.
@@ -25,7 +25,11 @@ const LAST: &str = "last.ndjson";
 
 /// The folder.
 #[derive(Debug)]
-pub(in crate::cli) struct Shelf(PathBuf);
+pub(in crate::cli) struct Shelf {
+    folder: PathBuf,
+    /// `target/lab`, if that is another folder. Its records are found too, and none is added or removed there.
+    usual: Option<PathBuf>,
+}
 
 /// A record in it.
 struct Kept {
@@ -38,20 +42,30 @@ struct Kept {
 impl Shelf {
     /// The folder of the workspace around the working folder.
     pub(in crate::cli) fn here() -> Result<Self, String> {
-        Ok(Self(crate::cli::workspace()?.join("target/lab")))
+        Ok(Self::of(&crate::cli::workspace()?, &lab_folder()))
+    }
+
+    fn of(workspace: &Path, folder: &Path) -> Self {
+        let (folder, usual) = (workspace.join(folder), workspace.join(USUAL_FOLDER));
+        let is_other = fs::canonicalize(&usual).is_ok_and(|usual| fs::canonicalize(&folder).ok() != Some(usual));
+        Self { folder, usual: is_other.then_some(usual) }
+    }
+
+    fn folders(&self) -> impl Iterator<Item = &PathBuf> {
+        std::iter::once(&self.folder).chain(&self.usual)
     }
 
     /// Begins the record of a sweep, and removes the oldest ones.
     pub(in crate::cli) fn begin(&self, asked: &Asked) -> Result<Writer, String> {
         let first_line = serde_json::to_string(asked).expect("names and numbers are valid JSON");
-        let failed = |error: std::io::Error| format!("{}: {error}", self.0.display());
-        fs::create_dir_all(&self.0).map_err(failed)?;
+        let failed = |error: std::io::Error| format!("{}: {error}", self.folder.display());
+        fs::create_dir_all(&self.folder).map_err(failed)?;
         self.keep_earlier();
         let known = self.records();
         self.forget(&known, asked);
         let mut number = next_number(&known);
         loop {
-            let path = self.0.join(format!("{number}.ndjson"));
+            let path = self.folder.join(format!("{number}.ndjson"));
             match File::create_new(&path) {
                 Ok(file) => {
                     let writer = Writer::begin(path, file, &first_line).map_err(failed)?;
@@ -67,18 +81,18 @@ impl Shelf {
 
     /// Gives the record of an earlier release a number, because its name must become a link to another record.
     fn keep_earlier(&self) {
-        let earlier = self.0.join(LAST);
+        let earlier = self.folder.join(LAST);
         if earlier.symlink_metadata().is_ok_and(|file| file.is_file()) {
-            let _ = fs::rename(earlier, self.0.join(format!("{}.ndjson", next_number(&self.records()))));
+            let _ = fs::rename(earlier, self.folder.join(format!("{}.ndjson", next_number(&self.records()))));
         }
     }
 
     /// Makes `last.ndjson` a link to a record, if the system has such links.
     pub(in crate::cli) fn call_last(&self, record: &Writer) {
         let name = format!("{}.ndjson", record.name());
-        if record.path() == self.0.join(&name) {
-            let new = self.0.join(format!("{LAST}.{name}"));
-            let _ = link(&name, &new).and_then(|()| fs::rename(&new, self.0.join(LAST)));
+        if record.path() == self.folder.join(&name) {
+            let new = self.folder.join(format!("{LAST}.{name}"));
+            let _ = link(&name, &new).and_then(|()| fs::rename(&new, self.folder.join(LAST)));
         }
     }
 
@@ -88,15 +102,16 @@ impl Shelf {
         if !is_number || Path::new(word).exists() {
             return Ok(word.into());
         }
-        let path = self.0.join(format!("{word}.ndjson"));
-        if path.exists() {
+        if let Some(path) =
+            self.folders().map(|folder| folder.join(format!("{word}.ndjson"))).find(|path| path.exists())
+        {
             return Ok(path);
         }
         let mut numbers: Vec<u64> = self.records().iter().map(|record| record.number).filter(|it| *it > 0).collect();
         numbers.sort_unstable();
         let numbers = numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let known = if numbers.is_empty() { "none".to_owned() } else { format!("only {numbers}") };
-        Err(format!("there is no sweep {word}: {} has {known}", self.0.display()))
+        Err(format!("there is no sweep {word}: {} has {known}", self.folder.display()))
     }
 
     /// The record that was written last. The record of a single run is skipped if `is_over` is true for it, and if
@@ -128,7 +143,7 @@ impl Shelf {
     /// Removes records that are too many, and those of all single runs except the one that begins.
     fn forget(&self, records: &[Kept], begins: &Asked) {
         let mut bytes = 0;
-        for (newer, record) in records.iter().enumerate() {
+        for (newer, record) in records.iter().filter(|record| record.path.parent() == Some(&self.folder)).enumerate() {
             bytes += record.bytes;
             let is_old = newer + 1 >= KEPT_MAX || (newer > 0 && bytes > KEPT_BYTES_MAX);
             let is_replaced = || begins.is_single() && record.is_single();
@@ -140,7 +155,7 @@ impl Shelf {
     }
 
     fn records(&self) -> Vec<Kept> {
-        let entries = fs::read_dir(&self.0).into_iter().flatten().filter_map(Result::ok);
+        let entries = self.folders().flat_map(fs::read_dir).flatten().filter_map(Result::ok);
         let mut records: Vec<_> = entries
             .filter_map(|entry| {
                 let name = entry.file_name().into_string().ok()?;
@@ -185,4 +200,24 @@ fn last_run(path: &Path) -> Option<(String, u64)> {
     file.read_to_end(&mut tail).ok()?;
     let run = tail.rsplit(|byte| *byte == b'\n').find_map(|line| serde_json::from_slice::<RunLine>(line).ok())?;
     Some((run.test, run.seed))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_records_of_the_usual_folder_are_found_beside_those_of_another_target_folder() {
+        let workspace = std::env::temp_dir().join(format!("lab-shelf-{}", std::process::id()));
+        let [old, new] = ["target/lab/7.ndjson", "other/lab/3.ndjson"].map(|name| workspace.join(name));
+        for record in [&old, &new] {
+            fs::create_dir_all(record.parent().unwrap()).unwrap();
+            fs::write(record, "{}\n").unwrap();
+        }
+        let shelf = Shelf::of(&workspace, new.parent().unwrap());
+        assert_eq!((shelf.find("7"), shelf.find("3")), (Ok(old), Ok(new)));
+        assert_eq!(next_number(&shelf.records()), 8);
+        assert_eq!(Shelf::of(&workspace, Path::new("other/../target/lab")).records().len(), 1);
+        fs::remove_dir_all(workspace).unwrap();
+    }
 }
