@@ -1,28 +1,23 @@
 //! How the service learns what is committed (Figure 2, AllServers.1).
 //!
-//! Boundary: order. Does not know what the service does with it.
-
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
+//! Boundary: the order of the messages. Does not know what the service does with them.
 
 use labsim::channel::Sender;
 
 use crate::interface::ApplyMsg;
-use crate::message::Index;
 use crate::peer::Raft;
 use crate::state::State;
 
 impl Raft {
-    /// Sends to the service what is committed, each thing once in this life. Ends
-    /// when this server is killed, or the service is gone.
+    /// Sends each committed entry to the service, once and in order. Ends when this server is killed, or when the
+    /// service has dropped its receiver.
     ///
-    /// The only thread that moves `last_applied`. So the lock may be open while
-    /// this sends, and the order is kept.
+    /// No other thread moves `last_applied`. So the order is kept, although the lock is released while this sends.
     pub(crate) fn run_applier(&self, apply: &Sender<ApplyMsg>) {
-        while let Some(messages) = self.next_to_apply() {
+        while let Some(messages) = self.wait_for_commits() {
             for message in messages {
-                self.delivery.sent.store(message.index(), Ordering::Relaxed);
-                // With the lock open: the service may call `start` meanwhile.
+                self.backlog.note_sending(message.index());
+                // Without the lock: the service may call `start` before it receives.
                 if apply.send(message).is_err() {
                     return;
                 }
@@ -30,9 +25,8 @@ impl Raft {
         }
     }
 
-    /// Waits until something is committed that was not applied. None if this
-    /// server was killed.
-    fn next_to_apply(&self) -> Option<Vec<ApplyMsg>> {
+    /// Waits until the commit index is ahead of the last applied entry. None if this server was killed.
+    fn wait_for_commits(&self) -> Option<Vec<ApplyMsg>> {
         let mut state = self.lock();
         // AllServers.1.
         self.commit_advanced.wait_while(&mut state, |state| !state.killed && state.last_applied == state.commit_index);
@@ -45,34 +39,13 @@ impl Raft {
     }
 }
 
-/// How far the service has come. `last_applied` is ahead of it by a whole batch, and by what waits in the channel.
-pub(crate) struct Delivery {
-    /// The index of the last message that the applier has begun to send.
-    #[allow(clippy::disallowed_types, reason = "only an estimate reads it, so it needs no thread switch")]
-    sent: std::sync::atomic::AtomicU64,
-    /// The applier owns the sender, so that the channel is disconnected when the applier ends.
-    channel: Weak<Sender<ApplyMsg>>,
-}
-
-impl Delivery {
-    pub(crate) fn by(channel: &Arc<Sender<ApplyMsg>>) -> Self {
-        Self { sent: 0.into(), channel: Arc::downgrade(channel) }
-    }
-
-    /// About the index of the last message that the service has received.
-    pub(crate) fn received(&self) -> Index {
-        let waiting = self.channel.upgrade().map_or(0, |channel| channel.len());
-        self.sent.load(Ordering::Relaxed).saturating_sub(waiting as Index)
-    }
-}
-
 impl State {
-    /// What is committed and was not applied yet, which from now on it is.
+    /// Returns the committed entries that are not applied yet, and advances `last_applied`.
     pub(crate) fn take_unapplied(&mut self) -> Vec<ApplyMsg> {
         let base = self.log.base();
         let mut messages = Vec::new();
         if self.last_applied < base.index {
-            // The entries are gone; the snapshot is what they came to.
+            // The log no longer has these entries, so the service gets the snapshot in their place.
             messages.push(ApplyMsg::Snapshot { index: base.index, term: base.term, data: self.snapshot.data.clone() });
             self.last_applied = base.index;
         }

@@ -1,15 +1,13 @@
 //! Leader election (§5.2), and who may be elected (§5.4.1).
 //!
-//! A follower that hears from no leader for an election timeout becomes a candidate: it
-//! raises its term, votes for itself and asks everybody else. A server
-//! with the votes of a majority leads. At most one can have them, since each server has one
-//! vote in a term and two majorities share a server.
+//! A follower that hears from no leader for an election timeout becomes a candidate: it raises its term, votes for
+//! itself and asks all other servers for their votes. The candidate that gets the votes of a majority is the leader.
+//! A term has at most one leader, since each server has one vote in a term and two majorities share a server.
 //!
-//! Read from [`Raft::run_elections`] on: time passes, an election begins, its
-//! requests are answered elsewhere, and the answers are judged.
+//! Read from [`Raft::run_elections`] on: the timer fires, an election begins, the other servers handle its requests,
+//! and the candidate counts their replies.
 //!
-//! Boundary: terms and votes. What a leader does with its office is in
-//! `replication.rs`.
+//! Boundary: terms and votes. What a leader does is in `replication.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,16 +20,18 @@ use crate::peer::Raft;
 use crate::state::{Role, State};
 
 impl Raft {
-    /// Starts an election whenever no leader was heard for too long. Ends when
-    /// the peer is killed.
+    /// Starts an election whenever no leader was heard for too long. Ends when this server is killed.
     pub(crate) fn run_elections(self: &Arc<Self>) {
         while self.wait_for_election_deadline() {
-            self.campaign();
+            if self.extensions.pre_vote {
+                self.campaign_after_pre_vote();
+            } else {
+                self.campaign(State::is_election_due);
+            }
         }
     }
 
-    /// Waits until the election deadline has passed. Returns false if the peer
-    /// was killed instead.
+    /// Waits until the election deadline has passed. Returns false if this server was killed instead.
     fn wait_for_election_deadline(&self) -> bool {
         let mut state = self.lock();
         loop {
@@ -39,12 +39,11 @@ impl Raft {
                 return false;
             }
             match state.election_deadline {
-                // A leader waits for nobody, until it is deposed.
+                // A leader has no election timer until it is deposed.
                 None => self.role_changed.wait(&mut state),
                 Some(deadline) if Instant::now() >= deadline => return true,
-                // The deadline may move while we wait. If it is later now, this
-                // wakes too early, and looks again. If it is earlier, for it is
-                // drawn anew, we begin late, and within the longest timeout.
+                // The deadline may move during this wait. If the new deadline is later, the loop waits again. If it
+                // is earlier, the election begins a little late, but still within the longest timeout.
                 Some(deadline) => {
                     self.role_changed.wait_until(&mut state, deadline);
                 }
@@ -54,13 +53,12 @@ impl Raft {
 
     /// Becomes a candidate in a new term, and asks every peer for its vote.
     ///
-    /// Decide under the lock, send with it open, judge the answer under it again.
-    fn campaign(self: &Arc<Self>) {
-        // A candidacy is a promise: the new term and our own vote are on disk
-        // before anyone hears of them.
-        let decided = self.promise(|state| {
-            // A leader may have been heard since the deadline was looked at.
-            if !state.is_election_due() {
+    /// The lock was released since the caller decided on an election, and a leader may have been heard meanwhile. So
+    /// `is_still_due` is asked again under the lock.
+    pub(crate) fn campaign(self: &Arc<Self>, is_still_due: impl FnOnce(&State) -> bool) {
+        // The new term and this server's own vote are on disk before any other server hears of them.
+        let decided = self.persist(|state| {
+            if !is_still_due(state) {
                 return None;
             }
             if !state.may_campaign() {
@@ -68,8 +66,7 @@ impl Raft {
                 return None;
             }
             state.begin_election();
-            let peers: Vec<_> = state.peers().into_iter().map(|peer| (peer, self.end(state, peer))).collect();
-            Some((state.request_vote_args(), peers))
+            Some((state.request_vote_args(), self.peer_ends(state)))
         });
         let Some((args, peers)) = decided else { return };
         self.with_state(|state| state.count_own_vote(&args));
@@ -78,7 +75,7 @@ impl Raft {
         for (peer, end) in peers {
             let raft = Arc::clone(self);
             end.call_then(format_args!("ask {peer} for a vote"), "RequestVote", args.clone(), move |args, reply| {
-                // A lost vote is not asked for again: the next election will.
+                // A lost request is not repeated: the next election asks again.
                 if let Ok(reply) = reply {
                     raft.with_state(|state| state.handle_vote_reply(peer, args, &reply));
                 }
@@ -86,15 +83,15 @@ impl Raft {
         }
     }
 
-    /// Answers a candidate. A vote is a promise, and so is the term in a refusal.
+    /// Replies to a candidate, once the vote and the term in the reply are on disk.
     pub(crate) fn answer_request_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
-        self.promise(|state| state.handle_request_vote(args)) // Followers.1
+        self.persist(|state| state.handle_request_vote(args)) // Followers.1
     }
 }
 
 impl State {
-    /// Neither a leader nor a candidate that got our vote was heard for an election
-    /// timeout, or the election came to nothing.
+    /// True if the election timer has fired: for a whole timeout this server has heard no leader, granted no vote and
+    /// won no election.
     pub(crate) fn is_election_due(&self) -> bool {
         // Followers.2, Candidates.4.
         !self.killed && self.election_deadline.is_some_and(|deadline| Instant::now() >= deadline)
@@ -107,13 +104,13 @@ impl State {
         // the next election begins: Candidates.4).
         self.current_term += 1;
         self.voted_for = Some(self.me);
-        self.unsaved.promises = true;
+        self.unsaved.hard_state = true;
         self.role = Role::Candidate { votes: BTreeSet::new() };
         self.reset_election_deadline();
         note!("election", "{} becomes a candidate in term {}", self.me, self.current_term);
     }
 
-    /// A candidate's own vote counts when it is on disk, as any other does. Alone, it may be a majority.
+    /// A candidate's own vote counts when it is on disk, like every other vote. In a cluster of one it is a majority.
     pub(crate) fn count_own_vote(&mut self, asked: &RequestVoteArgs) {
         self.handle_vote_reply(self.me, asked, &RequestVoteReply { term: asked.term, granted: true });
     }
@@ -129,17 +126,17 @@ impl State {
         }
         self.observe_term(args.term); // AllServers.2
 
-        // RequestVote.1: a candidate of a term that is over learns so.
+        // RequestVote.1: a candidate of an earlier term is refused, and learns the current term.
         let is_current = args.term == self.current_term;
-        // RequestVote.2: one vote a term, and only for a log that is at least as
-        // up-to-date as ours: so the winner's has every committed entry (§5.4.1).
+        // RequestVote.2: one vote in each term, and only for a log that is at least as up-to-date as this server's.
+        // So the winner's log has every committed entry (§5.4.1).
         let is_free = self.voted_for.is_none_or(|candidate| candidate == args.candidate);
         let is_up_to_date = args.last >= self.log.last();
 
         let granted = is_current && is_free && is_up_to_date;
         if granted {
-            // Candidates and leaders have voted for themselves: a follower is here.
-            self.unsaved.promises |= self.voted_for.is_none();
+            // Only a follower gets here: candidates and leaders have voted for themselves.
+            self.unsaved.hard_state |= self.voted_for.is_none();
             note!("election", "{} votes for {} in term {}", self.me, args.candidate, self.current_term);
             self.voted_for = Some(args.candidate);
             self.reset_election_deadline(); // Followers.2: a vote was granted.
@@ -147,32 +144,31 @@ impl State {
         RequestVoteReply { term: self.current_term, granted }
     }
 
-    /// Applies a vote to the election that asked for it, or to none.
+    /// Counts a vote in the election that asked for it, if that election is still going on.
     ///
-    /// The lock was open while `asked` was on its way. The answer counts only if
-    /// this server is still a candidate in the very term that it asked in
-    /// (StaleReply).
+    /// The lock was released while the request `asked` was on its way. The reply counts only if this server is still
+    /// a candidate in the term of that request (StaleReply).
     pub(crate) fn handle_vote_reply(&mut self, from: ServerId, asked: &RequestVoteArgs, reply: &RequestVoteReply) {
         self.observe_term(reply.term); // AllServers.2
         if asked.term != self.current_term || !reply.granted {
-            return; // Of an election that is over, or a refusal.
+            return; // The election is over, or the vote was refused.
         }
         let Role::Candidate { votes } = &mut self.role else {
-            return; // Decided already, by other votes or by another leader.
+            return; // The election is decided already, by other votes or for another candidate.
         };
         votes.insert(from); // A set: a vote that arrives twice is one vote.
         let votes = votes.clone();
-        if self.by_majority(|server| votes.contains(&server)) {
+        if self.is_majority(|server| votes.contains(&server)) {
             self.become_leader(); // Candidates.2
         }
     }
 
-    /// Becomes the leader, which sends at once (`replication.rs`).
+    /// Becomes the leader. The replicator sends the first heartbeats at once (`replication.rs`).
     fn become_leader(&mut self) {
         note!("election", "{} leads term {}", self.me, self.current_term);
         self.role = Role::Leader { progress: BTreeMap::new() };
         self.election_deadline = None;
-        self.meet_peers();
+        self.sync_progress();
         self.advance_membership();
     }
 }
@@ -216,7 +212,7 @@ mod tests {
             assert_eq!(reply, RequestVoteReply { term: term_after, granted }, "{case}");
             assert_eq!((state.current_term, state.voted_for), (term_after, vote_after), "{case}");
             let changed = (term, vote) != (term_after, vote_after);
-            assert_eq!(state.unsaved.promises, changed, "{case}: what changed must be saved, and nothing else");
+            assert_eq!(state.unsaved.hard_state, changed, "{case}: what changed must be saved, and nothing else");
             state.check_invariants();
         }
     }
@@ -252,7 +248,7 @@ mod tests {
         state.begin_election();
         assert_eq!((state.current_term, state.voted_for), (5, Some(ME)));
         assert!(matches!(&state.role, Role::Candidate { votes } if votes.is_empty()), "it is not saved yet");
-        assert!(state.unsaved.promises);
+        assert!(state.unsaved.hard_state);
         state.check_invariants();
     }
 
@@ -338,11 +334,11 @@ mod tests {
         state.handle_vote_reply(A, &asked, &grant(1));
         assert!(state.is_leader());
 
-        state.unsaved.promises = false;
+        state.unsaved.hard_state = false;
         state.handle_vote_reply(B, &asked, &RequestVoteReply { term: 9, granted: false });
         assert!(matches!(state.role, Role::Follower));
         assert_eq!((state.current_term, state.voted_for), (9, None));
-        assert!(state.unsaved.promises);
+        assert!(state.unsaved.hard_state);
         state.check_invariants();
     }
 }

@@ -1,11 +1,10 @@
 //! The log (§5.3), and the snapshot that stands for its beginning (§7).
 //!
-//! Indexes are 1-based, as in the paper. Index 0, of term 0, stands for the
-//! empty beginning that all logs have in common. Once a prefix of the log is in
-//! a snapshot its entries are dropped, and the last of them takes the place of
-//! that empty beginning: the log knows its index and term, and nothing before.
+//! Indexes are 1-based, as in the paper. Index 0, of term 0, stands for the empty beginning that all logs have in
+//! common. Once a prefix of the log is in a snapshot, its entries are dropped. The last dropped entry becomes the log's
+//! *base*: the log knows the base's index and term, and nothing of the entries before it.
 //!
-//! Boundary: a sequence with questions. Does not know who sends what to whom.
+//! Boundary: a sequence of entries. Does not know which server sends them.
 
 use crate::message::{Entry, EntryId, Index, Term};
 
@@ -21,7 +20,7 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    /// A log as it was kept on disk.
+    /// A log as it was read from the disk.
     pub(crate) fn new(base: EntryId, entries: Vec<Entry>) -> Self {
         Self { base, entries }
     }
@@ -37,8 +36,7 @@ impl Log {
         EntryId { term: self.entries.last().map_or(self.base.term, |entry| entry.term), index }
     }
 
-    /// The term of the entry at `index`. None beyond the end, and before `base`,
-    /// where it is forgotten.
+    /// The term of the entry at `index`. None beyond the end, and before `base`.
     pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -46,17 +44,16 @@ impl Log {
         self.entries.get(self.slot(index)?).map(|entry| entry.term)
     }
 
-    /// The place in history of the entry at `index`, as far as it is known.
+    /// The term and the index of the entry at `index`, if the log knows the term.
     pub(crate) fn id_at(&self, index: Index) -> Option<EntryId> {
         self.term_at(index).map(|term| EntryId { term, index })
     }
 
-    /// True if the log has that very entry: then, by the Log Matching Property
-    /// (Figure 3), it has the same entries as any other log with it, up to there.
+    /// True if the log has an entry with this index and term. Then, by the Log Matching Property (Figure 3), it agrees
+    /// up to that entry with every other log that has the entry.
     ///
-    /// What is in the snapshot was committed, and every later leader has it
-    /// (Leader Completeness). So a leader that asks for an entry before `base`
-    /// asks for one that was here, too.
+    /// The entries in the snapshot are committed, so every later leader has them (Leader Completeness). An entry before
+    /// `base` that a leader asks for is therefore an entry that this log has had.
     pub(crate) fn contains(&self, id: EntryId) -> bool {
         id.index < self.base.index || self.term_at(id.index) == Some(id.term)
     }
@@ -67,12 +64,12 @@ impl Log {
         self.last()
     }
 
-    /// Takes over the entries that follow the one at `prev`, which the log has.
-    /// Returns the index from which it has changed, if it has.
+    /// Stores a leader's entries, which follow the entry at `prev`. Returns the first index at which the log has
+    /// changed, if any.
     pub(crate) fn merge(&mut self, prev: Index, entries: &[Entry]) -> Option<Index> {
         let end = self.last().index;
         assert!(prev <= end, "entries after {prev} leave a gap: the log ends at {end}");
-        // Those in the snapshot, and those that are here already, stay.
+        // The entries that are in the snapshot or in the log already are skipped.
         let is_here =
             |(index, entry): &(Index, &Entry)| *index <= self.base.index || self.term_at(*index) == Some(entry.term);
         let known = (prev + 1..).zip(entries).take_while(is_here).count();
@@ -81,26 +78,26 @@ impl Log {
             return None;
         }
         let first = prev + 1 + known as Index;
-        // AppendEntries.3: a conflict goes, with all that follows it. If there is
-        // none, the log ends here, and nothing goes.
+        // AppendEntries.3: a conflicting entry is deleted, with all that follow it. Without a conflict the log ends
+        // before `first`, and nothing is deleted.
         self.entries.truncate(self.slot(first)?);
-        // AppendEntries.4: all that are not here yet.
+        // AppendEntries.4: the entries that are not in the log yet are appended.
         self.entries.extend_from_slice(new);
         Some(first)
     }
 
-    /// All entries, from the one after `base` on.
+    /// All entries after `base`.
     pub(crate) fn entries(&self) -> &[Entry] {
         &self.entries
     }
 
-    /// The entries from `first` on, `max` at the most. None from before `base`.
+    /// At most `max` entries from `first` on. There are none if `first` is in the snapshot.
     pub(crate) fn entries_from(&self, first: Index, max: usize) -> &[Entry] {
         let from = self.slot(first).unwrap_or(self.entries.len()).min(self.entries.len());
         &self.entries[from..self.entries.len().min(from.saturating_add(max))]
     }
 
-    /// The same with `bytes_max` of commands at the most, unless the first one alone has more.
+    /// At most `max` entries from `first` on, with at most `bytes_max` of commands. A larger command goes by itself.
     pub(crate) fn batch_from(&self, first: Index, max: usize, bytes_max: usize) -> &[Entry] {
         let (entries, mut bytes) = (self.entries_from(first, max), 0);
         let too_much = entries.iter().position(|entry| {
@@ -110,21 +107,19 @@ impl Log {
         &entries[..too_much.map_or(entries.len(), |slot| slot.max(1))]
     }
 
-    /// The first index that has the term of the entry at `index`, as far back as
-    /// the log goes.
+    /// The index of the first entry after `base` that has the same term as the entry at `index`.
     pub(crate) fn first_of_term_at(&self, index: Index) -> Index {
         let Some(term) = self.term_at(index) else { return index };
         let before = self.entries.partition_point(|entry| entry.term < term);
         self.base.index + 1 + before as Index
     }
 
-    /// Drops what a snapshot stands for, and keeps what follows `last_included`. If
-    /// the log has another entry there, or ends before, then nothing of it is worth
-    /// keeping (InstallSnapshot.6, InstallSnapshot.7). Returns the entries that are dropped.
+    /// Drops the entries up to `last_included`, and returns them. If the log has another entry at that index, or ends
+    /// before it, all entries are dropped (InstallSnapshot.6, InstallSnapshot.7).
     pub(crate) fn compact(&mut self, last_included: EntryId) -> Vec<Entry> {
         let kept = match self.slot(last_included.index) {
             Some(slot) if self.term_at(last_included.index) == Some(last_included.term) => {
-                // Into new memory: what is dropped must not stay allocated.
+                // The kept entries move to new memory, so that the dropped entries are freed.
                 self.entries.split_off(slot + 1)
             }
             None if last_included == self.base => return Vec::new(),
@@ -134,7 +129,7 @@ impl Log {
         std::mem::replace(&mut self.entries, kept)
     }
 
-    /// Where the entry at `index` lies, or would; nowhere for `base` and before.
+    /// The position in `entries` for `index`. None for `base` and the indexes before it.
     fn slot(&self, index: Index) -> Option<usize> {
         let slot = index.checked_sub(self.base.index + 1)?;
         Some(usize::try_from(slot).expect("a log fits in memory"))

@@ -50,7 +50,7 @@ pub struct EntryId {
 pub struct Entry {
     /// The term in which a leader received it.
     pub term: Term,
-    /// What the state machine is to do. Raft does not look inside.
+    /// What the state machine is to do. Raft looks inside only to recognise a configuration (§6, part 2E).
     pub command: Bytes,
 }
 
@@ -103,8 +103,8 @@ pub struct AppendEntriesReply {
 }
 
 /// Sent by the leader where a follower lacks entries that the leader has
-/// only in its snapshot (§7). Figure 13 sends a snapshot in chunks; this is the
-/// whole of it.
+/// only in its snapshot (§7). Figure 13 sends a snapshot in chunks. The labs
+/// do not ask for chunks: one request may carry the whole snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
     /// The leader's term.

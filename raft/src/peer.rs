@@ -1,79 +1,99 @@
-//! A peer: one lock, and the threads that take it.
+//! A server: one lock, and the threads that take it.
 //!
-//! Boundary: locks and threads. What is decided under the lock is in `state.rs`
-//! and its neighbours.
+//! Boundary: locks and threads. What is decided under the lock is in `state.rs` and the `impl State` blocks.
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use labrpc::{ClientEnd, Responder, Service};
+use labrpc::{ClientEnd, Service};
 use labsim::channel::Sender;
 use labsim::disk::Disk;
 use labsim::sync::{Condvar, Mutex, MutexGuard};
-use labsim::thread;
 use labsim::time::Duration;
-use raft_config::{Configuration, Ends};
+use labsim::{environment, thread};
+use raft_config::{Configuration, Ends, Extensions, Limits, Timeouts};
 
-use crate::apply::Delivery;
+use crate::extensions::{Backlog, ChunkBuffer};
 use crate::interface::{ApplyMsg, Settings};
+use crate::membership::Members;
 use crate::message::{ServerId, Term};
-use crate::persist::Kept;
+use crate::persist::PersistentState;
 use crate::publish::Publisher;
 use crate::state::State;
-use crate::transfer::Gathered;
 
-/// How long a server waits for a leader before it becomes a candidate (§5.2).
-/// Drawn anew at each restart of the timer; the end is excluded.
+/// How long a server waits for a leader before it becomes a candidate (§5.2). Each restart of the timer draws a new
+/// timeout from this range, whose end is excluded.
 ///
-/// The tests judge by it: a server that becomes a candidate earlier after it heard a
-/// leader, or noticeably later than its end, breaks Followers.2. (A loop that sleeps for a timeout
-/// and then looks whether a leader was heard is up to two timeouts late: then
-/// this is the range of both together.)
+/// The tests judge by this range. A server violates Followers.2 if it becomes a candidate earlier after it has heard a
+/// leader, or noticeably later. (A loop that sleeps for a timeout and then checks whether a leader was heard is up to
+/// two timeouts late. For such a loop, declare the range of both timeouts together.)
 ///
-/// At least twice the heartbeat interval, so that one lost heartbeat starts no
-/// election; and short enough that several elections fit into the five seconds
-/// within which a new leader is due. [`raft_config::Timeouts`] replace both constants.
+/// The shortest timeout is more than two heartbeat intervals, so one lost heartbeat starts no election. The longest
+/// leaves room for several elections in the five seconds within which the tests want a new leader.
+/// [`raft_config::Timeouts`] replace both constants.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(250)..Duration::from_millis(500);
 
 /// How often an idle leader sends to each peer: ten times a second, which is as
 /// often as the labs allow.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The numbers that a server is started with.
+pub(crate) struct Tuning {
+    /// The most entries in one AppendEntries.
+    pub(crate) batch_entries: usize,
+    pub(crate) timeouts: Timeouts,
+    pub(crate) limits: Limits,
+}
+
+impl Tuning {
+    /// The constants of the labs, unless the program around this server has set other values.
+    pub(crate) fn from_environment(Settings { batch_entries }: Settings) -> Self {
+        assert!(batch_entries >= 1, "a batch has at least one entry");
+        let of_labs = Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL };
+        Self {
+            batch_entries,
+            timeouts: environment::get().unwrap_or(of_labs),
+            limits: environment::get().unwrap_or_default(),
+        }
+    }
+}
+
 /// One server of a Raft cluster.
 pub struct Raft {
-    /// Publishes a [`View`](crate::View) whenever it opens.
+    /// Publishes a [`View`](crate::View) at each unlock.
     state: Mutex<State>,
-    /// This server came to lead, was deposed, or was killed.
+
+    // Each Condvar is named for what has become true. All of them are also notified when this server is killed.
+    /// This server has become the leader, or has ceased to lead.
     pub(crate) role_changed: Condvar,
-    /// A request is due sooner than the replicator thinks, or this server was killed.
+    /// A request is due before the replicator would wake.
     pub(crate) something_to_send: Condvar,
-    /// A promise or an entry waits for the saver, or this server was killed.
+    /// A reply or a leader's new entry waits for the saver.
     pub(crate) something_to_save: Condvar,
-    /// There is more to apply, or this server was killed.
+    /// There is more to apply.
     pub(crate) commit_advanced: Condvar,
-    /// A peer has answered in a round of reads, or this server does not lead any more,
-    /// or was killed.
+    /// A follower has replied in a round of reads (§8), or this server has ceased to lead.
     pub(crate) leadership_confirmed: Condvar,
 
-    // Fixed when the peer starts, or with a lock of its own.
+    // Fixed when the server starts, or with a lock of its own.
     pub(crate) disk: Disk,
     ends: Ends,
-    /// The pieces of a snapshot that have come.
-    pub(crate) gathered: Mutex<Gathered>,
-    pub(crate) delivery: Delivery,
+
+    // For `extensions/`.
+    pub(crate) extensions: Extensions,
+    pub(crate) chunks: Mutex<ChunkBuffer>,
+    pub(crate) backlog: Backlog,
 }
 
 impl Raft {
-    /// Starts server `me` of the cluster that `ends` lead to, with what its disk
-    /// has kept from earlier lives.
+    /// Starts server `me` of the cluster that `ends` lead to, with the state that is on its disk.
     ///
-    /// `ends[i]` calls server `i`; the one at `me` is never used. The caller has
-    /// to offer [`service`](Self::service) to the others, and to receive what is
-    /// sent on `apply`. The threads belong to the calling thread's node, and go on
-    /// until [`kill`](Self::kill), or until that node crashes.
+    /// `ends[i]` calls server `i`, and `ends[me]` is never used. The caller has to offer [`service`](Self::service) to
+    /// the other servers, and to receive what is sent on `apply`. The threads belong to the calling thread's node, and
+    /// run until [`kill`](Self::kill), or until that node crashes.
     ///
-    /// `ends` are the first configuration (§6), on each server and in each life. If `me`
-    /// is beyond them, this server waits until it is added.
+    /// `ends` are the cluster's first configuration (§6), on every server and after every restart. If `me` is not among
+    /// them, this server waits until it is added.
     ///
     /// # Panics
     ///
@@ -85,8 +105,8 @@ impl Raft {
         apply: Sender<ApplyMsg>,
         settings: Settings,
     ) -> Arc<Self> {
-        assert!(settings.batch_entries >= 1, "a batch has at least one entry");
-        let state = State::new(me, Configuration::first(&ends), settings, Kept::load(&disk));
+        let (tuning, stored) = (Tuning::from_environment(settings), PersistentState::load(&disk));
+        let state = State::new(me, Members::new(Configuration::first(&ends)), tuning, stored);
         let apply = Arc::new(apply);
         let raft = Arc::new(Self {
             state: Mutex::observed(state, Publisher::observer()),
@@ -97,8 +117,9 @@ impl Raft {
             leadership_confirmed: Condvar::new(),
             disk,
             ends: Ends::new(ends),
-            gathered: Mutex::default(),
-            delivery: Delivery::by(&apply),
+            extensions: environment::get().unwrap_or_default(),
+            chunks: Mutex::default(),
+            backlog: Backlog::of(&apply),
         });
         let [elections, replicator, saver, applier] = [(); 4].map(|()| Arc::clone(&raft));
         thread::spawn("elections", move || elections.run_elections());
@@ -108,31 +129,26 @@ impl Raft {
         raft
     }
 
-    /// What this server offers to the others: the RPCs of Figures 2 and 13.
+    /// What this server offers to the other servers: the RPCs of Figures 2 and 13.
     pub fn service(self: &Arc<Self>) -> Service {
-        let [votes, entries, snapshots, pieces] = [(); 4].map(|()| Arc::clone(self));
-        Service::new()
+        let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
+        self.extension_service()
             .method("RequestVote", move |args| votes.answer_request_vote(&args))
             .method_later("AppendEntries", move |args, responder| entries.answer_append_entries(&args, responder))
             .method_later("InstallSnapshot", move |args, responder| snapshots.answer_install_snapshot(args, responder))
-            .method_later("SnapshotPiece", move |piece, responder: Responder<_>| {
-                let received = pieces.gathered.lock().add(piece);
-                responder.send(received);
-            })
     }
 
-    /// The server's term, and whether it leads it. Both may have changed by the
-    /// time the caller reads this; that it *did* lead that term stays true.
+    /// The server's term, and whether it leads that term. Both may have changed by the time the caller reads them, but
+    /// it stays true that the server *did* lead that term.
     pub fn status(&self) -> (Term, bool) {
         let state = self.lock();
         (state.current_term, state.is_leader())
     }
 
-    /// Has the peer's threads end, and does not wait for them.
+    /// Tells the server's threads to end, and does not wait for them.
     ///
-    /// No election begins any more, and nothing is started. What was decided before
-    /// may still be sent, also to the service, which has to go on receiving or to
-    /// drop its receiver. Requests are still answered.
+    /// From now on the server begins no election and takes no command. Messages that were made before may still be
+    /// sent, also to the service, which has to go on receiving or to drop its receiver. Requests still get replies.
     pub fn kill(&self) {
         self.with_state(|state| state.killed = true);
         self.role_changed.notify_all();
@@ -142,20 +158,23 @@ impl Raft {
         self.something_to_save.notify_all();
     }
 
-    /// The way to `peer`.
+    /// The end that calls `peer`.
     pub(crate) fn end(&self, state: &State, peer: ServerId) -> ClientEnd {
         self.ends.get(peer.0, state.configuration().address(peer.0).expect("a peer is a member"))
     }
 
-    /// The state, to read it, or to wait until there is something to do and take
-    /// that. All other changes are made in `with_state`.
+    /// All other servers, each with the end that calls it.
+    pub(crate) fn peer_ends(&self, state: &State) -> Vec<(ServerId, ClientEnd)> {
+        state.peers().into_iter().map(|peer| (peer, self.end(state, peer))).collect()
+    }
+
+    /// Locks the state, to read it or to wait on a Condvar for work. All other code uses `with_state`.
     #[track_caller]
     pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock()
     }
 
-    /// Runs `body` with the lock held. Checks the invariants afterwards, and notifies
-    /// the threads that have something to do now.
+    /// Runs `body` with the lock held. Then checks the invariants, and notifies the threads that now have work.
     #[track_caller]
     pub(crate) fn with_state<T>(&self, body: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.lock();
@@ -165,15 +184,15 @@ impl Raft {
 
         state.check_invariants();
         if state.commit_index > commit_before {
-            self.commit_advanced.notify_one(); // The applier, and nobody else.
+            self.commit_advanced.notify_one(); // Only the applier waits for this.
         }
         if state.is_sending_due_sooner() {
-            self.something_to_send.notify_one(); // Not at the next heartbeat: now.
+            self.something_to_send.notify_one(); // New entries leave now, and not with the next heartbeat.
         }
         if state.is_saving_due() {
             self.something_to_save.notify_one();
         }
-        if state.is_leader() != was_leader {
+        if state.is_leader() != was_leader || state.is_transferring_leadership() {
             self.role_changed.notify_all();
             if state.read_round > 0 {
                 self.leadership_confirmed.notify_all();
@@ -226,7 +245,7 @@ mod tests {
 
     /// Persistent: a candidate of a term still knows that term after a crash.
     #[test]
-    fn a_restarted_server_keeps_its_promises_2c() {
+    fn a_restarted_server_keeps_its_term_2c() {
         let outcome = simulate(Config::seed(1), || {
             let (network, nodes) = (Network::new(), [Node::new("S0"), Node::new("S1")]);
             let (first, _applied) = start(&network, &nodes);

@@ -1,66 +1,60 @@
-//! What survives a crash (Figure 2, "Persistent state on all servers", and the
-//! snapshot of §7).
+//! What survives a crash: Figure 2's "Persistent state on all servers", and the snapshot of §7.
 //!
-//! Four files. The term and the vote are a few bytes, and replaced. Entries are
-//! appended to the log's file as they come, and cut off it where they give way,
-//! so that saving costs what changed and not what there is. A snapshot replaces
-//! its two files, and the log's with them, since its beginning has gone. One `sync`
-//! makes all of it durable at once, or nothing: no crash leaves a new snapshot
-//! with an old log.
+//! There are four files. The term and the vote take a few bytes, so their file is replaced at each change. New entries
+//! are appended to the log's file, and conflicting entries are cut off its end, so a save costs only what has changed.
+//! A snapshot replaces its two files and the log's file. One `sync` makes all writes durable at once or not at all, so
+//! no crash leaves a new snapshot with an old log.
 //!
-//! Real clusters have stored these files, so a change of their format needs a reader for this one.
+//! Real clusters have stored these files. A new format needs a reader for this format.
 //!
 //! Boundary: the files and their format. When to save is decided in `save.rs`.
 
 use bytes::Bytes;
 use labsim::disk::Disk;
-use raft_config::Configuration;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Log;
+use crate::membership::SnapshotConfiguration;
 use crate::message::{Entry, EntryId, Index, ServerId, Term};
 use crate::state::State;
 
 /// The file that holds the term and the vote.
-const PROMISES_FILE: &str = "promises";
+const HARD_STATE_FILE: &str = "promises";
 /// The file that holds the entries, one after the other, each after its length.
 const LOG_FILE: &str = "log";
 /// The file that holds the last entry in the snapshot, and the configuration as of that entry.
 const BASE_FILE: &str = "base";
-/// The file that holds the snapshot. The labs know
-/// it by this name: in part 2D they measure all others.
+/// The file that holds the snapshot. The tests of part 2D know this name, and limit the size of all other files.
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// Why a file can be read.
+/// Why decoding a file cannot fail.
 const WHOLE: &str = "a synced file is whole, and only this program writes it";
 
-/// The length of an entry, as it stands before it.
+/// The length that stands before each entry in the log's file.
 type EntryLen = u32;
 
-/// The term and the vote, as they are on disk. On first boot there are none: term
-/// 0, and a vote for nobody.
+/// The term and the vote. On first boot the term is 0, and there is no vote.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Promises {
+pub(crate) struct HardState {
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
 }
 
-/// What an earlier life of a server has left on its disk.
+/// Everything that a server reads from its disk when it starts.
 #[derive(Debug, Default)]
-pub(crate) struct Kept {
-    pub(crate) promises: Promises,
+pub(crate) struct PersistentState {
+    pub(crate) hard_state: HardState,
     pub(crate) log: Log,
     pub(crate) snapshot: Bytes,
-    /// That of the snapshot; None for the first one.
-    pub(crate) configuration: Option<Configuration>,
-    pub(crate) journal: Journal,
+    pub(crate) configuration: SnapshotConfiguration,
+    pub(crate) log_file: LogFile,
 }
 
-/// What has changed since the last save.
+/// The parts of the persistent state that have changed since they were written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Unsaved {
     /// The term or the vote.
-    pub(crate) promises: bool,
+    pub(crate) hard_state: bool,
     /// The log, from this index on.
     pub(crate) log_from: Option<Index>,
     /// The snapshot, and with it the beginning of the log.
@@ -74,25 +68,24 @@ impl Unsaved {
     }
 }
 
-/// Where in the log's file its entries end.
+/// Where each entry ends in the log's file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Journal {
-    /// The index before that of the first entry in the file.
+pub(crate) struct LogFile {
+    /// The index before the file's first entry.
     base: Index,
-    /// For each entry, the length of the file up to its end.
+    /// For each entry, the length of the file up to the end of that entry.
     ends: Vec<usize>,
 }
 
-impl Journal {
-    /// Forgets the entries from `first` on, and returns how long the file is
-    /// without them.
+impl LogFile {
+    /// Forgets the entries from `first` on, and returns how long the file is without them.
     fn cut(&mut self, first: Index) -> usize {
         let kept = usize::try_from(first - self.base - 1).expect("a log fits in memory");
         self.ends.truncate(kept);
         self.len()
     }
 
-    /// The bytes of more entries, which from now on are in the file.
+    /// Returns the bytes to append for `entries`, and counts them as written.
     fn add(&mut self, entries: &[Entry]) -> Vec<u8> {
         let before = self.len();
         let mut bytes = Vec::new();
@@ -118,20 +111,26 @@ impl Journal {
     }
 }
 
-impl Kept {
-    /// Reads all of it; nothing on a new disk.
+impl PersistentState {
+    /// Reads the four files. A new disk has none of them, and yields the state of the first boot.
     pub(crate) fn load(disk: &Disk) -> Self {
         let (base, configuration): (EntryId, _) = read(disk, BASE_FILE);
         let snapshot = disk.read(SNAPSHOT_FILE).into();
-        let mut journal = Journal { base: base.index, ends: Vec::new() };
+        let mut log_file = LogFile { base: base.index, ends: Vec::new() };
         let mut entries = Vec::new();
         let file = disk.read(LOG_FILE);
-        while let Some((len, rest)) = file[journal.len()..].split_first_chunk() {
+        while let Some((len, rest)) = file[log_file.len()..].split_first_chunk() {
             let len = EntryLen::from_le_bytes(*len) as usize;
             entries.push(rest.get(..len).and_then(|entry| labrpc::decode(entry).ok()).expect(WHOLE));
-            journal.ends.push(journal.len() + size_of::<EntryLen>() + len);
+            log_file.ends.push(log_file.len() + size_of::<EntryLen>() + len);
         }
-        Self { promises: read(disk, PROMISES_FILE), log: Log::new(base, entries), snapshot, configuration, journal }
+        Self {
+            hard_state: read(disk, HARD_STATE_FILE),
+            log: Log::new(base, entries),
+            snapshot,
+            configuration,
+            log_file,
+        }
     }
 }
 
@@ -141,12 +140,12 @@ fn read<T: Default + serde::de::DeserializeOwned>(disk: &Disk, file: &str) -> T 
 }
 
 impl State {
-    /// Writes what has changed. It is on disk after the next sync.
+    /// Writes what has changed. The writes are durable after the next sync.
     pub(crate) fn write_unsaved(&mut self, disk: &Disk) {
         let unsaved = std::mem::take(&mut self.unsaved);
-        if unsaved.promises {
-            let promises = Promises { current_term: self.current_term, voted_for: self.voted_for };
-            disk.replace(PROMISES_FILE, labrpc::encode(&promises));
+        if unsaved.hard_state {
+            let hard_state = HardState { current_term: self.current_term, voted_for: self.voted_for };
+            disk.replace(HARD_STATE_FILE, labrpc::encode(&hard_state));
         }
         let base = self.log.base();
         if unsaved.snapshot {
@@ -155,11 +154,11 @@ impl State {
                 None => disk.replace(SNAPSHOT_FILE, self.snapshot.data.to_vec()),
             }
             disk.replace(BASE_FILE, labrpc::encode(&(base, self.configuration_at(base.index))));
-            self.journal = Journal { base: base.index, ends: Vec::new() };
-            disk.replace(LOG_FILE, self.journal.add(self.log.entries_from(base.index + 1, usize::MAX)));
+            self.log_file = LogFile { base: base.index, ends: Vec::new() };
+            disk.replace(LOG_FILE, self.log_file.add(self.log.entries_from(base.index + 1, usize::MAX)));
         } else if let Some(first) = unsaved.log_from {
-            disk.truncate(LOG_FILE, self.journal.cut(first));
-            disk.append(LOG_FILE, &self.journal.add(self.log.entries_from(first, usize::MAX)));
+            disk.truncate(LOG_FILE, self.log_file.cut(first));
+            disk.append(LOG_FILE, &self.log_file.add(self.log.entries_from(first, usize::MAX)));
         }
     }
 }
@@ -180,10 +179,10 @@ mod tests {
             let saves_and_loads = |state: &mut State| {
                 let before = disk.len(LOG_FILE);
                 state.write_unsaved(&disk);
-                let kept = Kept::load(&disk);
-                let promises = Promises { current_term: state.current_term, voted_for: state.voted_for };
-                assert_eq!((&kept.promises, &kept.log), (&promises, &state.log));
-                assert_eq!((&kept.snapshot, &kept.journal), (&state.snapshot.data, &state.journal));
+                let stored = PersistentState::load(&disk);
+                let hard_state = HardState { current_term: state.current_term, voted_for: state.voted_for };
+                assert_eq!((&stored.hard_state, &stored.log), (&hard_state, &state.log));
+                assert_eq!((&stored.snapshot, &stored.log_file), (&state.snapshot.data, &state.log_file));
                 (before, disk.len(LOG_FILE))
             };
             assert_eq!(saves_and_loads(&mut state), (0, 0));
@@ -215,10 +214,10 @@ mod tests {
 
     #[test]
     fn one_entry_more_is_one_entry_written_2c() {
-        let mut journal = Journal { base: 10, ends: Vec::new() };
-        let all = journal.add(&entries_of(&[1; 100]));
-        let one = journal.add(&entries_of(&[1]));
+        let mut log_file = LogFile { base: 10, ends: Vec::new() };
+        let all = log_file.add(&entries_of(&[1; 100]));
+        let one = log_file.add(&entries_of(&[1]));
         assert_eq!(all.len(), 100 * one.len());
-        assert_eq!(journal.cut(11 + 50), 50 * one.len());
+        assert_eq!(log_file.cut(11 + 50), 50 * one.len());
     }
 }

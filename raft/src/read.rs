@@ -1,18 +1,15 @@
-//! Reads that need no entry of their own (§8, "read-only operations").
+//! Reads that need no entry of their own (§8, "read-only operations"). Part 3A may use them; 2A to 2D do not.
 //!
-//! A leader may have been deposed without knowing it, and a server that answers from
-//! what it has would then answer from the past. The paper's two precautions are here. A
-//! leader knows which entries are committed once it has committed one of its own term;
-//! and it leads *still* if a majority answers, in its term, to what it sent after the
-//! read came. Then the commit index as it was when the read came has in it every command
-//! that anybody was told of before. The service waits until that much is applied, and
-//! answers from its own state.
+//! A leader may have been deposed without knowing it, and would then answer a read with stale data. The paper takes
+//! two precautions. First, a leader knows which entries are committed only once it has committed an entry of its own
+//! term. Second, the leader makes sure that it still leads: a majority has to reply, in its term, to requests that left
+//! after the read came. Then the commit index of the read's beginning covers every command of which any client had been
+//! told. The service waits until it has applied that index, and answers from its own state.
 //!
-//! What is sent are the usual requests, empty ones mostly. They are counted in *rounds*:
-//! a read opens a round, and each answer is to the round in which its request was made.
-//! Reads that come while a round is under way share the next one.
+//! The leader sends its usual requests for this, mostly heartbeats, and counts them in *rounds*. A read opens a round,
+//! and each reply belongs to the round in which its request was made. Reads that come during a round share the next.
 //!
-//! Boundary: leadership, confirmed. What is read, and where, is the service's affair.
+//! Boundary: confirms the leadership. What is read is the service's affair.
 
 use labsim::time::Instant;
 
@@ -21,12 +18,36 @@ use crate::message::{Index, ServerId, Term};
 use crate::peer::Raft;
 use crate::state::{Role, State};
 
+/// How far one follower has come in the rounds of reads.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct ReadRounds {
+    /// The round in which the follower was last sent a request.
+    asked: u64,
+    /// The last round in which the follower has replied.
+    replied: u64,
+}
+
+impl ReadRounds {
+    /// True if a read of `round` needs this follower's reply, and the follower should be asked now. It is asked for one
+    /// round at a time.
+    pub(crate) fn is_waiting(self, round: u64) -> bool {
+        self.asked < round && self.asked == self.replied
+    }
+
+    pub(crate) fn note_request(&mut self, round: u64) {
+        self.asked = round;
+    }
+
+    pub(crate) fn has_replied(self, round: u64) -> bool {
+        self.replied >= round
+    }
+}
+
 impl Raft {
-    /// Waits until it is certain that this server leads, and returns an index: a service
-    /// that has applied the log up to there knows the effect of every command that was
-    /// committed when this was called.
+    /// Waits until it is certain that this server leads, and returns an index. A service that has applied the log up to
+    /// that index knows the effect of every command that was committed when this was called.
     ///
-    /// Takes a round trip to a majority, and no disk.
+    /// Takes a round trip to a majority, and no write to a disk.
     ///
     /// # Errors
     ///
@@ -49,7 +70,7 @@ impl Raft {
 }
 
 impl State {
-    /// Opens a round. Returns the term, the round, and what is committed.
+    /// Opens a round. Returns the term, the round, and the commit index.
     pub(crate) fn begin_read(&mut self) -> Result<(Term, u64, Index), ReadError> {
         if self.killed {
             return Err(ReadError::Killed);
@@ -64,23 +85,18 @@ impl State {
         Ok((self.current_term, self.read_round, self.commit_index))
     }
 
-    fn leads(&self, term: Term) -> bool {
-        self.is_leader() && self.current_term == term
-    }
-
-    /// True if a majority, this server included, has answered in this round or a later
-    /// one of the term that it leads.
+    /// True if this server leads, and a majority has replied in `round` or in a later round. The leader counts itself.
     fn is_confirmed(&self, round: u64) -> bool {
         let Role::Leader { progress } = &self.role else { return false };
-        self.by_majority(|server| progress.get(&server).map_or(server == self.me, |peer| peer.heard_round >= round))
+        self.is_majority(|server| progress.get(&server).map_or(server == self.me, |peer| peer.reads.has_replied(round)))
     }
 
-    /// `from` has answered a request that was made in `round`. Whatever it says: if it is
-    /// in our term, then it has not let another leader in. Returns whether that is news.
-    pub(crate) fn hear_round(&mut self, from: ServerId, asked: Term, round: u64) -> bool {
+    /// `from` has replied to a request that was made in `round`. A refusal counts too: any reply in this leader's term
+    /// shows that the follower has accepted no later leader. Returns whether that is news.
+    pub(crate) fn count_read_reply(&mut self, from: ServerId, asked: Term, round: u64) -> bool {
         let Some(progress) = self.progress_if_current(from, asked) else { return false };
-        let is_news = round > progress.heard_round;
-        progress.heard_round = round.max(progress.heard_round);
+        let is_news = !progress.reads.has_replied(round);
+        progress.reads.replied = round.max(progress.reads.replied);
         is_news
     }
 }
@@ -119,17 +135,17 @@ mod tests {
         let mut leader = leader();
         let (_, round, _) = leader.begin_read().expect("it leads");
         assert!(!leader.is_confirmed(round));
-        leader.hear_round(A, 3, round - 1);
-        leader.hear_round(A, 2, round); // Asked in another term.
+        leader.count_read_reply(A, 3, round - 1);
+        leader.count_read_reply(A, 2, round); // Asked in another term.
         assert!(!leader.is_confirmed(round));
-        assert!(leader.hear_round(A, 3, round), "that is news");
+        assert!(leader.count_read_reply(A, 3, round), "that is news");
         assert!(leader.is_confirmed(round), "two of three");
-        assert!(!leader.hear_round(A, 3, round - 1), "it comes late");
+        assert!(!leader.count_read_reply(A, 3, round - 1), "it comes late");
         assert!(leader.is_confirmed(round), "and takes nothing back");
         let (_, next, _) = leader.begin_read().expect("it leads");
         assert!(!leader.is_confirmed(next), "each read has a round of its own");
         leader.observe_term(4);
-        leader.hear_round(B, 3, next);
+        leader.count_read_reply(B, 3, next);
         assert!(!leader.is_confirmed(round), "it was deposed");
     }
 
@@ -145,9 +161,9 @@ mod tests {
         leader.begin_read().expect("it leads");
         leader.begin_read().expect("it leads");
         assert!(!is_due(&mut leader, A), "the first is not answered");
-        leader.hear_round(A, 3, 1);
+        leader.count_read_reply(A, 3, 1);
         assert!(is_due(&mut leader, A) && !is_due(&mut leader, A), "one round for both");
-        leader.hear_round(A, 3, 3);
+        leader.count_read_reply(A, 3, 3);
         assert!(!is_due(&mut leader, A));
     }
 }

@@ -1,9 +1,6 @@
-//! Log compaction (§7): the service writes down its state, and the log forgets
-//! how it got there.
+//! Log compaction (§7, Figure 13): the service writes down its state, and the log drops the entries that led there.
 //!
-//! A follower that lacks entries which the leader has forgotten is sent the
-//! leader's snapshot instead (`transfer.rs`). A large one is written to the disk before the lock is
-//! taken, so entries go on meanwhile.
+//! A follower that lacks entries which the leader has dropped gets the leader's snapshot instead.
 //!
 //! Boundary: InstallSnapshot. Does not look into a snapshot.
 
@@ -12,22 +9,21 @@ use std::sync::Arc;
 use bytes::Bytes;
 use labrpc::Responder;
 use labsim::disk::Staged;
-use labsim::thread;
 use labsim::time::Instant;
-use raft_config::Configuration;
 
+use crate::extensions::SnapshotData;
+use crate::membership::SnapshotConfiguration;
 use crate::message::{Entry, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, ServerId};
 use crate::peer::Raft;
-use crate::progress::{Progress, RESENT_BYTES_MAX};
+use crate::progress::Progress;
 use crate::replication::Request;
-use crate::state::{Role, State};
-use crate::transfer::Piece;
+use crate::state::State;
 
-/// What a service wrote of itself.
+/// The state of a service, as the service wrote it.
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(crate) data: Bytes,
-    /// The same bytes, if they wait on the disk to become the snapshot's file.
+    /// A copy of `data` that is on the disk already, and only has to become the snapshot's file.
     pub(crate) staged: Option<Staged>,
 }
 
@@ -37,26 +33,26 @@ impl From<Bytes> for Snapshot {
     }
 }
 
-/// What a snapshot has replaced. To free it takes long, so that is done with the lock open.
-type Replaced = (Vec<Entry>, Snapshot);
+/// The entries and the snapshot that a new snapshot has replaced. Freeing them can take long, so they are dropped
+/// after the lock is released.
+type Garbage = (Vec<Entry>, Snapshot);
 
 impl Raft {
-    /// The service has written down its state as of the entry at `index`, the
-    /// effect of that entry included. Entries up to there are forgotten. When this
-    /// returns, it is on disk.
+    /// The service has written down its state as of the entry at `index`, the effect of that entry included. The log
+    /// drops the entries up to there. The snapshot is on disk when this returns.
     ///
-    /// An older snapshot than one that is known is ignored, and so are
-    /// [a few](raft_config::Limits::snapshots_skipped) while a follower catches up.
+    /// A snapshot is ignored if this server has a newer one. A leader may also ignore
+    /// [a few snapshots](raft_config::Limits::snapshots_skipped) while a follower catches up.
     ///
     /// # Panics
     ///
-    /// If the entry at `index` was not handed out to the service yet.
+    /// If the entry at `index` was not sent to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         if self.with_state(|state| state.skips_snapshot(index)) {
             return;
         }
         let snapshot = self.stage(data);
-        self.promise(|state| state.take_snapshot(index, snapshot));
+        self.persist(|state| state.take_snapshot(index, snapshot));
     }
 
     /// The bytes that the log takes on disk, from the snapshot up to the entry that the service is at. A service
@@ -65,49 +61,34 @@ impl Raft {
     /// Later entries do not count, since no snapshot can drop them yet. Otherwise a service with a backlog would
     /// stay above its limit, and make a snapshot after every command.
     pub fn state_bytes(&self) -> usize {
-        let (received, state) = (self.delivery.received(), self.lock());
-        state.journal.len_up_to(received).saturating_sub(state.journal.len_up_to(state.log.base().index))
+        let (received, state) = (self.backlog.last_received(), self.lock());
+        state.log_file.len_up_to(received).saturating_sub(state.log_file.len_up_to(state.log.base().index))
     }
 
-    fn stage(&self, data: Bytes) -> Snapshot {
+    /// Writes a snapshot's bytes before the lock is taken, so that a large snapshot does not hold up the log.
+    pub(crate) fn stage(&self, data: Bytes) -> Snapshot {
         Snapshot { staged: Some(self.disk.stage(&[&data])), data }
     }
 
-    /// Answers a leader (Followers.1). What is in the answer is a promise.
+    /// Replies to a leader (Followers.1), once the snapshot and the term are on disk.
     pub(crate) fn answer_install_snapshot(
         self: &Arc<Self>,
         args: InstallSnapshotArgs,
         responder: Responder<InstallSnapshotReply>,
     ) {
-        let answer = |reply| responder.send(reply);
-        if !args.data.is_empty() {
-            let snapshot = args.data.clone().into();
-            return self.promise_then(|state| state.handle_install_snapshot(&args, snapshot, None), answer);
+        match SnapshotData::of(&args) {
+            SnapshotData::Inline(data) => self.persist_then(
+                |state| state.handle_install_snapshot(&args, data.into(), SnapshotConfiguration::First),
+                |reply| responder.send(reply),
+            ),
+            SnapshotData::SentInChunks => self.install_from_chunks(args, responder),
         }
-        // It has come in pieces. Without them there is no answer, since any would say that it is installed.
-        self.with_state(|state| state.observe_term(args.term)); // AllServers.2
-        let Some((data, configuration)) = self.gathered.lock().take(&args) else { return };
-        let raft = Arc::clone(self);
-        thread::spawn("install", move || {
-            let snapshot = raft.stage(data);
-            raft.promise_then(|state| state.handle_install_snapshot(&args, snapshot, configuration), answer);
-        });
     }
 }
 
 impl State {
-    /// True if the entries up to `index` stay for a follower that still needs them. Else it could get one snapshot
-    /// after the other, each outdated when it has arrived.
-    fn skips_snapshot(&mut self, index: Index) -> bool {
-        let needs = |peer: &Progress| peer.first_unsent() <= index && !self.is_away(peer.heard_at, Instant::now());
-        let skips = self.snapshots_skipped < self.limits.snapshots_skipped
-            && matches!(&self.role, Role::Leader { progress } if progress.values().any(needs));
-        self.snapshots_skipped = if skips { self.snapshots_skipped + 1 } else { 0 };
-        skips
-    }
-
-    /// Replaces the log up to `index` by what the service made of it.
-    pub(crate) fn take_snapshot(&mut self, index: Index, snapshot: Snapshot) -> Option<Replaced> {
+    /// Replaces the log up to `index` by the service's snapshot.
+    pub(crate) fn take_snapshot(&mut self, index: Index, snapshot: Snapshot) -> Option<Garbage> {
         let Self { me, last_applied, .. } = self;
         assert!(index <= *last_applied, "{me} has a snapshot up to {index}, and has applied {last_applied}");
         if index <= self.log.base().index {
@@ -117,19 +98,11 @@ impl State {
         Some(self.replace_prefix(last_included, snapshot))
     }
 
-    /// What is due to a follower that needs the snapshot: the next part of it, or a heartbeat that asks whether it is
-    /// installed.
-    pub(crate) fn request_of_transfer(&self, progress: &mut Progress, now: Instant) -> Request {
-        progress.give_up();
-        let is_away = self.is_away(progress.heard_at, now);
-        progress.transfer.take_if(|transfer| transfer.goes_whole(RESENT_BYTES_MAX.min(self.limits.piece_bytes)));
-        let transfer = progress.transfer.get_or_insert_with(|| self.new_transfer());
-        transfer.renew(self.new_transfer(), is_away);
-        if transfer.is_due() {
-            transfer.next_request(self.current_term, self.me, self.limits.piece_bytes, now)
-        } else {
-            self.append_request(transfer.last_included, &[])
-        }
+    /// The request for a follower that needs the snapshot: an InstallSnapshot, or the next chunk of a large snapshot.
+    pub(crate) fn snapshot_request(&self, progress: &mut Progress, now: Instant) -> Request {
+        let (last_included, data) = (self.log.base(), self.snapshot.data.clone());
+        let args = InstallSnapshotArgs { term: self.current_term, leader: self.me, last_included, data };
+        self.whole_or_in_chunks(args, progress, now)
     }
 
     /// InstallSnapshot RPC, receiver implementation (Figure 13).
@@ -137,47 +110,38 @@ impl State {
         &mut self,
         args: &InstallSnapshotArgs,
         snapshot: Snapshot,
-        configuration: Option<Configuration>,
+        configuration: SnapshotConfiguration,
     ) -> InstallSnapshotReply {
         self.observe_term(args.term); // AllServers.2
 
-        // InstallSnapshot.1: a leader of a term that is over learns so.
+        // InstallSnapshot.1: a leader of an earlier term is refused, and learns the current term.
         if args.term < self.current_term {
             return InstallSnapshotReply { term: self.current_term };
         }
         self.follow(args.leader); // Candidates.3, Followers.2
 
-        // Not in Figure 13: a snapshot of nothing but what is known to be committed
-        // here is dropped. The service must not go back in time.
+        // Not in Figure 13: a snapshot is dropped if this server knows all of its entries to be committed. The service
+        // must not go back in time.
         if args.last_included.index > self.commit_index {
             self.replace_prefix(args.last_included, snapshot);
             self.restore_configurations(configuration); // Membership.7
-            // InstallSnapshot.8: the service is reset. The figure stops before that
-            // if entries follow, for the service could apply those that led here.
-            // They are dropped, so it takes the snapshot in either case. There is
-            // one applier, and it sees that it is behind the log's base: what it
-            // tells of commands and of snapshots is in order.
+            // InstallSnapshot.8: the applier sees that it is behind the log's base, and sends the snapshot to the
+            // service, in order with the commands. Figure 13 skips this step if the log has the snapshot's last entry,
+            // since the service could apply the entries instead. Here they are dropped, so the step is never skipped.
             self.advance_commit(args.last_included.index);
         }
         InstallSnapshotReply { term: self.current_term }
     }
 
-    fn replace_prefix(&mut self, last_included: EntryId, snapshot: Snapshot) -> Replaced {
-        // InstallSnapshot.6, InstallSnapshot.7: entries that follow it stay, if the
-        // log has the one that it ends with; otherwise none does.
+    fn replace_prefix(&mut self, last_included: EntryId, snapshot: Snapshot) -> Garbage {
+        // InstallSnapshot.6, InstallSnapshot.7: the entries after the snapshot stay if the log has the snapshot's last
+        // entry. Otherwise no entry stays.
         let entries = self.log.compact(last_included);
         self.unsaved.snapshot = true;
-        (entries, std::mem::replace(&mut self.snapshot, snapshot)) // InstallSnapshot.5: the one before is discarded.
+        (entries, std::mem::replace(&mut self.snapshot, snapshot)) // InstallSnapshot.5: the old snapshot is discarded.
     }
 
-    pub(crate) fn handle_piece_reply(&mut self, from: ServerId, asked: &Piece, received: usize) {
-        if let Some(Progress { transfer: Some(transfer), .. }) = self.progress_if_current(from, asked.term) {
-            transfer.handle_reply(asked, received);
-        }
-    }
-
-    /// Learns from an answer to a snapshot, and returns whether there was
-    /// something to learn.
+    /// Handles the reply of `from` to the request `asked`. Returns whether the follower's indexes have moved.
     pub(crate) fn handle_install_reply(
         &mut self,
         from: ServerId,
@@ -221,7 +185,12 @@ mod tests {
             state.log.merge(0, &entries_of(&[1, 1, 2, 2]));
             (state.commit_index, state.last_applied) = (1, 1);
             let before = state.election_deadline;
-            assert_eq!(state.handle_install_snapshot(&install(term, last), Bytes::new().into(), None).term, 3);
+            assert_eq!(
+                state
+                    .handle_install_snapshot(&install(term, last), Bytes::new().into(), SnapshotConfiguration::First)
+                    .term,
+                3
+            );
             let (base, end) = (state.log.base(), state.log.last());
             assert_eq!(((base.term, base.index), (end.term, end.index)), (base_after, last_after), "{last:?}");
             assert_eq!(state.commit_index, commit_after, "{last:?}");
@@ -234,15 +203,6 @@ mod tests {
             let is_news = commit_after > 1;
             assert_eq!(told, if is_news { vec![commit_after] } else { vec![] }, "{last:?}");
         }
-    }
-
-    #[test]
-    fn a_few_snapshots_wait_for_a_follower_2d() {
-        let mut leader = leader_of(3, &[1, 1, 1, 1]);
-        leader.timeouts.election.end *= 1000;
-        leader.limits.snapshots_skipped = 2;
-        stored(&mut leader, A, 2);
-        assert_eq!([2, 3, 4, 4].map(|index| leader.skips_snapshot(index)), [false, true, true, false]);
     }
 
     #[test]
@@ -279,7 +239,7 @@ mod tests {
     #[test]
     fn a_snapshot_of_a_higher_term_deposes_2d() {
         let mut leader = leader_of(3, &[1]);
-        leader.handle_install_snapshot(&install(9, (1, 1)), Bytes::new().into(), None);
+        leader.handle_install_snapshot(&install(9, (1, 1)), Bytes::new().into(), SnapshotConfiguration::First);
         assert_eq!((leader.is_leader(), leader.current_term), (false, 9));
         let mut leader = leader_of(3, &[1]);
         let asked = install(leader.current_term, (1, 1));
@@ -305,7 +265,7 @@ mod tests {
                     assert!(leader.handle_install_reply(A, &asked, &reply));
                     assert!(!leader.handle_install_reply(A, &asked, &reply), "it says nothing new");
                 }
-                Request::Piece(piece) => panic!("it fits in one message: {piece:?}"),
+                Request::Chunk(chunk) => panic!("it fits in one message: {chunk:?}"),
                 Request::Append(asked) => {
                     assert!(next >= 3, "next {next}");
                     assert_eq!((asked.prev.index, asked.entries.len()), (next - 1, 5 - next as usize));

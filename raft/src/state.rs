@@ -1,30 +1,27 @@
-//! What a peer knows, and the rules that hold for all servers.
+//! What a server knows (Figure 2, "State"), and the rules that hold for all servers.
 //!
-//! A method that takes `&mut State` runs inside a critical section by
-//! construction. None of them locks, sends or waits.
-//! So this file, and the `impl State` blocks of its neighbours, can be
-//! tested without any thread.
+//! A method that takes `&mut State` always runs inside a critical section. Such a method never locks, sends or waits.
+//! So this file, and the `impl State` blocks of the other files, can be tested without any thread.
 //!
-//! Boundary: state and its changes. Locks and threads are in `peer.rs`.
+//! Boundary: the state and its changes. Locks and threads are in `peer.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use labsim::time::Instant;
-use labsim::{environment, note, rand};
-use raft_config::{Configuration, Configurations, Limits, Timeouts};
+use labsim::{note, rand};
 
-use crate::interface::Settings;
+use crate::extensions::{GroupCommit, LeadershipTransfer, SkippedSnapshots};
 use crate::log::Log;
+use crate::membership::Members;
 use crate::message::{EntryId, Index, ServerId, Term};
-use crate::peer::{ELECTION_TIMEOUT, HEARTBEAT_INTERVAL};
-use crate::persist::{Journal, Kept, Unsaved};
+use crate::peer::Tuning;
+use crate::persist::{LogFile, PersistentState, Unsaved};
 use crate::progress::Progress;
 use crate::publish::StateView;
-use crate::save::{Promise, Saver};
 use crate::snapshot::Snapshot;
 use crate::view::RoleName;
 
-/// Everything one peer knows, behind one lock.
+/// Everything that one server knows, behind one lock.
 ///
 /// The groups follow the box "State" of Figure 2 from top to bottom.
 ///
@@ -38,60 +35,55 @@ use crate::view::RoleName;
 /// - `log.last.term <= current_term`
 /// - for each peer of a leader, `matched < next` and `matched <= log.last`
 pub(crate) struct State {
-    // Fixed when the peer starts.
+    // Fixed when the server starts.
     pub(crate) me: ServerId,
-    pub(crate) first_configuration: Configuration,
-    pub(crate) settings: Settings,
-    pub(crate) timeouts: Timeouts,
-    pub(crate) limits: Limits,
+    pub(crate) tuning: Tuning,
 
-    // Persistent state on all servers. Code that changes one of these marks
-    // it in `unsaved`.
+    // Persistent state on all servers. Code that changes one of these fields marks the change in `unsaved`.
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
-    /// What the service wrote of itself up to the log's base (§7).
+    /// The service's state as of the log's base (§7).
     pub(crate) snapshot: Snapshot,
-    /// Those of the snapshot and the log (§6).
-    pub(crate) configurations: Configurations,
 
     // Volatile state on all servers.
     pub(crate) commit_index: Index,
-    /// The last entry that was sent to the service, or is being sent. While it is
+    /// The last entry that was sent to the service, or is being sent. While this index is
     /// before the log's base, the service has yet to receive the snapshot.
     pub(crate) last_applied: Index,
 
-    // What this server is at present. Volatile state on leaders is in there.
+    // Follower, candidate or leader. The volatile state on leaders is part of the role.
     pub(crate) role: Role,
 
-    // Not in Figure 2: what a peer with threads needs besides.
-    /// When to become a candidate. A leader has no such moment.
+    // Not in Figure 2: timers, and how much is saved.
+    /// When to become a candidate. A leader has no election timer.
     pub(crate) election_deadline: Option<Instant>,
-    /// When a leader was last heard.
+    /// When this server last heard from a leader.
     pub(crate) leader_heard_at: Option<Instant>,
-    /// When the replicator wakes by itself.
+    /// When the replicator wakes without being notified.
     pub(crate) sending_due: Option<Instant>,
-    /// What is not written yet of the persistent state.
+    /// The parts of the persistent state that have changed since they were written.
     pub(crate) unsaved: Unsaved,
-    pub(crate) saver: Saver,
-    /// The promises that wait for the next sync.
-    pub(crate) promised: Vec<Promise>,
-    /// The log's last entry as of the last sync in this life.
+    /// Where the written entries lie in the log's file.
+    pub(crate) log_file: LogFile,
+    /// The log's last entry as of the last sync since the server started.
     pub(crate) last_saved: EntryId,
-    /// How many snapshots in a row were not taken.
-    pub(crate) snapshots_skipped: usize,
-    /// Where on disk the entries lie that are saved.
-    pub(crate) journal: Journal,
-    /// How many reads have asked whether this server leads still, in this life.
-    pub(crate) read_round: u64,
     pub(crate) killed: bool,
+
+    // Parts 2A to 2D need none of the remaining fields.
+    /// The cluster configurations in the snapshot and the log (§6).
+    pub(crate) members: Members,
+    /// How many reads have asked whether this server still leads (§8).
+    pub(crate) read_round: u64,
+    pub(crate) group_commit: GroupCommit,
+    pub(crate) skipped_snapshots: SkippedSnapshots,
+    pub(crate) leadership_transfer: Option<LeadershipTransfer>,
 }
 
-/// What a peer is doing this term, and only what it needs for that.
+/// What a server is in its current term, with the state that only this role needs.
 ///
-/// A candidate's votes lie in its variant, so that leaving the role forgets
-/// them: a vote counts in the election it was given in, and in no other. So do a
-/// leader's indexes, which Figure 2 wants "reinitialized after election".
+/// A candidate's votes are in its variant, so leaving the role forgets them: a vote counts only in the election in
+/// which it was given. The same goes for a leader's indexes, which Figure 2 wants "reinitialized after election".
 #[derive(Debug)]
 pub(crate) enum Role {
     Follower,
@@ -100,37 +92,32 @@ pub(crate) enum Role {
 }
 
 impl State {
-    /// A follower, as every server starts (§5.2), with what its disk kept.
-    pub(crate) fn new(me: ServerId, first: Configuration, settings: Settings, kept: Kept) -> Self {
+    /// Every server starts as a follower (§5.2), with the state that it has read from its disk.
+    pub(crate) fn new(me: ServerId, members: Members, tuning: Tuning, stored: PersistentState) -> Self {
         let mut state = Self {
             me,
-            configurations: Configurations::new(0, first.clone()),
-            first_configuration: first,
-            settings,
-            timeouts: environment::get()
-                .unwrap_or(Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL }),
-            limits: environment::get().unwrap_or_default(),
-            current_term: kept.promises.current_term,
-            voted_for: kept.promises.voted_for,
-            // What is in a snapshot was committed.
-            commit_index: kept.log.base().index,
+            tuning,
+            current_term: stored.hard_state.current_term,
+            voted_for: stored.hard_state.voted_for,
+            commit_index: stored.log.base().index, // Only committed entries are in a snapshot.
             last_applied: 0,
-            log: kept.log,
-            snapshot: kept.snapshot.into(),
+            log: stored.log,
+            snapshot: stored.snapshot.into(),
             unsaved: Unsaved::default(),
-            saver: Saver::Idle,
-            promised: Vec::new(),
+            log_file: stored.log_file,
             last_saved: EntryId::default(),
-            snapshots_skipped: 0,
-            journal: kept.journal,
             role: Role::Follower,
             election_deadline: None,
             leader_heard_at: None,
             sending_due: None,
-            read_round: 0,
             killed: false,
+            members,
+            read_round: 0,
+            group_commit: GroupCommit::default(),
+            skipped_snapshots: SkippedSnapshots::default(),
+            leadership_transfer: None,
         };
-        state.restore_configurations(kept.configuration);
+        state.restore_configurations(stored.configuration);
         state.reset_election_deadline();
         state
     }
@@ -139,29 +126,31 @@ impl State {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// Takes notice of a term in a request or a reply.
+    /// True if this server is the leader, and `term` is still its term.
+    pub(crate) fn leads(&self, term: Term) -> bool {
+        self.is_leader() && self.current_term == term
+    }
+
+    /// Adopts the term of a request or a reply, if that term is higher.
     ///
-    /// Terms only ever rise, and a risen term is one in which this server has
-    /// not voted yet. A term from the past is ignored here; what to make of its
-    /// message is for the caller to say.
+    /// The server has not voted in the new term yet. A lower term changes nothing here: the caller decides what to do
+    /// with such a message.
     pub(crate) fn observe_term(&mut self, term: Term) {
-        // AllServers.2: a higher term makes a follower, whatever it was.
+        // AllServers.2: a higher term makes any server a follower.
         if term > self.current_term {
             if self.is_leader() {
                 note!("election", "{} gives up term {}: it heard of term {term}", self.me, self.current_term);
             }
             self.current_term = term;
             self.voted_for = None;
-            self.unsaved.promises = true;
+            self.unsaved.hard_state = true;
             self.become_follower();
         }
     }
 
-    /// Gives up whatever this server was in its term, and waits to hear from a
-    /// leader.
+    /// Gives up the present role, and waits to hear from a leader.
     ///
-    /// A server that waits already goes on as it was: hearing of a term is no
-    /// reason to wait longer.
+    /// An election timer that is running is not restarted: a higher term alone is no reason to wait longer.
     pub(crate) fn become_follower(&mut self) {
         self.role = Role::Follower;
         if self.election_deadline.is_none() {
@@ -169,10 +158,10 @@ impl State {
         }
     }
 
-    /// A message came from the leader of the current term.
+    /// A request has come from the leader of the current term.
     ///
-    /// That server won this term. If we had won it too, Election Safety (Figure 3)
-    /// would be broken already, and going on would hide it.
+    /// If this server led the term too, Election Safety (Figure 3) would be violated already, and going on would hide
+    /// the violation.
     pub(crate) fn follow(&mut self, leader: ServerId) {
         assert!(!self.is_leader(), "{} and {leader} both lead term {}", self.me, self.current_term);
         if matches!(self.role, Role::Candidate { .. }) {
@@ -182,18 +171,18 @@ impl State {
         self.reset_election_deadline(); // Followers.2: the current leader was heard.
     }
 
-    /// Starts the wait for a leader anew, with a timeout that is drawn anew:
-    /// were all the same, all would begin at once, again and again (§5.2).
+    /// Restarts the election timer with a new random timeout. With equal timeouts, all servers would become
+    /// candidates at once and split the vote, again and again (§5.2).
     pub(crate) fn reset_election_deadline(&mut self) {
-        self.election_deadline = Some(Instant::now() + rand::between(self.timeouts.election.clone()));
+        self.election_deadline = Some(Instant::now() + rand::between(self.tuning.timeouts.election.clone()));
     }
 
-    /// What this server shows of itself.
+    /// What this server shows to the tests at each unlock.
     pub(crate) fn view(&self) -> StateView<'_> {
         let (role, progress) = match &self.role {
             Role::Follower => (RoleName::Follower, Vec::new()),
             Role::Candidate { .. } => (RoleName::Candidate, Vec::new()),
-            Role::Leader { progress } => (RoleName::Leader, progress.iter().map(Progress::show).collect()),
+            Role::Leader { progress } => (RoleName::Leader, progress.iter().map(Progress::view).collect()),
         };
         StateView {
             server: self.me,
@@ -220,7 +209,7 @@ impl State {
                     *voted_for == Some(*me),
                     "{me} is a candidate in term {current_term} and voted for {voted_for:?}"
                 );
-                let has_won = self.by_majority(|server| votes.contains(&server));
+                let has_won = self.is_majority(|server| votes.contains(&server));
                 assert!(!has_won, "{me} has {} votes and does not lead", votes.len());
             }
             Role::Leader { progress } => {

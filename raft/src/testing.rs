@@ -6,8 +6,10 @@ use bytes::Bytes;
 use raft_config::{Configuration, Servers};
 
 use crate::interface::Settings;
+use crate::membership::Members;
 use crate::message::{Entry, Index, RequestVoteReply, ServerId, Term};
-use crate::persist::{Kept, Promises};
+use crate::peer::Tuning;
+use crate::persist::{HardState, PersistentState};
 use crate::progress::Progress;
 use crate::state::{Role, State};
 
@@ -24,13 +26,14 @@ pub(crate) fn servers(ids: &[u32]) -> Servers {
     ids.iter().map(|id| (*id, format!("S{id}"))).collect()
 }
 
-fn first(count: u32) -> Configuration {
-    Configuration::Stable(servers(&Vec::from_iter(0..count)))
+fn restarted(me: ServerId, count: u32, stored: PersistentState) -> State {
+    let members = Members::new(Configuration::Stable(servers(&Vec::from_iter(0..count))));
+    State::new(me, members, Tuning::from_environment(Settings::default()), stored)
 }
 
 /// Server `me` of `count`, as it starts the first time.
 pub(crate) fn server_named(me: u32, count: u32) -> State {
-    State::new(ServerId(me), first(count), Settings::default(), Kept::default())
+    restarted(ServerId(me), count, PersistentState::default())
 }
 
 /// One of `count` servers, as it starts the first time.
@@ -38,10 +41,10 @@ pub(crate) fn server_of(count: u32) -> State {
     server_named(ME.0, count)
 }
 
-/// One of three servers, with promises from an earlier life.
+/// One of three servers, with the term and the vote that its disk had.
 pub(crate) fn server(current_term: Term, voted_for: Option<ServerId>) -> State {
-    let kept = Kept { promises: Promises { current_term, voted_for }, ..Kept::default() };
-    State::new(ME, first(3), Settings::default(), kept)
+    let stored = PersistentState { hard_state: HardState { current_term, voted_for }, ..PersistentState::default() };
+    restarted(ME, 3, stored)
 }
 
 /// One of `count` servers, which has entries of these terms and was elected in

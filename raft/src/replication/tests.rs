@@ -335,7 +335,7 @@ fn late_answers_move_nothing_2b() {
 #[test]
 fn commands_that_come_together_go_together_2b() {
     let mut leader = leader_of(3, &[]);
-    leader.settings.batch_entries = 3;
+    leader.tuning.batch_entries = 3;
     append_to(&mut leader, A); // The first heartbeat.
     let started = |leader: &mut State, count: usize| {
         for _ in 0..count {

@@ -15,13 +15,14 @@ use crate::{ApplyMsg, Raft, ServerId, Settings};
 
 const MS: Duration = Duration::from_millis(1);
 
-struct Server {
-    node: Node,
-    raft: Arc<Raft>,
-    applied: Receiver<ApplyMsg>,
+pub(super) struct Server {
+    pub(super) node: Node,
+    pub(super) raft: Arc<Raft>,
+    pub(super) applied: Receiver<ApplyMsg>,
 }
 
-fn start(network: &Network, node: Node) -> Server {
+/// Starts one of the servers S0, S1 and S2.
+pub(super) fn start(network: &Network, node: Node) -> Server {
     let ends = ["S0", "S1", "S2"].map(|name| network.end(node, node).to(name)).to_vec();
     let (apply, applied) = channel::unbounded();
     let raft =
@@ -146,5 +147,18 @@ fn much_is_sent_again_only_if_it_is_lost_2b() {
         links::change(leader.node, cut.node, |link| link.up = true);
         assert_eq!(slow.applied.recv(), cut.applied.recv());
         assert_eq!((network.traffic().bytes() - before) / 100_000, 3);
+    });
+}
+
+#[test]
+fn a_follower_that_has_lost_entries_gets_them_again_2c() {
+    in_cluster(8, |network, [leader, damaged, _]| {
+        damaged.node.crash();
+        damaged.node.restart();
+        damaged.node.disk().truncate("log", 0);
+        damaged.node.disk().sync();
+        let back = start(network, damaged.node);
+        assert_eq!(back.applied.recv().map(|message| message.index()), Ok(1));
+        assert!(leader.raft.status().1);
     });
 }

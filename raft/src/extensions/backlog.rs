@@ -1,0 +1,39 @@
+//! Which entries the service has received, for `Raft::state_bytes`.
+//!
+//! `last_applied` is ahead of the service by the batch that the applier has taken, and by the messages that wait in
+//! the channel.
+//!
+//! Boundary: an estimate. No rule of Raft depends on it.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use labsim::channel::Sender;
+
+use crate::interface::ApplyMsg;
+use crate::message::Index;
+
+/// The messages between the applier and the service.
+pub(crate) struct Backlog {
+    /// The index of the last message that the applier has begun to send.
+    #[allow(clippy::disallowed_types, reason = "only an estimate reads it, so it needs no thread switch")]
+    last_sent: std::sync::atomic::AtomicU64,
+    /// The applier owns the sender, so that the channel is disconnected when the applier ends.
+    channel: Weak<Sender<ApplyMsg>>,
+}
+
+impl Backlog {
+    pub(crate) fn of(channel: &Arc<Sender<ApplyMsg>>) -> Self {
+        Self { last_sent: 0.into(), channel: Arc::downgrade(channel) }
+    }
+
+    pub(crate) fn note_sending(&self, index: Index) {
+        self.last_sent.store(index, Ordering::Relaxed);
+    }
+
+    /// Roughly the index of the last message that the service has received.
+    pub(crate) fn last_received(&self) -> Index {
+        let waiting = self.channel.upgrade().map_or(0, |channel| channel.len());
+        self.last_sent.load(Ordering::Relaxed).saturating_sub(waiting as Index)
+    }
+}

@@ -1,0 +1,19 @@
+//! Check-quorum: a leader steps down if no majority has replied for an election timeout (§6.2 of the thesis).
+//!
+//! A leader without a majority can commit nothing. If it went on leading, clients would wait for it and fill its log.
+//! With pre-vote it could also stop the whole cluster: followers that still hear it elect no other leader.
+//!
+//! Boundary: one decision, which is made whenever the replicator has sent, so at least once in each heartbeat interval.
+
+use labsim::note;
+
+use crate::state::State;
+
+impl State {
+    pub(crate) fn step_down_without_quorum(&mut self) {
+        if self.is_leader() && !self.has_heard_majority(self.tuning.timeouts.election.end) {
+            note!("election", "{} gives up term {}: no majority replies", self.me, self.current_term);
+            self.become_follower();
+        }
+    }
+}

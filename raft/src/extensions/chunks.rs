@@ -1,0 +1,255 @@
+//! A large snapshot goes to a follower in chunks, one at a time, while heartbeats go on (Figure 13).
+//!
+//! The labs' InstallSnapshot has no offset and no configuration. A snapshot that needs either goes ahead in calls of
+//! its own, and then an InstallSnapshot has it installed. A chunk changes no persistent state, so the follower collects
+//! chunks under a separate lock.
+//!
+//! A request is sent again only when a later request has got its reply first. So a follower that is down gets nothing
+//! but heartbeats. The exception is a tiny snapshot, which is repeated with each heartbeat, as a few entries are.
+//!
+//! Boundary: bytes and offsets. What a whole snapshot does to a server is in `snapshot.rs`.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use labrpc::{ClientEnd, Responder};
+use labsim::thread;
+use labsim::time::Instant;
+use serde::{Deserialize, Serialize};
+
+use super::pipelining::{Mode, RESENT_BYTES_MAX};
+use crate::membership::SnapshotConfiguration;
+use crate::message::{AppendEntriesArgs, EntryId, InstallSnapshotArgs, InstallSnapshotReply, ServerId, Term};
+use crate::peer::Raft;
+use crate::progress::Progress;
+use crate::replication::Request;
+use crate::state::State;
+
+/// The name of the RPC that carries a chunk.
+pub(super) const METHOD: &str = "SnapshotPiece";
+
+/// A part of a snapshot.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SnapshotChunk {
+    /// The leader's term. Two leaders may have different bytes for a snapshot of the same entries.
+    term: Term,
+    last_included: EntryId,
+    configuration: SnapshotConfiguration,
+    offset: usize,
+    data: Bytes,
+    done: bool,
+}
+
+/// The reply to a chunk.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) enum ChunkReply {
+    /// The follower collects a newer snapshot.
+    Outdated,
+    /// The follower has so many bytes of the snapshot.
+    Received(usize),
+}
+
+/// Where the bytes of the snapshot are that an InstallSnapshot installs.
+///
+/// The labs fix the fields of [`InstallSnapshotArgs`], so `data` has to encode this choice. Only the two conversions
+/// below know the encoding.
+pub(crate) enum SnapshotData {
+    /// In the request itself. An inline snapshot is never empty.
+    Inline(Bytes),
+    /// In the follower's [`ChunkBuffer`].
+    SentInChunks,
+}
+
+impl SnapshotData {
+    pub(crate) fn of(args: &InstallSnapshotArgs) -> Self {
+        if args.data.is_empty() { Self::SentInChunks } else { Self::Inline(args.data.clone()) }
+    }
+
+    fn into_field(self) -> Bytes {
+        match self {
+            Self::Inline(data) => data,
+            Self::SentInChunks => Bytes::new(),
+        }
+    }
+}
+
+/// A snapshot on its way to one follower. Once a chunk has left, the snapshot stays the same, even if the leader makes
+/// a newer snapshot.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct SnapshotSender {
+    snapshot: InstallSnapshotArgs,
+    configuration: SnapshotConfiguration,
+    /// The follower has the bytes before this offset.
+    offset: usize,
+    /// The follower's last reply said that it has all chunks.
+    is_complete: bool,
+    /// When the request left that has no reply yet.
+    sent_at: Option<Instant>,
+}
+
+impl State {
+    /// The next request that brings the leader's `snapshot` to a follower. While a part of the snapshot is on its way,
+    /// the request is a heartbeat, which asks whether the snapshot is installed.
+    pub(crate) fn whole_or_in_chunks(
+        &self,
+        snapshot: InstallSnapshotArgs,
+        progress: &mut Progress,
+        now: Instant,
+    ) -> Request {
+        let chunk_bytes = self.tuning.limits.piece_bytes;
+        let configuration = self.configuration_at(snapshot.last_included.index);
+        let newest = SnapshotSender { snapshot, configuration, offset: 0, is_complete: false, sent_at: None };
+        progress.flow.forget_in_flight();
+        let mut sender = match std::mem::take(&mut progress.flow.mode) {
+            Mode::Snapshot(sender) if !sender.fits_inline(RESENT_BYTES_MAX.min(chunk_bytes)) => {
+                sender.renewed(newest, self.is_unresponsive(progress.heard_at, now))
+            }
+            _ => newest,
+        };
+        let request = if sender.is_due() {
+            sender.next_request(chunk_bytes, now)
+        } else {
+            let InstallSnapshotArgs { term, leader, last_included: prev, .. } = sender.snapshot;
+            let leader_commit = self.commit_index;
+            Request::Append(AppendEntriesArgs { term, leader, prev, entries: Vec::new(), leader_commit })
+        };
+        progress.flow.mode = Mode::Snapshot(sender);
+        request
+    }
+}
+
+impl SnapshotSender {
+    pub(super) fn last_included(&self) -> EntryId {
+        self.snapshot.last_included
+    }
+
+    /// True if no part of the snapshot is on its way.
+    pub(super) fn is_due(&self) -> bool {
+        self.sent_at.is_none()
+    }
+
+    /// True if the snapshot fits in one InstallSnapshot of `bytes_max`, and needs no configuration.
+    fn fits_inline(&self, bytes_max: usize) -> bool {
+        self.configuration == SnapshotConfiguration::First && (1..=bytes_max).contains(&self.snapshot.data.len())
+    }
+
+    /// Changes to the leader's newest snapshot if no progress is lost by that. An old snapshot is not kept in memory
+    /// for an unresponsive follower either.
+    fn renewed(self, newest: Self, is_unresponsive: bool) -> Self {
+        let has_begun = self.offset > 0 || self.is_complete || !self.is_due();
+        if newest.last_included() != self.last_included() && (is_unresponsive || !has_begun) {
+            Self { sent_at: self.sent_at, ..newest }
+        } else {
+            self
+        }
+    }
+
+    /// The next request, which counts as sent.
+    fn next_request(&mut self, chunk_bytes: usize, now: Instant) -> Request {
+        self.sent_at = Some(now);
+        let InstallSnapshotArgs { term, leader, last_included, ref data } = self.snapshot;
+        let install = |data: SnapshotData| {
+            Request::Install(InstallSnapshotArgs { term, leader, last_included, data: data.into_field() })
+        };
+        if self.fits_inline(chunk_bytes) {
+            return install(SnapshotData::Inline(data.clone()));
+        }
+        // If this request gets no reply, a chunk without bytes asks whether the follower still has all chunks.
+        if std::mem::take(&mut self.is_complete) {
+            return install(SnapshotData::SentInChunks);
+        }
+        let (offset, end) = (self.offset, data.len().min(self.offset.saturating_add(chunk_bytes)));
+        let (configuration, done) = (self.configuration.clone(), end == data.len());
+        let data = data.slice(offset..end);
+        Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done })
+    }
+
+    /// The follower has replied to a request that left at `sent_at`. An earlier request without a reply is lost.
+    pub(super) fn note_reply(&mut self, sent_at: Instant) {
+        self.sent_at.take_if(|own| *own < sent_at);
+    }
+
+    fn handle_chunk_reply(&mut self, asked: &SnapshotChunk, received: usize) {
+        // StaleReply: only the reply to the chunk that is on its way counts.
+        if (asked.last_included, asked.offset) == (self.last_included(), self.offset) {
+            let len = self.snapshot.data.len();
+            (self.offset, self.is_complete, self.sent_at) = (received.min(len), received == len, None);
+        }
+    }
+}
+
+impl Raft {
+    pub(crate) fn send_chunk(self: Arc<Self>, end: &ClientEnd, peer: ServerId, chunk: SnapshotChunk) {
+        end.call_then(format_args!("piece to {peer}"), METHOD, chunk, move |chunk, reply| {
+            let Ok(ChunkReply::Received(received)) = reply else { return };
+            self.with_state(|state| {
+                if let Some(progress) = state.progress_if_current(peer, chunk.term)
+                    && let Mode::Snapshot(sender) = &mut progress.flow.mode
+                {
+                    sender.handle_chunk_reply(chunk, received);
+                }
+            });
+        });
+    }
+
+    pub(super) fn answer_chunk(&self, chunk: SnapshotChunk, responder: Responder<ChunkReply>) {
+        let reply = self.chunks.lock().add(chunk);
+        responder.send(reply);
+    }
+
+    /// Installs the snapshot that has come in chunks. If the chunks are gone, the leader gets no reply, since any reply
+    /// would say that the snapshot is installed.
+    pub(crate) fn install_from_chunks(
+        self: &Arc<Self>,
+        args: InstallSnapshotArgs,
+        responder: Responder<InstallSnapshotReply>,
+    ) {
+        self.with_state(|state| state.observe_term(args.term)); // AllServers.2
+        let Some((data, configuration)) = self.chunks.lock().take(&args) else { return };
+        let raft = Arc::clone(self);
+        thread::spawn("install", move || {
+            let snapshot = raft.stage(data);
+            raft.persist_then(
+                |state| state.handle_install_snapshot(&args, snapshot, configuration),
+                |reply| responder.send(reply),
+            );
+        });
+    }
+}
+
+/// The chunks that a follower has of the newest snapshot that it was sent.
+#[derive(Default)]
+pub(crate) struct ChunkBuffer {
+    /// The leader's term, and the snapshot's last entry.
+    snapshot_id: (Term, EntryId),
+    configuration: SnapshotConfiguration,
+    data: Vec<u8>,
+    /// How many bytes have come. The number stays when `data` is taken to be installed.
+    received: usize,
+    is_complete: bool,
+}
+
+impl ChunkBuffer {
+    fn add(&mut self, chunk: SnapshotChunk) -> ChunkReply {
+        let snapshot_id = (chunk.term, chunk.last_included);
+        if snapshot_id < self.snapshot_id {
+            return ChunkReply::Outdated;
+        }
+        if snapshot_id > self.snapshot_id {
+            // InstallSnapshot.2: a new snapshot begins, and the chunks of an older snapshot are discarded.
+            *self = Self { snapshot_id, configuration: chunk.configuration, ..Self::default() };
+        }
+        if chunk.offset == self.received && chunk.offset == self.data.len() {
+            self.data.extend_from_slice(&chunk.data); // InstallSnapshot.3: the bytes go to their offset.
+            self.received = self.data.len();
+            self.is_complete = chunk.done; // InstallSnapshot.4: otherwise more chunks will come.
+        }
+        ChunkReply::Received(self.received)
+    }
+
+    /// The snapshot that `args` names. None if it is being installed already, or if a restart has lost its chunks.
+    fn take(&mut self, args: &InstallSnapshotArgs) -> Option<(Bytes, SnapshotConfiguration)> {
+        let is_here = self.snapshot_id == (args.term, args.last_included) && std::mem::take(&mut self.is_complete);
+        is_here.then(|| (std::mem::take(&mut self.data).into(), self.configuration.clone()))
+    }
+}

@@ -1,0 +1,20 @@
+//! A leader steps down if a sync hangs.
+//!
+//! The followers could go on committing entries without the leader's disk. But the leader could never compact its log,
+//! which would fill its memory in the end.
+//!
+//! Boundary: one decision, which is made whenever a follower replies.
+
+use labsim::note;
+use labsim::time::Instant;
+
+use crate::state::State;
+
+impl State {
+    pub(crate) fn step_down_if_disk_hangs(&mut self, now: Instant) {
+        if self.is_leader() && self.group_commit.syncing_since().is_some_and(|since| self.is_unresponsive(since, now)) {
+            note!("election", "{} gives up term {}: its disk does not sync", self.me, self.current_term);
+            self.become_follower();
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Pre-vote, check-quorum and leadership transfer, with three simulated servers under many seeds.
+//!
+//! Boundary: the public interface, in virtual time. The labs' watchers judge the rules.
+
+use labrpc::{Network, Service};
+use labsim::node::Node;
+use labsim::time::Duration;
+use labsim::{Config, elapsed, environment, links, simulate, thread};
+use raft_config::{Extensions, TRANSFER_LEADERSHIP};
+
+use super::traffic_tests::{Server, start};
+use crate::{ELECTION_TIMEOUT, HEARTBEAT_INTERVAL, StartError, Term};
+
+const SECOND: Duration = Duration::from_secs(1);
+/// The time that a message takes.
+const DELAY: Duration = Duration::from_millis(2);
+
+/// Runs `body` under 20 seeds, with servers that have applied one command. The leader is the first server.
+fn in_clusters<T: Send + 'static>(extensions: Extensions, body: fn(&Network, &[Server; 3]) -> T) -> Vec<T> {
+    let run = |seed| {
+        let outcome = simulate(Config::seed(seed).time_limit(60 * SECOND), move || {
+            environment::set(extensions);
+            let (network, nodes) = (Network::new(), ["S0", "S1", "S2"].map(Node::new));
+            for (from, to) in [(0, 1), (0, 2), (1, 2)].into_iter().flat_map(|(a, b)| [(a, b), (b, a)]) {
+                links::change(nodes[from], nodes[to], |link| link.delay = DELAY..DELAY + DELAY / 2);
+            }
+            let mut servers = nodes.map(|node| start(&network, node));
+            thread::sleep(5 * SECOND);
+            servers.sort_by_key(|server| !server.raft.status().1);
+            servers[0].raft.start("first".into()).expect("it leads");
+            servers.iter().for_each(|server| _ = server.applied.recv());
+            body(&network, &servers)
+        });
+        outcome.result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"))
+    };
+    (0..20).map(run).collect()
+}
+
+/// Cuts or repairs the links between `server` and each of `others`.
+fn set_links(server: &Server, others: &[&Server], up: bool) {
+    for other in others {
+        links::change(server.node, other.node, |link| link.up = up);
+        links::change(other.node, server.node, |link| link.up = up);
+    }
+}
+
+/// Asks `server` to hand over, as the program around it does.
+fn transfer(network: &Network, server: &Server) -> bool {
+    let operator = Node::new("operator");
+    links::change(operator, server.node, |link| link.delay = DELAY..DELAY + DELAY / 2);
+    links::change(server.node, operator, |link| link.delay = DELAY..DELAY + DELAY / 2);
+    network.end(operator, server.node).call(TRANSFER_LEADERSHIP, &()).expect("the link is up")
+}
+
+/// Waits until one of `servers` leads, and returns it with its term.
+fn wait_for_leader<'a>(servers: &[&'a Server]) -> (&'a Server, Term) {
+    loop {
+        if let Some(leader) = servers.iter().find(|server| server.raft.status().1) {
+            return (leader, leader.raft.status().0);
+        }
+        thread::sleep(DELAY / 2);
+    }
+}
+
+/// Checks that `disturb` costs the leader its term in the paper's Raft, and never with the extensions.
+fn only_deposes_without_extensions(disturb: fn(&Network, &[Server; 3]) -> bool) {
+    assert_eq!(in_clusters(Extensions::real_cluster(), disturb), [true; 20], "the leader keeps its term");
+    assert_eq!(in_clusters(Extensions::default(), disturb), [false; 20], "the disturbance is a real one");
+}
+
+#[test]
+fn a_follower_that_returns_causes_no_election() {
+    only_deposes_without_extensions(|_, [leader, away, other]| {
+        let before = leader.raft.status();
+        set_links(away, &[leader, other], false);
+        thread::sleep(3 * SECOND);
+        set_links(away, &[leader, other], true);
+        thread::sleep(3 * SECOND);
+        leader.raft.status() == before
+    });
+}
+
+#[test]
+fn a_follower_that_reaches_only_the_other_follower_causes_no_election() {
+    only_deposes_without_extensions(|_, [leader, cut, _]| {
+        let before = leader.raft.status();
+        set_links(cut, &[leader], false);
+        thread::sleep(5 * SECOND);
+        leader.raft.status() == before
+    });
+}
+
+#[test]
+fn a_server_that_calls_but_takes_no_calls_causes_no_election() {
+    only_deposes_without_extensions(|network, [leader, deaf, _]| {
+        let before = leader.raft.status();
+        network.serve(deaf.node, Service::new());
+        thread::sleep(5 * SECOND);
+        leader.raft.status() == before
+    });
+}
+
+/// The followers hear the leader, so they grant no pre-vote until it has stepped down.
+#[test]
+fn a_leader_that_hears_no_majority_steps_down_and_is_replaced() {
+    in_clusters(Extensions::real_cluster(), |_, [leader, a, b]| {
+        let (term, _) = leader.raft.status();
+        [a, b].iter().for_each(|follower| links::change(follower.node, leader.node, |link| link.up = false));
+        thread::sleep(ELECTION_TIMEOUT.end + 2 * HEARTBEAT_INTERVAL);
+        assert_eq!(leader.raft.start("refused".into()), Err(StartError::NotLeader));
+        assert!(wait_for_leader(&[a, b]).1 > term);
+    });
+}
+
+/// A server with the higher term and the shorter log must not block the server with the longer log.
+#[test]
+fn a_pre_candidate_learns_the_higher_term_of_a_voter() {
+    in_clusters(Extensions::real_cluster(), |_, [leader, complete, behind]| {
+        set_links(behind, &[leader, complete], false);
+        leader.raft.start("second".into()).expect("it leads");
+        complete.applied.recv().expect("it lives");
+        leader.node.crash();
+        behind.raft.with_state(|state| state.observe_term(9));
+        set_links(behind, &[complete], true);
+        let (elected, term) = wait_for_leader(&[complete, behind]);
+        assert_eq!((elected.node, term), (complete.node, 10));
+    });
+}
+
+#[test]
+fn a_transfer_takes_less_than_a_heartbeat_and_loses_no_command() {
+    in_clusters(Extensions::real_cluster(), |network, [leader, a, b]| {
+        let (term, raft) = (leader.raft.status().0, leader.raft.clone());
+        let client = leader.node.spawn("client", move || {
+            let start = |_| raft.start("more".into()).inspect(|_| thread::sleep(DELAY / 4)).ok();
+            (0..).map_while(start).last().expect("the first command is taken")
+        });
+        thread::sleep(10 * DELAY);
+        let begun = elapsed();
+        assert!(transfer(network, leader));
+        assert_eq!(wait_for_leader(&[a, b]).1, term + 1);
+        assert!(elapsed() - begun < HEARTBEAT_INTERVAL, "it took {:?}", elapsed() - begun);
+        let last_taken = client.join().expect("it ends at the first refusal");
+        assert_eq!(leader.applied.try_iter().last().map(|message| message.index()), Some(last_taken.index));
+        assert!(transfer(network, leader), "a follower has nothing to hand over");
+    });
+}
+
+#[test]
+fn a_transfer_chooses_a_follower_that_is_alive_and_lets_it_catch_up() {
+    fn hands_over(network: &Network, leader: &Server, alive: &Server) {
+        let begun = elapsed();
+        assert!(transfer(network, leader));
+        wait_for_leader(&[alive]);
+        assert!(elapsed() - begun < HEARTBEAT_INTERVAL, "it took {:?}", elapsed() - begun);
+    }
+    in_clusters(Extensions::real_cluster(), |network, [leader, dead, alive]| {
+        dead.node.crash();
+        hands_over(network, leader, alive);
+    });
+    in_clusters(Extensions::real_cluster(), |network, [leader, dead, behind]| {
+        set_links(behind, &[leader], false);
+        leader.raft.start("second".into()).expect("it leads");
+        leader.applied.recv().expect("it lives");
+        dead.node.crash();
+        set_links(behind, &[leader], true);
+        let (term, _) = leader.raft.status();
+        assert!(transfer(network, leader));
+        assert_eq!(wait_for_leader(&[behind]).1, term + 1);
+    });
+}
+
+#[test]
+fn a_leader_takes_commands_again_after_a_transfer_that_fails() {
+    in_clusters(Extensions::default(), |network, [leader, a, b]| {
+        set_links(leader, &[a, b], false);
+        assert!(!transfer(network, leader));
+        assert!(leader.raft.start("more".into()).is_ok());
+    });
+}
+
+#[test]
+fn a_timeout_now_of_an_earlier_term_begins_no_election() {
+    in_clusters(Extensions::real_cluster(), |network, [leader, follower, _]| {
+        let before = leader.raft.status();
+        assert_eq!(network.end(leader.node, follower.node).call("TimeoutNow", &(before.0 - 1)), Ok(()));
+        thread::sleep(SECOND);
+        assert_eq!(leader.raft.status(), before);
+    });
+}

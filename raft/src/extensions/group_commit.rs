@@ -1,0 +1,91 @@
+//! Group commit: all replies that come due during one sync share the next sync (§10.2.1 of the thesis).
+//!
+//! A reply waits as a callback, and no thread waits with it. So a slow or full disk delays the replies that depend on
+//! the disk, and nothing else.
+//!
+//! Boundary: which sync a callback waits for. The saver's loop is in `save.rs`.
+
+use labsim::disk::Disk;
+use labsim::time::Instant;
+
+use crate::persist::Unsaved;
+use crate::state::State;
+
+/// A callback that runs once the state is on disk, usually to send a reply.
+pub(crate) type AfterSync = Box<dyn FnOnce() + Send>;
+
+/// The callbacks that wait for the next sync.
+#[derive(Default)]
+pub(crate) struct GroupCommit {
+    saver: SaverStatus,
+    callbacks: Vec<AfterSync>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum SaverStatus {
+    #[default]
+    Idle,
+    Syncing {
+        since: Instant,
+    },
+    Ended,
+}
+
+impl GroupCommit {
+    pub(crate) fn is_idle(&self) -> bool {
+        self.saver == SaverStatus::Idle
+    }
+
+    pub(crate) fn has_callbacks(&self) -> bool {
+        !self.callbacks.is_empty()
+    }
+
+    /// When the sync began that is under way, if any.
+    pub(super) fn syncing_since(&self) -> Option<Instant> {
+        let SaverStatus::Syncing { since } = self.saver else { return None };
+        Some(since)
+    }
+
+    pub(crate) fn begin_sync(&mut self) {
+        self.saver = SaverStatus::Syncing { since: Instant::now() };
+    }
+
+    /// The callbacks that wait for the sync which has begun. Callbacks that come later wait for the next sync.
+    pub(crate) fn take_callbacks(&mut self) -> Vec<AfterSync> {
+        std::mem::take(&mut self.callbacks)
+    }
+
+    /// The saver has ended, since the server was killed.
+    pub(crate) fn close(&mut self) {
+        self.saver = SaverStatus::Ended;
+    }
+}
+
+impl State {
+    /// Has the saver call `then` when the present state is on disk. If that state is on disk already, returns `then`
+    /// instead, for the caller to run with the lock released.
+    pub(crate) fn defer_until_synced<F: FnOnce() + Send + 'static>(&mut self, disk: &Disk, then: F) -> Option<F> {
+        match self.group_commit.saver {
+            SaverStatus::Idle if self.unsaved == Unsaved::default() => Some(then),
+            SaverStatus::Idle | SaverStatus::Syncing { .. } => {
+                self.group_commit.callbacks.push(Box::new(then));
+                None
+            }
+            // A server that was killed still replies.
+            SaverStatus::Ended => {
+                self.write_unsaved(disk);
+                disk.sync();
+                Some(then)
+            }
+        }
+    }
+
+    /// The saver's sync is done. If nothing has changed during the sync, the callbacks that came meanwhile need no
+    /// further sync, and are added to `callbacks`.
+    pub(crate) fn end_sync(&mut self, callbacks: &mut Vec<AfterSync>) {
+        self.group_commit.saver = SaverStatus::Idle;
+        if self.unsaved == Unsaved::default() {
+            callbacks.append(&mut self.group_commit.callbacks);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! A follower whose disk has lost the end of its log gets those entries again.
+//!
+//! The paper's disks lose nothing, so its `matchIndex` never moves back. A leader that kept this rule would never go
+//! back far enough for a follower with a damaged disk, and that follower would refuse every request of the term.
+//!
+//! Boundary: the only place that lowers a match index. The commit index is not affected.
+
+use labsim::note;
+
+use crate::message::{AppendEntriesArgs, AppendEntriesReply};
+use crate::replication::RequestInfo;
+use crate::state::State;
+
+/// After this many refusals of entries that it had acknowledged, a follower is assumed to have lost them.
+const REFUSALS_MAX: u32 = 5;
+
+/// Counts how often in a row a follower has refused an entry that it had acknowledged.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct LossDetector {
+    refusals: u32,
+}
+
+impl State {
+    /// Looks at a reply before the leader handles it.
+    pub(crate) fn detect_lost_entries(
+        &mut self,
+        sent: RequestInfo,
+        asked: &AppendEntriesArgs,
+        reply: &AppendEntriesReply,
+    ) {
+        // A request that left before the last reply came may have arrived before the entries did.
+        let progress = self.progress_if_current(sent.to, sent.term);
+        let Some(progress) = progress.filter(|progress| sent.at > progress.heard_at) else { return };
+        let LossDetector { refusals } = &mut progress.loss_detector;
+        *refusals = if !reply.success && asked.prev.index <= progress.matched { *refusals + 1 } else { 0 };
+        if *refusals == REFUSALS_MAX {
+            note!("log", "{} had stored entry {}, and has lost it: check its disk", sent.to, progress.matched);
+            progress.matched = 0;
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! A leader skips a few snapshots while a follower still needs their entries.
+//!
+//! Otherwise a follower could get one large snapshot after the other, each outdated by the time it has arrived.
+//!
+//! Boundary: one decision, which is made when the service offers a snapshot.
+
+use labsim::time::Instant;
+
+use crate::message::Index;
+use crate::progress::Progress;
+use crate::state::{Role, State};
+
+/// How many snapshots in a row this server has skipped.
+#[derive(Default)]
+pub(crate) struct SkippedSnapshots(usize);
+
+impl State {
+    /// True if the log keeps its entries up to `index`, and the service's snapshot is ignored.
+    pub(crate) fn skips_snapshot(&mut self, index: Index) -> bool {
+        let needs_entries =
+            |peer: &Progress| peer.first_unsent() <= index && !self.is_unresponsive(peer.heard_at, Instant::now());
+        let SkippedSnapshots(count) = self.skipped_snapshots;
+        let skips = count < self.tuning.limits.snapshots_skipped
+            && matches!(&self.role, Role::Leader { progress } if progress.values().any(needs_entries));
+        self.skipped_snapshots = SkippedSnapshots(if skips { count + 1 } else { 0 });
+        skips
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{A, leader_of, stored};
+
+    #[test]
+    fn a_few_snapshots_wait_for_a_follower_2d() {
+        let mut leader = leader_of(3, &[1, 1, 1, 1]);
+        leader.tuning.timeouts.election.end *= 1000;
+        leader.tuning.limits.snapshots_skipped = 2;
+        stored(&mut leader, A, 2);
+        assert_eq!([2, 3, 4, 4].map(|index| leader.skips_snapshot(index)), [false, true, true, false]);
+    }
+}
