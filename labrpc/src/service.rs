@@ -113,6 +113,11 @@ impl Service {
         self.with(name, false, handler)
     }
 
+    /// The names of its methods.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.methods.iter().map(|method| method.name)
+    }
+
     fn with<A: DeserializeOwned + Message, R>(
         mut self,
         name: &'static str,
@@ -139,6 +144,6 @@ impl Service {
 
 impl fmt::Debug for Service {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.methods.iter().map(|method| method.name)).finish()
+        f.debug_list().entries(self.names()).finish()
     }
 }

@@ -16,7 +16,7 @@ use kvraft::Clerk;
 use crate::archive::{self, Files};
 use crate::identity::Identity;
 use crate::survey::{ANSWER_TIME, Survey};
-use crate::{replay, say};
+use crate::{contact, replay, say};
 
 const POLL: Duration = Duration::from_millis(200);
 
@@ -35,6 +35,7 @@ impl Backup {
         let shown = self.file.display();
         ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");
         let identity = Identity::read(&self.dir)?;
+        contact::pin(&identity.cluster());
         let needed = retry(patience, || committed(&identity)).context(
             "no backup was made, since the cluster cannot confirm one. If it is lost, `restore` takes a server's folder",
         )?;

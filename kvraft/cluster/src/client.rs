@@ -10,6 +10,7 @@ use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
 use kvraft::{Clerk, ClerkError};
 use labrpc::ClientEnd;
+use labrpc::tcp::Trouble;
 use parking_lot::Mutex;
 
 use crate::history::{Call, History};
@@ -35,6 +36,9 @@ pub(crate) struct Options {
     /// A client adds its calls to this file, for `cargo lab history --model kv`
     #[arg(long, global = true, value_name = "FILE")]
     history: Option<PathBuf>,
+    /// Use mutual TLS, with the certificates that `certs` has made in this folder
+    #[arg(long, global = true, value_name = "FOLDER")]
+    pub(crate) tls: Option<PathBuf>,
 }
 
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
@@ -136,6 +140,15 @@ impl Client {
         let begun = Instant::now();
         while known.since.is_none_or(|since| since.elapsed() > FRESH) {
             match Survey::until(&known.addresses(), |status| status.figures.is_leader) {
+                // Such servers answer no call, and could still become part of any cluster.
+                Ok(survey) if known.ends.is_empty() && !survey.is_formed() => {
+                    ensure!(
+                        begun.elapsed() < self.shared.timeout,
+                        "no majority of this cluster's servers has met yet. `status` shows the servers"
+                    );
+                    std::thread::sleep(FRESH / 10);
+                    continue;
+                }
                 Ok(survey) => known.ends = survey.ends(),
                 Err(error)
                     if known.ends.is_empty() && error.is::<Silent>() && begun.elapsed() < self.shared.timeout =>
@@ -177,7 +190,15 @@ impl Client {
         };
         match result {
             Ok(value) => say(value.as_deref().unwrap_or("ok")),
-            Err(error) => bail!("{error}. `status` shows the servers"),
+            Err(error) => bail!("{error}{}. `status` shows the servers", self.refusal().unwrap_or_default()),
         }
+    }
+
+    /// What a server that has refused this client has said.
+    fn refusal(&self) -> Option<String> {
+        self.shared.known.lock().ends.iter().find_map(|end| match end.trouble()? {
+            Trouble::Refused(why) => Some(format!("; {} refuses: {why}", labrpc::tcp::split(&end.address()).1)),
+            _ => None,
+        })
     }
 }

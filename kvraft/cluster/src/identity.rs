@@ -1,4 +1,4 @@
-//! Which server a folder belongs to, and which servers it has met.
+//! Which server a folder belongs to, and which servers it knows.
 //!
 //! A server that has lost its data must not come back under its number: it has forgotten its votes and entries, and the
 //! others count on them. So the id of its disk is its token, and servers remember each other's.
@@ -7,16 +7,22 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use labsim::disk::{Disk, OpenError};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use crate::cluster_id::ClusterId;
+
 const FOLDER: &str = "identity";
 const FILE: &str = "identity";
 /// The format of this file, and of those of raft and kvraft beside it.
 const VERSION: u64 = 1;
+/// How long a change of the file waits for another change, which a full disk may hold up without end.
+const WRITER_TIME: Duration = Duration::from_secs(1);
 
 /// What to do with a server whose data is lost.
 pub(crate) const REPLACE: &str = "Replace this server: `member remove` it, start a new one in another folder with `serve \
@@ -27,16 +33,18 @@ pub(crate) struct Identity {
     pub(crate) id: u32,
     /// `host:port`, as the others reach it.
     pub(crate) address: String,
-    /// The addresses of the first configuration, which also tell one cluster from another.
+    /// The addresses of the first configuration.
     pub(crate) first: Vec<String>,
-    /// The token of each server that it has met, and its own.
+    /// The token of each server that it knows of, and its own.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl Identity {
     /// The identities of the servers of a new cluster, who know each other's tokens. Their numbers begin at `least`.
     pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
-        let tokens: BTreeMap<u32, u32> = (least..).zip(tokens.iter().copied()).collect();
+        // The tokens of the first numbers identify the cluster, also if no server has those numbers.
+        let tokens: BTreeMap<u32, u32> =
+            [0, least].into_iter().flat_map(|id| (id..).zip(tokens.iter().copied())).collect();
         let new = |(id, address)| Self { id, address, first: addresses.to_vec(), tokens: tokens.clone() };
         (least..).zip(addresses.iter().cloned()).map(new).collect()
     }
@@ -58,6 +66,10 @@ impl Identity {
         serde_json::from_value(identity).with_context(unreadable)
     }
 
+    pub(crate) fn cluster(&self) -> ClusterId {
+        ClusterId { first: self.first.clone(), tokens: self.tokens.clone() }
+    }
+
     /// The name under which a server answers. So a call for a removed server never reaches a new one at its port.
     pub(crate) fn name_of(&self, id: u32) -> String {
         let cluster = format!("S{id} of {}", self.first.join(","));
@@ -74,8 +86,18 @@ impl Identity {
 
 /// An identity on its disk.
 pub(crate) struct Stored {
-    disk: Disk,
+    /// Whoever changes the identity holds this lock until the change is synced.
+    disk: Mutex<Disk>,
+    /// It has only what is synced.
     identity: Mutex<Identity>,
+    revision: AtomicU64,
+}
+
+/// Why a server has not taken in what another server knows.
+pub(crate) enum Unlearned {
+    /// The other server contradicts this knowledge.
+    Differs(ClusterId),
+    DiskIsBusy,
 }
 
 /// [`Disk::open`], with the next step in its error.
@@ -97,32 +119,69 @@ impl Stored {
             return Ok(None);
         }
         let identity = Identity::parse(&disk.read(FILE), folder)?;
-        Ok(Some(Self { disk, identity: Mutex::new(identity) }))
+        Ok(Some(Self::new(disk, identity)))
     }
 
     /// Gives a folder an identity.
     pub(crate) fn create(folder: &Path, mut identity: Identity, token: u32) -> Result<Self> {
-        let id = identity.id;
-        identity.tokens.remove(&id); // `meet` writes the file only for a token that is new.
-        let stored = Self { disk: open_disk(&folder.join(FOLDER))?, identity: Mutex::new(identity) };
-        stored.meet(id, token);
-        Ok(stored)
+        identity.tokens.insert(identity.id, token);
+        let disk = open_disk(&folder.join(FOLDER))?;
+        save(&disk, &identity);
+        Ok(Self::new(disk, identity))
+    }
+
+    fn new(disk: Disk, identity: Identity) -> Self {
+        Self { disk: Mutex::new(disk), identity: Mutex::new(identity), revision: AtomicU64::new(0) }
     }
 
     pub(crate) fn get(&self) -> Identity {
         self.identity.lock().clone()
     }
 
-    /// Remembers a server. False if another one had that number.
-    pub(crate) fn meet(&self, id: u32, token: u32) -> bool {
-        let mut identity = self.identity.lock();
-        if let Some(known) = identity.tokens.get(&id) {
-            return *known == token;
-        }
-        identity.tokens.insert(id, token);
-        self.disk.replace(FILE, serde_json::to_vec(&(VERSION, &*identity)).expect("its keys are numbers"));
-        drop(identity);
-        self.disk.sync();
-        true
+    /// It rises after each change of what [`get`](Self::get) returns.
+    pub(crate) fn revision(&self) -> u64 {
+        self.revision.load(Ordering::SeqCst)
     }
+
+    /// Takes in the tokens that another server knows. They are durable when this returns.
+    pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), Unlearned> {
+        let merged = || {
+            let mut own = self.get().cluster();
+            if own.difference(other).is_some() {
+                return Err(Unlearned::Differs(own));
+            }
+            Ok(own.learn(other).then_some(own.tokens))
+        };
+        // Mostly nothing is new, and then a full disk does not matter.
+        if merged()?.is_some() {
+            let disk = self.disk.try_lock_for(WRITER_TIME).ok_or(Unlearned::DiskIsBusy)?;
+            merged()?.into_iter().for_each(|tokens| self.set_tokens(&disk, tokens));
+        }
+        Ok(())
+    }
+
+    /// Gives a joining server the first free number from `least` on. None if the disk is busy.
+    pub(crate) fn reserve(&self, least: u32, token: u32) -> Option<u32> {
+        let disk = self.disk.try_lock_for(WRITER_TIME)?;
+        let Identity { first, mut tokens, .. } = self.get();
+        let id =
+            (least.max(first.len() as u32)..u32::MAX).find(|id| tokens.get(id).is_none_or(|known| *known == token))?;
+        tokens.insert(id, token);
+        self.set_tokens(&disk, tokens);
+        Some(id)
+    }
+
+    fn set_tokens(&self, disk: &Disk, tokens: BTreeMap<u32, u32>) {
+        let identity = Identity { tokens, ..self.get() };
+        save(disk, &identity);
+        // Whoever sees the new tokens sees the new revision too.
+        let mut shown = self.identity.lock();
+        *shown = identity;
+        self.revision.fetch_add(1, Ordering::SeqCst);
+    }
+}
+
+fn save(disk: &Disk, identity: &Identity) {
+    disk.replace(FILE, serde_json::to_vec(&(VERSION, identity)).expect("its keys are numbers"));
+    disk.sync();
 }

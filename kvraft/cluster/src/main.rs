@@ -2,9 +2,10 @@
 //!
 //! | file | is |
 //! |---|---|
-//! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs` | one server |
+//! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs`, `capacity.rs`, `exposure.rs` | one server |
 //! | `exporter.rs`, `shutdown.rs`, `removal.rs` | its page of metrics, and how it ends |
 //! | `backup.rs`, `restore.rs`, `archive.rs`, `replay.rs` | backups |
+//! | `cluster_id.rs`, `gate.rs`, `contact.rs`, `certs.rs` | who talks to whom |
 //! | `survey.rs`, `status.rs` | how servers are found, and what they say of themselves |
 //! | `client.rs`, `history.rs`, `load.rs`, `value.rs` | clients |
 //! | `member.rs`, `trial.rs` | changes of members, and whether this workspace's Raft can make them |
@@ -14,8 +15,14 @@
 
 mod archive;
 mod backup;
+mod capacity;
+mod certs;
 mod client;
+mod cluster_id;
+mod contact;
 mod exporter;
+mod exposure;
+mod gate;
 mod history;
 mod identity;
 mod load;
@@ -39,6 +46,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
+use labrpc::tcp::Role;
 
 use crate::client::{Client, Options, Request};
 
@@ -65,6 +73,8 @@ enum Command {
     Backup(backup::Backup),
     /// Make the folders of a new cluster, from a backup or from the folder of one server
     Restore(restore::Restore),
+    /// Make certificates for --tls
+    Certs(certs::Certs),
     #[command(flatten)]
     Request(Request),
 }
@@ -80,15 +90,20 @@ fn main() -> ExitCode {
     }));
     // The log may be a file on a full disk, where `eprintln!` would panic.
     labsim::watch::subscribe_outside(|note: &labsim::note::Note| _ = writeln!(std::io::stderr(), "{note}"));
-    let Arguments { command, options } = Arguments::parse();
-    let done = match command {
+    run(Arguments::parse()).inspect_err(complain).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+fn run(Arguments { command, options }: Arguments) -> Result<()> {
+    let is_operator = matches!(command, Command::Up(_) | Command::Serve(_) | Command::Request(Request::Member(_)));
+    contact::open(certs::host(options.tls.as_deref(), if is_operator { Role::Server } else { Role::Client })?);
+    match command {
         Command::Up(up) => up.run(options),
-        Command::Serve(serve) => serve.run(&options.cluster),
+        Command::Serve(serve) => serve.run(&options.cluster, options.tls.is_some()),
         Command::Backup(backup) => backup.run(options.timeout),
         Command::Restore(restore) => restore.run(&options.cluster),
-        Command::Request(request) => Client::new(options).and_then(|mut client| client.run(request)),
-    };
-    done.inspect_err(complain).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+        Command::Certs(certs) => certs.run(),
+        Command::Request(request) => Client::new(options)?.run(request),
+    }
 }
 
 /// Prints a line. A reader that has left is no error.

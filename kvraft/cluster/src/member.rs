@@ -6,16 +6,15 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Subcommand;
 use kvraft::Clerk;
-use labrpc::tcp;
 use raft_config::{Configuration, Latest, Servers};
 
 use crate::identity::Identity;
 use crate::status::Status;
 use crate::survey::{self, ANSWER_TIME, Survey};
-use crate::{say, trial};
+use crate::{contact, gate, say, trial};
 
 const POLL: Duration = Duration::from_millis(100);
 /// How long something may stand in a change's way. A server may take any time to catch up.
@@ -80,11 +79,14 @@ impl Member {
 /// The server at an address, if it can be added to that cluster.
 fn find(address: &str, cluster: &Survey) -> Result<Identity> {
     let start = format!("start one with `serve --join {address}` in a new folder");
-    let found = Survey::until(&[address.to_owned()], |_| true)
-        .map_err(|_| anyhow!("no server answers at {address}; {start}"))?;
-    let added = found.answers[0].identity.clone();
+    let added = match survey::probe(&[address.to_owned()]).pop() {
+        Some(Ok(status)) => status.identity,
+        Some(Err(Some(why))) => bail!("cannot call {address}: {why}"),
+        _ => bail!("no server answers at {address}; {start}"),
+    };
     for Status { identity, .. } in &cluster.answers {
-        ensure!(identity.first == added.first, "{address} is a server of another cluster; {start}");
+        let is_ours = identity.cluster().difference(&added.cluster()).is_none();
+        ensure!(is_ours, "{address} is a server of another cluster; {start}");
         let is_same = identity.tokens.get(&added.id).is_none_or(|token| *token == added.tokens[&added.id]);
         ensure!(is_same, "{address} calls itself S{}, as another server did; {start}", added.id);
     }
@@ -129,7 +131,7 @@ impl Change {
             let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
             ensure!(other.is_none(), "{configuration} is under way; wait for it, or remove the server that it adds");
             let change = Configuration::CatchingUp { old: old.clone(), new };
-            let is_taken = tcp::end(leader.identity.named_address()).call("cluster.Change", &change);
+            let is_taken = contact::end(leader.identity.named_address()).call(gate::CHANGE, &change);
             ensure!(is_taken == Ok(true), "S{} does not take it", leader.identity.id);
             return Ok(None);
         }

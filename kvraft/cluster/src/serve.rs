@@ -1,30 +1,35 @@
 //! `serve`: one server, until it is stopped or removed. Any way to end it is safe.
 //!
-//! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Meet` and `cluster.Change`.
+//! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Reserve` and `cluster.Change`.
 //!
 //! Boundary: joins a folder, a port and the service.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Error, Result, bail, ensure};
 use clap::Args;
 use kvraft::KvServer;
-use labrpc::{Service, tcp};
+use labrpc::{CallError, Service, tcp};
 use labsim::note;
 use raft::ServerId;
 use raft_config::{Configuration, Latest};
 
+use crate::gate::{CHANGE, RESERVE, ServerGate};
 use crate::identity::{Identity, REPLACE, Stored, open_disk};
 use crate::metrics::Metrics;
 use crate::removal::{self, Removal};
 use crate::shutdown::Shutdown;
 use crate::status::Status;
-use crate::survey::{self, ANSWER_TIME, Survey};
+use crate::survey::{self, Survey};
 use crate::tuning::Tuning;
-use crate::{exporter, trial};
+use crate::{capacity, contact, exporter, exposure, trial};
+
+/// How often the server looks whether it leads, and whether it has to end.
+const POLL: Duration = Duration::from_millis(100);
 
 #[derive(Args)]
 #[command(after_help = "A new cluster:  serve --id 0 --cluster A,B,C --dir D
@@ -54,8 +59,9 @@ pub(crate) struct Serve {
 }
 
 impl Serve {
-    pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
+    pub(crate) fn run(self, cluster: &[String], has_tls: bool) -> Result<()> {
         self.tuning.check()?;
+        let limits = capacity::limits();
         let shutdown = Shutdown::listen(self.attached)?;
         if let Some(message) = removal::recorded(&self.dir) {
             note!("stop", "{message}");
@@ -84,31 +90,42 @@ impl Serve {
         let identity = stored.get();
         ensure!(identity.tokens[&identity.id] == disk.id(), "{folder} has the journal of another server. {REPLACE}");
 
-        let named = |(id, address)| tcp::end(format!("{}@{address}", identity.name_of(id)));
+        let gate = Arc::new(ServerGate::new(Arc::clone(&stored), self.tuning.election()));
+        // Emptied servers that start together must hear of their former folders before they can meet each other.
+        if !identity.cluster().is_formed() {
+            for Status { identity: other, .. } in survey::probe(&identity.first).into_iter().flatten() {
+                gate.hear_of(other.id, &other.cluster());
+            }
+            gate.check().map_err(Error::msg)?;
+        }
+        contact::pin(&identity.cluster());
+        let host = contact::bare_host().with_gate(Arc::clone(&gate) as _);
+        let named = |(id, address)| host.end(format!("{}@{address}", identity.name_of(id)));
         let ends: Vec<_> = (0..).zip(&identity.first).map(named).collect();
         let first = Latest { index: 0, configuration: Configuration::first(&ends) };
-        let mut met = BTreeSet::from([identity.id]);
-        let members = if self.join.is_some() { Survey::all(cluster).ok() } else { None };
-        if let Some(peer) =
-            introduce(&stored, members.as_ref().map_or(&first.configuration, Survey::configuration), &mut met)?
-        {
-            bail!(
-                "S{peer} runs with another folder than when this server met it. If S{peer} has lost its data, stop it and \
-                 start this server again; if the cluster was begun anew, give this server a new folder too"
-            );
-        }
 
         let removal = Removal::listen(identity.id);
         let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
         metrics.watch(Arc::clone(server.raft()), first);
-        metrics.watch_requests(bind()?.named(identity.name_of(identity.id)).serve(service(&server, &stored, &metrics)));
-        shutdown.set_running(tcp::end(address), Arc::clone(&metrics));
-        note!("start", "S{} listens on {address}, with its data in {folder}", identity.id);
-        let (described, measured) = (Arc::clone(&stored), Arc::clone(&metrics));
-        removal.watch(self.dir.clone(), shutdown, move || status(&described, &measured))?;
+        gate.protect(&server.raft().service());
+        let port = bind()?.named(identity.name_of(identity.id)).on(host.clone()).limited(limits);
+        let bound = port.address();
+        metrics.watch_requests(port.serve(service(&server, &stored, &metrics, &gate)));
+        shutdown.set_running(host.end(reachable(bound).to_string()), Arc::clone(&metrics));
+        let members = metrics.members().configuration;
+        let others = members.members().filter(|(id, _)| *id != identity.id).map(|(_, named)| tcp::split(named).1);
+        if let Some(warning) = exposure::warning(bound, has_tls, &Vec::from_iter(others)) {
+            note!("start", "warning: {warning}");
+        }
+        note!("start", "S{} listens on {bound}, with its data in {folder}", identity.id);
+        let (described, measured, asked) = (Arc::clone(&stored), Arc::clone(&metrics), Arc::clone(&gate));
+        removal.watch(self.dir.clone(), shutdown, move || status(&described, &measured, &asked))?;
         loop {
-            introduce(&stored, &metrics.members().configuration, &mut met)?;
-            std::thread::sleep(Duration::from_millis(500));
+            gate.check().map_err(Error::msg)?;
+            contact::pin(&stored.get().cluster());
+            let (term, is_leader) = server.raft().status();
+            gate.set_leads(is_leader.then_some(term));
+            std::thread::sleep(POLL);
         }
     }
 
@@ -146,25 +163,30 @@ impl Serve {
     }
 }
 
-fn status(stored: &Stored, metrics: &Metrics) -> Status {
-    Status { identity: stored.get(), members: metrics.members(), figures: metrics.figures() }
+/// The address at which this process reaches its own port.
+fn reachable(mut bound: SocketAddr) -> SocketAddr {
+    if bound.ip().is_unspecified() {
+        bound.set_ip(if bound.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+    }
+    bound
 }
 
-fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>) -> Service {
-    let (raft, metrics) = (Arc::clone(server.raft()), Arc::clone(metrics));
-    let (described, meeting) = (Arc::clone(stored), Arc::clone(stored));
+fn status(stored: &Stored, metrics: &Metrics, gate: &ServerGate) -> Status {
+    let mut status = Status { identity: stored.get(), members: metrics.members(), figures: metrics.figures() };
+    status.figures.follows = gate.follows(status.figures.term);
+    status
+}
+
+fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>, gate: &Arc<ServerGate>) -> Service {
+    let (raft, metrics, gate) = (Arc::clone(server.raft()), Arc::clone(metrics), Arc::clone(gate));
+    let (described, numbers) = (Arc::clone(stored), Arc::clone(stored));
     server
         .service()
         .method("cluster.Status", move |()| {
-            serde_json::to_string(&status(&described, &metrics)).expect("its keys are numbers and texts")
+            serde_json::to_string(&status(&described, &metrics, &gate)).expect("its keys are numbers and texts")
         })
-        .method("cluster.Meet", move |(id, token, expected): (u32, u32, Option<u32>)| {
-            let own = meeting.get();
-            let own = own.tokens[&own.id];
-            // A caller that expects another token learns of that, and is not remembered.
-            (expected.is_some_and(|expected| expected != own) || meeting.meet(id, token)).then_some(own)
-        })
-        .method("cluster.Change", move |change: Configuration| {
+        .method(RESERVE, move |(least, token): (u32, u32)| numbers.reserve(least, token))
+        .method(CHANGE, move |change: Configuration| {
             trial::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
         })
 }
@@ -173,48 +195,10 @@ fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>)
 fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;
     let mut members = survey.configuration().members();
-    let (_, address) = members
+    let (id, address) = members
         .find(|(id, _)| survey.of(*id).is_some_and(|status| !status.figures.is_disk_full))
         .context("no member answers")?;
-    let (end, mut id) = (tcp::end(address), least);
-    while end
-        .call::<_, Option<u32>>("cluster.Meet", &(id, token, None::<u32>))
-        .ok()
-        .context("a member has stopped; try again")?
-        .is_none()
-    {
-        id += 1;
-    }
-    Ok(id)
-}
-
-/// Exchanges tokens with the members that it has not `met` in this life, as far as they answer. Returns one that has
-/// another token than before, if there is one.
-fn introduce(stored: &Stored, members: &Configuration, met: &mut BTreeSet<u32>) -> Result<Option<u32>> {
-    let Identity { id, tokens, .. } = stored.get();
-    let (answer_tx, answer_rx) = mpsc::channel();
-    for (peer, address) in members.members().filter(|(peer, _)| !met.contains(peer)) {
-        let answer_tx = answer_tx.clone();
-        tcp::end(address).call_then(
-            "meet",
-            "cluster.Meet",
-            (id, tokens[&id], tokens.get(&peer).copied()),
-            move |_, token| {
-                let _ = token.map(|token: Option<u32>| answer_tx.send((peer, token)));
-            },
-        );
-    }
-    drop(answer_tx);
-    while let Ok((peer, token)) = answer_rx.recv_timeout(ANSWER_TIME) {
-        let Some(token) = token else {
-            bail!(
-                "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is lost: {REPLACE}"
-            );
-        };
-        if !stored.meet(peer, token) {
-            return Ok(Some(peer));
-        }
-        met.insert(peer);
-    }
-    Ok(None)
+    let reserved = contact::end(address).call(RESERVE, &(least, token));
+    ensure!(reserved != Err(CallError::Refused), "S{id} runs an earlier release; upgrade the members first");
+    reserved.ok().flatten().context("a member has stopped; try again")
 }

@@ -4,9 +4,9 @@
 
 use std::fmt;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use labrpc::tcp;
-use raft_config::Latest;
+use raft_config::{Latest, Servers};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -29,6 +29,8 @@ pub(crate) struct Figures {
     pub(crate) term: u64,
     pub(crate) is_leader: bool,
     pub(crate) is_candidate: bool,
+    /// The leader whose calls it gets.
+    pub(crate) follows: Option<u32>,
     /// None if the Raft does not publish it.
     pub(crate) log: Option<Log>,
     /// For each follower of a leader, how many entries it has not confirmed.
@@ -75,11 +77,12 @@ impl fmt::Display for Figures {
 pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     let configuration = survey.configuration();
     let answered = survey.answers.iter().map(|status| (status.identity.id, status.identity.address.as_str()));
-    let members = configuration.members().map(|(id, address)| (id, tcp::split(address).1));
-    for (id, address) in std::collections::BTreeMap::from_iter(answered.chain(members)) {
+    for (id, named) in std::collections::BTreeMap::from_iter(answered.chain(configuration.members())) {
         let figures = survey.of(id).map(|status| &status.figures);
+        let (address, refusal) = (tcp::split(named).1, survey.refusal(named).filter(|_| figures.is_none()));
         let role = match figures {
             None => "no answer",
+            Some(figures) if figures.is_leader && is_deposed(survey, figures.term) => "old leader",
             Some(figures) if figures.is_leader => "leader",
             Some(figures) if figures.is_candidate && configuration.is_member(id) => "candidate",
             Some(_) if configuration.is_voter(id) => "follower",
@@ -91,20 +94,83 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
             .and_then(|leader| leader.figures.lag.iter().find(|(peer, _)| *peer == id))
             .map(|(_, lag)| lag);
         if is_json {
-            say(json!({"version": 1, "id": id, "address": address, "role": role, "lag": lag, "figures": figures}))?;
+            say(
+                json!({"version": 1, "id": id, "address": address, "role": role, "lag": lag, "figures": figures, "refusal": refusal}),
+            )?;
         } else {
-            let rest: Vec<_> =
-                figures.map(ToString::to_string).into_iter().chain(lag.map(|lag| format!("lag {lag}"))).collect();
+            let rest: Vec<_> = [
+                figures.map(ToString::to_string),
+                lag.map(|lag| format!("lag {lag}")),
+                refusal.map(|why| format!("({why})")),
+            ]
+            .into_iter()
+            .flatten()
+            .collect();
             say(format!("S{id} {address} {role:<9}  {}", rest.join(", ")).trim_end())?;
         }
     }
     if configuration.next().is_some() && !is_json {
         say(format!("a change of members is under way: {configuration}"))?;
     }
+    judge(survey)
+}
+
+/// True if a later term has a leader, or if most servers have gone on to later terms. An old leader commits nothing.
+fn is_deposed(survey: &Survey, term: u64) -> bool {
+    let later = || survey.answers.iter().filter(|status| status.figures.term > term);
+    let is_most =
+        |voters: &Servers| 2 * later().filter(|status| voters.contains_key(&status.identity.id)).count() > voters.len();
+    later().any(|status| status.figures.is_leader || status.figures.follows.is_some())
+        || survey.configuration().voters().any(is_most)
+}
+
+/// Fails with the cause if this client can get no call through.
+fn judge(survey: &Survey) -> Result<()> {
+    let configuration = survey.configuration();
+    let leaders = survey.answers.iter().filter(|status| status.figures.is_leader);
+    let mut leaders: Vec<_> = leaders.map(|status| (status.figures.term, status.identity.id)).collect();
+    leaders.sort_unstable();
+    if let Some([(term, one), (_, other)]) = leaders.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+        bail!("S{one} and S{other} both lead term {term}, which Raft must never allow; stop the clients");
+    }
+    let has_leader = leaders.last().is_some_and(|(term, _)| !is_deposed(survey, *term));
+    let followed =
+        survey.answers.iter().filter_map(|status| Some((status.figures.term, status.figures.follows?))).max();
+    if let Some((term, id)) = followed.filter(|(_, id)| !has_leader && survey.of(*id).is_none()) {
+        let address = configuration.address(id).map_or("its address", |named| tcp::split(named).1);
+        bail!(
+            "S{id} leads term {term}, as its followers say, but this client cannot reach it at {address}. Check its \
+             firewall, and in its log the IP that it listens on"
+        );
+    }
+    if !configuration.voters().all(|voters| survey.has_majority_of(voters)) {
+        bail!("no majority of the members answers and can write; {}", advice(survey));
+    }
     ensure!(
-        configuration.voters().all(|voters| survey.has_majority_of(voters)),
-        "no majority of the members answers and can write; start more of them"
+        has_leader,
+        "there is no leader; an election takes about a second. If this lasts, the servers' logs say why"
     );
-    ensure!(survey.leader().is_some(), "there is no leader; an election takes about a second");
     Ok(())
+}
+
+/// What to do about the members that do not count towards a majority.
+fn advice(survey: &Survey) -> String {
+    let (mut refusing, mut full, mut silent) = (Vec::new(), Vec::new(), Vec::new());
+    for (id, address) in survey.configuration().members() {
+        match survey.of(id) {
+            Some(status) if status.figures.is_disk_full => full.push(format!("S{id}")),
+            Some(_) => {}
+            None if survey.refusal(address).is_some() => refusing.push(format!("S{id}")),
+            None => silent.push(format!("S{id}")),
+        }
+    }
+    let step = |names: Vec<String>, before: &str, after: &str| {
+        (!names.is_empty()).then(|| format!("{before} {}{after}", names.join(", ")))
+    };
+    let steps = [
+        step(refusing, "a process at the address of", " runs, and its line says why it does not count"),
+        step(full, "make room on the disk of", ""),
+        step(silent, "start", ", or check the network if they run"),
+    ];
+    Vec::from_iter(steps.into_iter().flatten()).join("; ")
 }

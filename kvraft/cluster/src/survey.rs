@@ -1,19 +1,24 @@
 //! Finds a cluster: asks the servers that were named, and then the members that those know.
 //!
-//! Boundary: one moment's answers. Changes nothing.
+//! Boundary: one moment's answers. Changes no server.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
-use labrpc::{ClientEnd, tcp};
+use labrpc::ClientEnd;
+use labrpc::tcp::{self, Trouble};
 use raft_config::{Configuration, Servers};
 
+use crate::cluster_id::ClusterId;
+use crate::contact;
 use crate::status::Status;
 
 /// How long a question waits for a server that hangs.
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
+/// How long a client that has found a leader waits for a named member. A member that hangs delays each command by this.
+const MEMBER_TIME: Duration = Duration::from_millis(300);
 /// The first port of `up`, unless it is given another.
 pub(crate) const PORT: u16 = 7400;
 /// How many ports `up` uses for servers. As many for their metrics follow.
@@ -42,6 +47,30 @@ impl std::fmt::Display for Silent {
 /// The answers of at least one server, all of the same cluster.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
+    /// The addresses at which something runs that is no server of this cluster, or refuses this client; and why.
+    refusals: BTreeMap<String, String>,
+}
+
+/// What an address has answered. The error has the reason if a process has refused, and None if nothing has answered.
+type Reply = Result<Status, Option<String>>;
+
+fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
+    let replies = replies.clone();
+    end.clone().call_then("status", "cluster.Status", (), move |(), text: Result<String, _>| {
+        let reply = match (text, end.trouble()) {
+            (Ok(text), _) => serde_json::from_str(&text).map_err(|_| Some("its status cannot be read".to_owned())),
+            (Err(_), Some(Trouble::Refused(why))) => Err(Some(why)),
+            (Err(_), _) => Err(None),
+        };
+        let _ = replies.send((end.address(), reply));
+    });
+}
+
+/// Asks only these addresses, whatever clusters their servers are of. Returns the replies that come in time.
+pub(crate) fn probe(addresses: &[String]) -> Vec<Reply> {
+    let (reply_tx, reply_rx) = mpsc::channel();
+    addresses.iter().for_each(|address| ask(contact::bare_host().end(address), &reply_tx));
+    addresses.iter().map_while(|_| reply_rx.recv_timeout(ANSWER_TIME).ok()).map(|(_, reply)| reply).collect()
 }
 
 impl Survey {
@@ -50,47 +79,62 @@ impl Survey {
         Self::until(addresses, |_| false)
     }
 
-    /// Asks until an answer is enough.
+    /// Asks until an answer is enough. The first survey of a process also waits for the other named servers, fails if
+    /// they are of different clusters, and else pins the process to their cluster.
     pub(crate) fn until(addresses: &[String], is_enough: impl Fn(&Status) -> bool) -> Result<Self> {
         let local = || (PORT..PORT + PORTS).map(|port| format!("127.0.0.1:{port}")).collect();
-        let mut due: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
-        let (answer_tx, answer_rx) = mpsc::channel::<Option<Status>>();
-        let (mut asked, mut done, mut answers) = (BTreeSet::new(), 0, Vec::<Status>::new());
-        loop {
-            for address in due.drain(..).filter(|address| asked.insert(address.clone())) {
-                let answer_tx = answer_tx.clone();
-                tcp::end(address).call_then("status", "cluster.Status", (), move |(), text| {
-                    let _ = answer_tx.send(text.ok().and_then(|text: String| serde_json::from_str(&text).ok()));
-                });
+        let named: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
+        let pinned = contact::pinned().filter(ClusterId::is_formed);
+        let (replies, is_complete) = collect(&named, pinned.is_none(), is_enough);
+        let survey = Self::of_one_cluster(replies, &named, pinned)?;
+        if survey.answers.is_empty() {
+            if let Some((address, why)) = survey.refusals.first_key_value() {
+                bail!("cannot call {address}: {why}");
             }
-            if done == asked.len() || answers.last().is_some_and(&is_enough) {
-                break;
-            }
-            let Ok(answer) = answer_rx.recv_timeout(ANSWER_TIME) else { break };
-            done += 1;
-            due.extend(
-                answer
-                    .iter()
-                    .flat_map(|status| status.members.configuration.members())
-                    .map(|(_, address)| address.to_owned()),
-            );
-            // Each may be asked twice: by its port, and by its name.
-            let is_new = |new: &Status| answers.iter().all(|known| known.identity.address != new.identity.address);
-            answers.extend(answer.filter(is_new));
-        }
-        let Some(Status { identity: one, .. }) = answers.first() else {
             let at = if addresses.is_empty() { format!("127.0.0.1:{PORT}") } else { addresses.join(",") };
-            ensure!(done == asked.len(), Silent(at));
+            ensure!(is_complete, Silent(at));
             bail!("no server answers at {at}; start a cluster with `up`, or name yours with --cluster");
-        };
-        if let Some(other) = answers.iter().find(|other| other.identity.first != one.first) {
-            bail!(
-                "{} and {} are of different clusters: they began with other lists in --cluster",
-                one.address,
-                other.identity.address
-            );
         }
-        Ok(Self { answers })
+        survey.answers.iter().for_each(|status| contact::pin(&status.identity.cluster()));
+        Ok(survey)
+    }
+
+    /// Keeps the answers of the pinned cluster, or else of the cluster that was named.
+    fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
+        let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
+        for (address, reply) in replies {
+            match reply {
+                Ok(status) => found.push((status.identity.cluster(), address, status)),
+                Err(why) => survey.refusals.extend(why.map(|why| (address, why))),
+            }
+        }
+        // A server that has met no majority may have an emptied folder. It must not keep clients from the others.
+        found.sort_by_key(|(cluster, address, _)| (!cluster.is_formed(), !named.contains(address)));
+        let (is_pinned, mut chosen) = (pinned.is_some(), pinned);
+        for (cluster, address, status) in found {
+            let chosen = chosen.get_or_insert_with(|| cluster.clone());
+            if let Some(why) = chosen.difference(&cluster) {
+                if !is_pinned && named.contains(&address) && (cluster.is_formed() || cluster.first != chosen.first) {
+                    bail!("{} and {address} are of different clusters: {why}", survey.answers[0].identity.address);
+                }
+                survey.refusals.insert(address, format!("it and the others are of different clusters: {why}"));
+            // Each may be asked twice: by its port, and by its name.
+            } else if survey.answers.iter().all(|known| known.identity.address != status.identity.address) {
+                chosen.learn(&cluster);
+                survey.answers.push(status);
+            }
+        }
+        Ok(survey)
+    }
+
+    /// Why the process at a member's address does not count as this member.
+    pub(crate) fn refusal(&self, address: &str) -> Option<&str> {
+        [tcp::split(address).1, address].iter().find_map(|address| self.refusals.get(*address)).map(String::as_str)
+    }
+
+    /// False while too few of the first servers have met to elect a leader.
+    pub(crate) fn is_formed(&self) -> bool {
+        self.answers.iter().any(|status| status.figures.is_leader || status.identity.cluster().is_formed())
     }
 
     pub(crate) fn of(&self, id: u32) -> Option<&Status> {
@@ -128,6 +172,37 @@ impl Survey {
     pub(crate) fn ends(&self) -> Vec<ClientEnd> {
         let mut members: Vec<_> = self.configuration().members().collect();
         members.sort_by_key(|(id, _)| self.leader().is_none_or(|leader| leader.identity.id != *id));
-        members.into_iter().map(|(_, address)| tcp::end(address)).collect()
+        members.into_iter().map(|(_, address)| contact::end(address)).collect()
+    }
+}
+
+/// Asks the named servers, and the members that they know. Also returns whether every address has replied.
+fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool) -> (Vec<(String, Reply)>, bool) {
+    let (reply_tx, reply_rx) = mpsc::channel();
+    let (mut due, mut asked, mut replies) = (named.to_vec(), BTreeSet::new(), Vec::<(String, Reply)>::new());
+    // The members' addresses in the answer that was enough, and when it came.
+    let mut enough: Option<(Vec<String>, Instant)> = None;
+    loop {
+        due.drain(..).filter(|address| asked.insert(address.clone())).for_each(|due| ask(contact::end(due), &reply_tx));
+        let patience = match &enough {
+            _ if replies.len() == asked.len() => return (replies, true),
+            None => ANSWER_TIME,
+            Some((members, since)) => {
+                let awaited =
+                    named.iter().filter(|address| compares && replies.iter().all(|(from, _)| from != *address));
+                let time =
+                    awaited.map(|address| if members.contains(address) { MEMBER_TIME } else { ANSWER_TIME }).max();
+                let Some(time) = time else { return (replies, false) };
+                time.saturating_sub(since.elapsed())
+            }
+        };
+        let Ok((address, reply)) = reply_rx.recv_timeout(patience) else { return (replies, false) };
+        if let (Ok(status), None) = (&reply, &enough) {
+            due.extend(status.members.configuration.members().map(|(_, address)| address.to_owned()));
+            if is_enough(status) {
+                enough = Some((due.drain(..).map(|member| tcp::split(&member).1.to_owned()).collect(), Instant::now()));
+            }
+        }
+        replies.push((address, reply));
     }
 }

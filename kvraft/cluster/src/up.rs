@@ -18,7 +18,7 @@ use clap::{Args, value_parser};
 
 use crate::client::{Client, Options};
 use crate::identity::Stored;
-use crate::survey::{PORT, PORTS, Survey};
+use crate::survey::{self, PORT, PORTS, Survey};
 use crate::tuning::Tuning;
 use crate::{complain, removal, say, shell, shutdown};
 
@@ -57,6 +57,8 @@ struct Plan {
 pub(crate) struct Local {
     up: Up,
     plan: Plan,
+    /// The folder of certificates that the servers get.
+    tls: Option<PathBuf>,
     servers: BTreeMap<u32, Server>,
     /// The plan's file, locked.
     _lock: File,
@@ -79,9 +81,10 @@ impl Up {
     pub(crate) fn run(self, options: Options) -> Result<()> {
         ensure!(options.cluster.is_empty(), "`up` makes a cluster of its own: give --port, and not --cluster");
         self.tuning.check()?;
+        let tls = options.tls.as_ref().map(std::path::absolute).transpose()?;
         let mut client = Client::new(options)?;
         let (plan, lock) = self.plan().with_context(|| format!("cannot use {}", self.dir.display()))?;
-        let mut local = Local { up: self, plan, servers: BTreeMap::new(), _lock: lock };
+        let mut local = Local { up: self, plan, tls, servers: BTreeMap::new(), _lock: lock };
         local.start_all()?;
         client.move_to(local.addresses());
         if local.up.no_shell {
@@ -190,6 +193,7 @@ impl Local {
             "--metrics",
             &address(port + PORTS),
         ]);
+        serve.args(self.tls.iter().flat_map(|folder| [Path::new("--tls"), folder]));
         serve.args(self.up.tuning.flags()).arg("--dir").arg(std::path::absolute(self.path(id, ""))?);
         let process = serve.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log).spawn();
         let process =
@@ -203,11 +207,9 @@ impl Local {
         let port = self.servers[&id].port;
         loop {
             let process = self.check(id)?;
-            let answer = Survey::until(&[address(port)], |_| true);
+            let answer = survey::probe(&[address(port)]).pop().and_then(Result::ok);
             // Another cluster may have that port.
-            if let Some(process) =
-                process.filter(|own| answer.is_ok_and(|survey| survey.answers[0].figures.process == *own))
-            {
+            if let Some(process) = process.filter(|own| answer.is_some_and(|status| status.figures.process == *own)) {
                 return say(format!(
                     "S{id} runs on {} as process {process}; http://{}/metrics",
                     address(port),

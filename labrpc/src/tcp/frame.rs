@@ -96,7 +96,8 @@ pub(super) struct Frames<R> {
 
 impl<R: Read> Frames<R> {
     pub(super) fn new(stream: R) -> Self {
-        Self { stream: BufReader::with_capacity(64 << 10, stream), name: String::new(), body: Vec::new() }
+        // Each idle connection has this buffer in memory. A larger body is read past it.
+        Self { stream: BufReader::with_capacity(SMALL_BYTES, stream), name: String::new(), body: Vec::new() }
     }
 
     pub(super) fn get_mut(&mut self) -> &mut R {

@@ -51,14 +51,12 @@ fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
     let terms =
         |machines: &Machines| machines.status().iter().filter_map(|line| line["figures"]["term"].as_u64()).max();
     let before = terms(machines);
-    for (from, links) in machines.links.iter().enumerate() {
-        links.iter().enumerate().for_each(|(to, link)| link.set_cut(is_cut(from, to)));
-    }
+    machines.cut(&is_cut);
     pause();
     if (0..MACHINES).any(|victim| (0..MACHINES).all(|from| is_cut(from, victim))) {
         eventually("an election that shows the cut", || (terms(machines) > before).then_some(()));
     }
-    machines.links.iter().flatten().for_each(|link| link.set_cut(false));
+    machines.cut(|_, _| false);
 }
 
 /// The victim's clock is slow, and the others are quick: a lease would outlast their election. They stay so.

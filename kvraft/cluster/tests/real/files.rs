@@ -59,20 +59,6 @@ fn a_follower_that_has_lost_its_last_entries_gets_them_again() {
 }
 
 #[test]
-fn an_old_folder_does_not_harm_a_cluster_that_was_begun_anew() {
-    let mut machines = Machines::new();
-    machines.kill(&[0, 1, 2]);
-    let anew = |machines: &mut Machines, machine| {
-        fs::remove_dir_all(machines.path(machine, "data")).unwrap();
-        machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]);
-    };
-    (0..2).for_each(|machine| anew(&mut machines, machine));
-    has(&machines.try_start(2, &[]).unwrap_err(), "give this server a new folder too");
-    anew(&mut machines, 2);
-    machines.leader();
-}
-
-#[test]
 fn a_folder_is_for_one_process_and_one_server() {
     let mut machines = Machines::new();
     has(&machines.try_start(0, &[]).unwrap_err(), "is locked by process");

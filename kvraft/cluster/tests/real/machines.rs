@@ -27,15 +27,26 @@ pub(crate) struct Machines {
 
 impl Machines {
     pub(crate) fn new() -> Self {
+        let mut machines = Self::unstarted();
+        (0..3).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));
+        machines.leader();
+        machines
+    }
+
+    pub(crate) fn unstarted() -> Self {
         let (folder, port) = (tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap(), ports());
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "tests/real/machine.c", "-ldl", "-o"]).arg(folder.path().join("machine.so"));
         assert!(cc.status().unwrap().success());
         let links = [(); MACHINES].map(|()| std::array::from_fn(|to| Proxy::to(port + to as u16)));
-        let mut machines = Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() };
-        (0..3).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));
-        machines.leader();
-        machines
+        Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() }
+    }
+
+    /// Cuts the connections that one machine opens to another, and repairs all others.
+    pub(crate) fn cut(&self, is_cut: impl Fn(usize, usize) -> bool) {
+        for (from, links) in self.links.iter().enumerate() {
+            links.iter().enumerate().for_each(|(to, link)| link.set_cut(is_cut(from, to)));
+        }
     }
 
     pub(crate) fn address(&self, machine: usize) -> String {

@@ -5,14 +5,18 @@
 #![cfg(target_os = "linux")]
 
 mod backups;
+mod crowds;
 mod disks;
 mod endings;
 mod faults;
 mod files;
+mod identities;
 mod lone;
 mod machines;
 mod proxy;
+mod reach;
 mod scrapes;
+mod tls;
 mod uses;
 mod values;
 

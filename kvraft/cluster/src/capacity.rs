@@ -1,0 +1,37 @@
+//! How many connections a server takes, and how much memory its clients may hold.
+//!
+//! Boundary: from the limits of the process to the limits of labrpc.
+
+use labrpc::tcp;
+
+/// What a request may have beside its command.
+const FRAMING_BYTES: usize = 1024;
+const OPEN_BYTES: usize = 64 << 20;
+const UNREAD_BYTES: usize = 128 << 20;
+
+/// Clients get half of the file descriptors at most. The rest is for peers, files and the page of metrics.
+pub(crate) fn limits() -> tcp::Limits {
+    let mut limits = tcp::Limits::default();
+    let descriptors = raise_descriptors(2 * limits.clients as u64) as usize;
+    limits.clients = limits.clients.min(descriptors / 2);
+    limits.peers = limits.peers.min(descriptors / 8);
+    limits.request_bytes = raft_config::Limits::real_cluster().command_bytes + FRAMING_BYTES;
+    (limits.open_bytes, limits.unread_bytes) = (OPEN_BYTES, UNREAD_BYTES);
+    limits
+}
+
+/// Raises the soft limit towards `wanted`, and returns how many of these descriptors the process may have.
+#[cfg(unix)]
+fn raise_descriptors(wanted: u64) -> u64 {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let [soft, hard] = [current, maximum].map(|limit| limit.unwrap_or(u64::MAX).min(wanted));
+    let is_raised = soft < hard && setrlimit(Resource::Nofile, Rlimit { current: Some(hard), maximum }).is_ok();
+    if is_raised { hard } else { soft }
+}
+
+#[cfg(not(unix))]
+fn raise_descriptors(wanted: u64) -> u64 {
+    wanted
+}

@@ -1,0 +1,144 @@
+//! `certs` and `--tls`: a folder of certificates, how it is made and how it is read.
+//!
+//! | file | is |
+//! |---|---|
+//! | `ca.pem` | the authority's certificate, which every process needs |
+//! | `ca.key` | the authority's key, which only `certs` needs |
+//! | `server.pem`, `server.key` | for `serve`, `up` and `member` |
+//! | `client.pem`, `client.key` | for the other commands |
+//!
+//! Boundary: files. TLS itself is labrpc's, and is compiled only with the cargo feature `tls`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use clap::{Args, value_parser};
+use labrpc::tcp::{Host, Role};
+
+#[derive(Args)]
+#[command(after_help = "The manual: kvraft/cluster/docs/security.md")]
+pub(crate) struct Certs {
+    /// The folder of the authority. A new one also gets a certificate for servers and one for clients
+    dir: PathBuf,
+    /// Make a further certificate for a server, in this folder
+    #[arg(long, value_name = "FOLDER")]
+    server: Vec<PathBuf>,
+    /// Make a further certificate for a client, in this folder
+    #[arg(long, value_name = "FOLDER")]
+    client: Vec<PathBuf>,
+    /// How long the certificates are valid
+    #[arg(long, value_name = "N", default_value_t = 1825, value_parser = value_parser!(u32).range(1..=36_500))]
+    days: u32,
+}
+
+impl Certs {
+    pub(crate) fn run(self) -> Result<()> {
+        folder::make(&self)
+    }
+}
+
+/// How a process connects that needs the rights of `role`.
+pub(crate) fn host(tls: Option<&Path>, role: Role) -> Result<Host> {
+    tls.map_or_else(|| Ok(Host::default()), |dir| folder::read(dir, role))
+}
+
+#[cfg(not(feature = "tls"))]
+mod folder {
+    use super::{Certs, Host, Path, Result, Role};
+
+    const MISSING: &str =
+        "this program was built without TLS; build it with `cargo build --release -p cluster --features tls`";
+
+    pub(super) fn make(_certs: &Certs) -> Result<()> {
+        anyhow::bail!(MISSING)
+    }
+
+    pub(super) fn read(_dir: &Path, _role: Role) -> Result<Host> {
+        anyhow::bail!(MISSING)
+    }
+}
+
+#[cfg(feature = "tls")]
+mod folder {
+    use std::collections::BTreeMap;
+    use std::fs::{self, File};
+    use std::io::Write;
+    use std::time::{Duration, SystemTime};
+
+    use anyhow::{Context, ensure};
+    use labrpc::tcp::{Authority, Tls};
+
+    use super::{Certs, Host, Path, Result, Role};
+    use crate::say;
+
+    fn stem(role: Role) -> &'static str {
+        if role == Role::Server { "server" } else { "client" }
+    }
+
+    fn text(path: &Path) -> Result<String> {
+        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
+    }
+
+    pub(super) fn read(dir: &Path, role: Role) -> Result<Host> {
+        let shown = dir.display();
+        // A server's certificate has a client's rights too.
+        let own = [role, Role::Server].map(|role| dir.join(stem(role)).with_extension("pem"));
+        let own = own.into_iter().find(|path| path.exists()).with_context(|| {
+            let needs = if role == Role::Server { "`serve`, `up` and `member` need" } else { "a client needs" };
+            format!("{shown} has no {}.pem, which {needs}; `cluster certs` makes it", stem(role))
+        })?;
+        let unusable = || format!("cannot use {}", own.display());
+        let tls = Tls::new(&text(&dir.join("ca.pem"))?, &text(&own)?, &text(&own.with_extension("key"))?);
+        let tls = tls.with_context(unusable)?;
+        if role == Role::Server {
+            tls.check_for_server().with_context(unusable)?;
+        }
+        Ok(Host::default().with_tls(tls))
+    }
+
+    pub(super) fn make(Certs { dir, server, client, days }: &Certs) -> Result<()> {
+        let (key_path, shown) = (dir.join("ca.key"), dir.display());
+        let mut wanted: Vec<_> = server.iter().map(|folder| (folder, Role::Server)).collect();
+        wanted.extend(client.iter().map(|folder| (folder, Role::Client)));
+        let mut files = BTreeMap::new();
+        let (authority, certificate) = if key_path.exists() {
+            ensure!(!wanted.is_empty(), "{shown} has an authority already; --server or --client adds a certificate");
+            let authority = Authority::from_key(&text(&key_path)?);
+            (authority.with_context(|| format!("cannot use {}", key_path.display()))?, text(&dir.join("ca.pem"))?)
+        } else {
+            ensure!(!dir.join("ca.pem").exists(), "{shown} has no ca.key; name the folder that has it");
+            wanted.extend([(dir, Role::Server), (dir, Role::Client)]);
+            let authority = Authority::new()?;
+            files.insert(key_path, authority.key());
+            let certificate = authority.certificate()?;
+            (authority, certificate)
+        };
+        let until = SystemTime::now() + *days * Duration::from_secs(24 * 60 * 60);
+        for (folder, role) in wanted {
+            let (made, path) = (authority.issue(role, until)?, folder.join(stem(role)));
+            files.extend([(path.with_extension("pem"), made.certificate), (path.with_extension("key"), made.key)]);
+            if text(&folder.join("ca.pem")).ok().as_ref() != Some(&certificate) {
+                files.insert(folder.join("ca.pem"), certificate.clone());
+            }
+        }
+        for path in files.keys() {
+            ensure!(!path.exists(), "{} exists, so nothing was written; name a new folder", path.display());
+        }
+        for (path, text) in &files {
+            create(path, text).with_context(|| format!("cannot write {}", path.display()))?;
+        }
+        files.keys().try_for_each(|path| say(format!("made {}", path.display())))
+    }
+
+    /// Makes a file that does not exist. Only its owner can read a key.
+    fn create(path: &Path, text: &str) -> std::io::Result<()> {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        let mut options = File::options();
+        #[cfg(unix)]
+        if path.extension().is_some_and(|extension| extension == "key") {
+            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        }
+        let mut file = options.write(true).create_new(true).open(path)?;
+        file.write_all(text.as_bytes()).and_then(|()| file.sync_all())
+    }
+}

@@ -1,0 +1,85 @@
+//! What tells one cluster from another: the addresses that it began with, and the folders of its first servers.
+//!
+//! Each folder has a random token. A server knows the tokens of the servers that it has met, and of the servers that
+//! those have met. Two processes are of the same cluster unless they know different tokens of one first server.
+//!
+//! The servers need not agree on any further number. A first leader needs the votes of a majority of the first servers,
+//! so whoever has taken an entry knows the tokens of such a majority. Two majorities have a server in common. So if two
+//! clusters have begun on the same addresses with other folders, any two of their servers with entries disagree.
+//!
+//! The tokens of servers that joined later decide nothing here. Such a server has its token in its name, so no other
+//! folder can answer for it, and it gets a new number if it joins again.
+//!
+//! Boundary: one value, and how two of them compare. `kvraft/cluster/docs/identity.md` has the whole argument.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ClusterId {
+    /// The addresses of the first configuration.
+    pub(crate) first: Vec<String>,
+    /// The token of each server that is known.
+    pub(crate) tokens: BTreeMap<u32, u32>,
+}
+
+impl ClusterId {
+    /// True if the tokens of a majority of the first servers are known. Before that, no entry can have been taken.
+    pub(crate) fn is_formed(&self) -> bool {
+        2 * self.first_tokens().count() > self.first.len()
+    }
+
+    /// The first servers of which the two know different folders.
+    pub(crate) fn disputed(&self, other: &Self) -> Vec<u32> {
+        let differs = |(id, token): &(&u32, &u32)| other.tokens.get(id).is_some_and(|known| known != *token);
+        self.first_tokens().filter(differs).map(|(id, _)| *id).collect()
+    }
+
+    /// Why the two are not the same cluster; None if they may be.
+    pub(crate) fn difference(&self, other: &Self) -> Option<String> {
+        if self.first != other.first {
+            let (own, other) = (self.first.join(","), other.first.join(","));
+            return Some(format!("they began with other lists in --cluster, {own} and {other}"));
+        }
+        let id = *self.disputed(other).first()?;
+        Some(format!("they know different folders of S{id}, which was emptied or begun anew"))
+    }
+
+    /// Learns the tokens that another process of the same cluster knows. Returns true if a token was new.
+    pub(crate) fn learn(&mut self, other: &Self) -> bool {
+        let before = self.tokens.len();
+        other.tokens.iter().for_each(|(id, token)| _ = self.tokens.entry(*id).or_insert(*token));
+        self.tokens.len() > before
+    }
+
+    fn first_tokens(&self) -> impl Iterator<Item = (&u32, &u32)> {
+        self.tokens.range(..self.first.len() as u32)
+    }
+}
+
+/// What each side says when a connection opens. It travels as JSON, so that a later release can add to it.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Introduction {
+    /// None for a client that has not found its cluster yet.
+    pub(crate) cluster: Option<ClusterId>,
+    /// None for a client.
+    pub(crate) server: Option<u32>,
+    /// The term that the server leads.
+    pub(crate) leads: Option<u64>,
+}
+
+impl Introduction {
+    /// A program without a gate says nothing, which is what a client without a cluster says.
+    pub(crate) fn read(bytes: &[u8]) -> Result<Self, String> {
+        if bytes.is_empty() {
+            return Ok(Self::default());
+        }
+        serde_json::from_slice(bytes).map_err(|_| "the other side is another program than `cluster`".to_owned())
+    }
+
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("its keys are numbers")
+    }
+}

@@ -1,0 +1,94 @@
+//! This process as a client: its certificate, and the one cluster that it is pinned to.
+//!
+//! The first survey pins the process. From then on, each connection is checked on both sides when it opens, so a shell
+//! or a `load` never goes on with another cluster that has taken the same addresses.
+//!
+//! Boundary: makes the ends of clients. A server's calls to its peers pass `gate.rs` instead.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use labrpc::ClientEnd;
+use labrpc::tcp::{Gate, Host, Pass, Visitor};
+use parking_lot::Mutex;
+
+use crate::cluster_id::{ClusterId, Introduction};
+
+static CONTACT: OnceLock<Contact> = OnceLock::new();
+
+struct Contact {
+    /// It has the TLS of this process, and no gate.
+    bare: Host,
+    pinned: Host,
+    pin: Arc<Pin>,
+}
+
+#[derive(Default)]
+struct Pin {
+    cluster: Mutex<Option<ClusterId>>,
+    revision: AtomicU64,
+}
+
+/// Says how this process connects, before its first call.
+pub(crate) fn open(bare: Host) {
+    let pin = Arc::new(Pin::default());
+    CONTACT.get_or_init(|| Contact { pinned: bare.clone().with_gate(Arc::clone(&pin) as _), bare, pin });
+}
+
+fn contact() -> &'static Contact {
+    CONTACT.get().expect("`main` has opened it")
+}
+
+/// A client's end, which only a server of the pinned cluster answers.
+pub(crate) fn end(address: impl Into<String>) -> ClientEnd {
+    contact().pinned.end(address)
+}
+
+/// The TLS of this process without its pin. A server of any cluster answers its ends.
+pub(crate) fn bare_host() -> Host {
+    contact().bare.clone()
+}
+
+pub(crate) fn pinned() -> Option<ClusterId> {
+    contact().pin.cluster.lock().clone()
+}
+
+/// Pins the process to a cluster, or learns more of the cluster that it is pinned to. Another cluster is ignored.
+pub(crate) fn pin(cluster: &ClusterId) {
+    let _ = contact().pin.hold(cluster);
+}
+
+impl Pin {
+    fn hold(&self, other: &ClusterId) -> Result<(), String> {
+        let mut cluster = self.cluster.lock();
+        let own = cluster.get_or_insert_with(|| ClusterId { first: other.first.clone(), tokens: [].into() });
+        if let Some(why) = own.difference(other) {
+            return Err(format!("the client and the server are of different clusters: {why}"));
+        }
+        // A server that has met no majority may have an emptied folder, so a client does not take its word.
+        if other.is_formed() && own.learn(other) {
+            self.revision.fetch_add(1, Ordering::SeqCst);
+        }
+        Ok(())
+    }
+}
+
+impl Gate for Pin {
+    fn introduction(&self) -> Vec<u8> {
+        Introduction { cluster: self.cluster.lock().clone(), ..Introduction::default() }.to_bytes()
+    }
+
+    fn revision(&self) -> u64 {
+        self.revision.load(Ordering::SeqCst)
+    }
+
+    fn admit(&self, _visitor: Visitor<'_>) -> Result<Pass, String> {
+        Err("a client serves nobody".to_owned())
+    }
+
+    fn approve(&self, introduction: &[u8]) -> Result<(), String> {
+        // Until a survey has compared all named servers, none of them decides the cluster.
+        let is_pinned = self.cluster.lock().is_some();
+        Introduction::read(introduction)?.cluster.filter(|_| is_pinned).map_or(Ok(()), |other| self.hold(&other))
+    }
+}

@@ -1,0 +1,201 @@
+//! Whom a server talks to, and what each caller may call.
+//!
+//! Two servers compare what they know of the cluster when a connection opens, and each saves what it has learned. Only
+//! then do Raft's calls travel. A server that learns more later tells its peers before its next call to them. So no vote
+//! or acknowledgment of an emptied server reaches a server that knows of its former folder.
+//!
+//! | caller | may call |
+//! |---|---|
+//! | a server of this cluster; under TLS with a server's certificate | everything |
+//! | any other caller; under TLS with a server's certificate | all but the methods of Raft |
+//! | a caller with a client's certificate | all but the methods of Raft, and those that change the members |
+//!
+//! Boundary: judges connections. Knows Raft's methods only by the names that Raft offers.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::{Duration, Instant};
+
+use labrpc::Service;
+use labrpc::tcp::{Gate, Pass, Role, Visitor};
+use labsim::note;
+use parking_lot::Mutex;
+
+use crate::cluster_id::{ClusterId, Introduction};
+use crate::identity::{REPLACE, Stored, Unlearned};
+
+/// The method that offers a configuration to a leader.
+pub(crate) const CHANGE: &str = "cluster.Change";
+/// The method that gives a joining server its number.
+pub(crate) const RESERVE: &str = "cluster.Reserve";
+
+pub(crate) struct ServerGate {
+    id: u32,
+    stored: Arc<Stored>,
+    raft_methods: OnceLock<Arc<[&'static str]>>,
+    /// The term that this server leads, and how often that has changed.
+    leads: Mutex<Option<u64>>,
+    leads_changes: AtomicU64,
+    heard: Arc<Mutex<Option<Heard>>>,
+    /// A leader is followed for this long after its last call.
+    election_timeout: Duration,
+    /// Why this server has to end.
+    verdict: OnceLock<String>,
+}
+
+/// The last call of a server that says that it leads.
+struct Heard {
+    leader: u32,
+    term: u64,
+    at: Instant,
+    /// It is gone when the leader's connection has ended.
+    connection: Weak<()>,
+}
+
+impl ServerGate {
+    pub(crate) fn new(stored: Arc<Stored>, election_timeout: Duration) -> Self {
+        Self {
+            id: stored.get().id,
+            stored,
+            raft_methods: OnceLock::new(),
+            leads: Mutex::default(),
+            leads_changes: AtomicU64::default(),
+            heard: Arc::default(),
+            election_timeout,
+            verdict: OnceLock::new(),
+        }
+    }
+
+    /// Keeps the methods of this service for peers. Call it before the server listens.
+    pub(crate) fn protect(&self, raft: &Service) {
+        self.raft_methods.get_or_init(|| raft.names().collect());
+    }
+
+    /// Tells the peers, with the next call to each, whether this server leads.
+    pub(crate) fn set_leads(&self, term: Option<u64>) {
+        if std::mem::replace(&mut *self.leads.lock(), term) != term {
+            self.leads_changes.fetch_add(1, Ordering::SeqCst);
+        }
+    }
+
+    /// The leader of this term, if it still calls.
+    pub(crate) fn follows(&self, term: u64) -> Option<u32> {
+        let is_current = |heard: &&Heard| {
+            heard.term == term && heard.at.elapsed() < self.election_timeout && heard.connection.strong_count() > 0
+        };
+        self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
+    }
+
+    /// Fails once a server is known to have had another folder of this server.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
+    }
+
+    /// Takes note if a peer knows another folder of this server.
+    ///
+    /// This server then ends, unless a majority has accepted its folder. In that case there are two clusters, and only
+    /// the operator knows which of them is meant: both go on, apart.
+    pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
+        let (id, own) = (self.id, self.stored.get().cluster());
+        if own.first == other.first && own.disputed(other).contains(&id) && !own.is_formed() {
+            let _ = self.verdict.set(format!(
+                "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is \
+                 lost: {REPLACE}"
+            ));
+        }
+    }
+
+    /// Compares with a peer, and saves what is new.
+    fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
+        self.hear_of(peer, other);
+        let id = self.id;
+        if self.verdict.get().is_some() {
+            return Err(format!("S{id} has an emptied folder, and ends"));
+        }
+        self.stored.learn(other).map_err(|error| match error {
+            Unlearned::DiskIsBusy => format!("S{id} cannot save what S{peer} knows: its disk is full or slow"),
+            Unlearned::Differs(own) if own.first == other.first && own.disputed(other).contains(&peer) => format!(
+                "S{peer} runs with another folder than S{id} has known. If S{peer} has lost its data, replace it; if the \
+                 cluster was begun anew, give S{id} a new folder too"
+            ),
+            Unlearned::Differs(own) => {
+                format!("S{id} and S{peer} are of different clusters: {}", own.difference(other).unwrap_or_default())
+            }
+        })
+    }
+
+    fn peer_pass(&self, peer: u32, leads: Option<u64>) -> Pass {
+        let (heard, connection) = (Arc::clone(&self.heard), Arc::new(()));
+        Pass::peer(move |_| {
+            if let Some(term) = leads {
+                let mut heard = heard.lock();
+                if heard.as_ref().is_none_or(|heard| heard.term <= term) {
+                    *heard =
+                        Some(Heard { leader: peer, term, at: Instant::now(), connection: Arc::downgrade(&connection) });
+                }
+            }
+            Ok(())
+        })
+    }
+
+    fn client_pass(&self, pinned: Option<ClusterId>, may_change: bool) -> Result<Pass, String> {
+        let raft_methods = Arc::clone(self.raft_methods.get().expect("`protect` was called"));
+        let (stored, mut compared) = (Arc::clone(&self.stored), None);
+        // A server that had met nobody when the connection opened may have become part of another cluster since.
+        let mut compare = move || {
+            let (Some(pinned), revision) = (&pinned, stored.revision()) else { return Ok(()) };
+            if compared.replace(revision) == Some(revision) {
+                return Ok(());
+            }
+            let why = pinned.difference(&stored.get().cluster());
+            why.map_or(Ok(()), |why| Err(format!("the client and the server are of different clusters: {why}")))
+        };
+        compare()?;
+        Ok(Pass::client(move |method| {
+            if raft_methods.contains(&method) {
+                let hint =
+                    if may_change { "; if the caller is a server of an earlier release, upgrade it" } else { "" };
+                return Err(format!("only the servers of this cluster may send Raft's calls{hint}"));
+            }
+            if !may_change && [CHANGE, RESERVE].contains(&method) {
+                return Err("a client's certificate cannot change the members".to_owned());
+            }
+            compare()
+        }))
+    }
+}
+
+impl Gate for ServerGate {
+    fn introduction(&self) -> Vec<u8> {
+        let cluster = Some(self.stored.get().cluster());
+        Introduction { cluster, server: Some(self.id), leads: *self.leads.lock() }.to_bytes()
+    }
+
+    fn revision(&self) -> u64 {
+        self.stored.revision() + self.leads_changes.load(Ordering::SeqCst)
+    }
+
+    fn admit(&self, visitor: Visitor<'_>) -> Result<Pass, String> {
+        let is_trusted = visitor.certificate.is_none_or(|role| role == Role::Server);
+        match Introduction::read(visitor.introduction)? {
+            Introduction { server: Some(_), .. } if !is_trusted => {
+                Err("the caller says that it is a server, and has a client's certificate".to_owned())
+            }
+            Introduction { server: Some(peer), cluster: Some(other), leads } if other.tokens.contains_key(&peer) => {
+                self.meet(peer, &other).map(|()| self.peer_pass(peer, leads))
+            }
+            Introduction { cluster, .. } => self.client_pass(cluster, is_trusted),
+        }
+    }
+
+    fn approve(&self, introduction: &[u8]) -> Result<(), String> {
+        let Introduction { server: Some(peer), cluster: Some(other), .. } = Introduction::read(introduction)? else {
+            return Err("it does not say who it is; if it is a server of an earlier release, upgrade it".to_owned());
+        };
+        self.meet(peer, &other)
+    }
+
+    fn report(&self, line: &str) {
+        note!("network", "{line}");
+    }
+}

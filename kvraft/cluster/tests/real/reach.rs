@@ -1,0 +1,67 @@
+//! Servers that cannot be reached, or can be reached too well: warnings, and what `status` says.
+//!
+//! Boundary: nothing here listens or calls beyond 127.0.0.1. The warnings for other addresses are tested as a function.
+
+#[path = "../../src/exposure.rs"]
+mod exposure;
+
+use labrpc::{Service, tcp};
+use serde_json::{Value, json};
+
+use crate::machines::Machines;
+use crate::{eventually, has, run};
+
+#[test]
+fn a_server_warns_of_an_open_port_and_of_loopback_among_remote_members() {
+    let warning = |bound: &str, has_tls, members: &[&str]| exposure::warning(bound.parse().unwrap(), has_tls, members);
+    for open in ["0.0.0.0:7400", "[::]:7400", "192.0.2.1:7400"] {
+        has(&warning(open, false, &[]).unwrap(), "there is no --tls");
+        assert_eq!(warning(open, true, &["b:7400"]), None);
+    }
+    for local in ["127.0.1.1:7400", "[::1]:7400", "[::ffff:127.0.0.1]:7400"] {
+        assert_eq!(warning(local, false, &["localhost:1", "[::1]:2", "127.0.0.2:3"]), None);
+        has(&warning(local, true, &["localhost:1", "b:7400"]).unwrap(), "so b:7400 cannot call this server");
+    }
+}
+
+#[test]
+fn status_names_a_leader_that_takes_no_connections() {
+    let mut machines = Machines::unstarted();
+    machines.cut(|from, _| from != 2);
+    (0..2).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));
+    let listen = format!("--listen=localhost:{}", machines.port + 5);
+    let said = machines.try_start(2, &["--id=2", &machines.cluster(3), &listen]).unwrap();
+    assert!(!said.contains("listens on localhost"), "it names the IP: {said}");
+    eventually("the leader's name", || {
+        machines.ask("status").err().filter(|said| said.contains("S2 leads") && said.contains("cannot reach it"))
+    });
+    machines.kill(&[2]);
+    eventually("no leader", || machines.ask("status").err().filter(|said| said.contains("there is no leader")));
+}
+
+/// Runs `status` on three mock servers with these figures.
+fn status_of(figures: [Value; 3]) -> Result<String, String> {
+    let servers = [(); 3].map(|()| tcp::Server::bind("127.0.0.1:0").unwrap());
+    let first = servers.each_ref().map(|server| server.address().to_string());
+    let members = json!({"index": 0, "configuration": {"Stable": {"0": first[0], "1": first[1], "2": first[2]}}});
+    for (id, (server, figures)) in servers.into_iter().zip(figures).enumerate() {
+        let identity = json!({"id": id, "address": first[id], "first": first, "tokens": {"0": 7, "1": 8, "2": 9}});
+        let status = json!({"identity": identity, "members": members, "figures": figures}).to_string();
+        server.serve(Service::new().method("cluster.Status", move |()| status.clone()));
+    }
+    eventually("all answers", || {
+        let result = run(&["status", "--cluster", &first.join(",")], "");
+        let (Ok(said) | Err(said)) = &result;
+        (!said.contains("no answer")).then_some(result)
+    })
+}
+
+#[test]
+fn status_fails_for_two_leaders_only_in_one_term() {
+    let leader = |term: u64| json!({"term": term, "is_leader": true});
+    let said = status_of([leader(3), leader(4), json!({"term": 4, "is_candidate": true})]).unwrap();
+    let roles = ["old leader", " leader ", "candidate"];
+    assert!(said.lines().zip(roles).all(|(line, role)| line.contains(role)), "{said}");
+    has(&status_of([leader(4), leader(4), json!({"term": 4})]).unwrap_err(), "S0 and S1 both lead term 4");
+    has(&status_of([leader(3), json!({"term": 4}), json!({"term": 4})]).unwrap_err(), "there is no leader");
+}
