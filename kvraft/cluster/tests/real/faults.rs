@@ -48,13 +48,14 @@ fn stop(machines: &mut Machines, victim: usize) {
 }
 
 fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
-    let terms =
-        |machines: &Machines| machines.status().iter().filter_map(|line| line["figures"]["term"].as_u64()).max();
-    let before = terms(machines);
     machines.cut(&is_cut);
     pause();
-    if (0..MACHINES).any(|victim| (0..MACHINES).all(|from| is_cut(from, victim))) {
-        eventually("an election that shows the cut", || (terms(machines) > before).then_some(()));
+    if let Some(victim) = (0..MACHINES).find(|victim| (0..MACHINES).all(|from| is_cut(from, *victim))) {
+        eventually("a status that shows the cut", || {
+            let line = &machines.status()[victim];
+            (line["figures"].is_object() && line["role"] != "leader" && line["figures"]["follows"].is_null())
+                .then_some(())
+        });
     }
     machines.cut(|_, _| false);
 }
