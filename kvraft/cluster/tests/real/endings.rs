@@ -1,4 +1,4 @@
-//! How a server ends: by a signal, with `up`, and when it is removed.
+//! How a server ends: by a signal, with `up`, and when it is removed. And what the others do then.
 //!
 //! Boundary: exit codes and last words.
 
@@ -83,4 +83,37 @@ fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
     [0, 3].into_iter().for_each(|machine| machines.start(machine, &[]));
     pause();
     machines.kill(&[3]);
+}
+
+#[test]
+fn a_leader_hands_over_before_it_ends() {
+    let mut machines = Machines::new();
+    let term = |machines: &Machines, machine: usize| machines.status()[machine]["figures"]["term"].as_u64();
+    // A busy machine may let a handover run out of time.
+    let has_handed_over = (0..5).any(|_| {
+        machines.ask("append key +").unwrap();
+        let leader = machines.leader();
+        let before = eventually("its term", || term(&machines, leader));
+        machines.signal(leader, "TERM");
+        assert_eq!(machines.wait_for_exit(leader), Some(0));
+
+        // Alone it begins no term. So a later term on its disk is that of its successor.
+        let others = machines.running();
+        machines.kill(&others);
+        machines.start(leader, &[]);
+        let after = eventually("its term", || term(&machines, leader));
+        others.iter().for_each(|machine| machines.start(*machine, &[]));
+        after > before
+    });
+    assert!(has_handed_over);
+}
+
+#[test]
+fn status_shows_a_candidate() {
+    let mut machines = Machines::new();
+    // The other two servers can elect nobody, since one of them cannot save a vote.
+    let leader = machines.leader();
+    machines.set_disk((leader + 1) % 3, "full", true);
+    machines.kill(&[leader]);
+    eventually("a candidate", || machines.status().iter().any(|line| line["role"] == "candidate").then_some(()));
 }
