@@ -10,7 +10,7 @@ use crate::state::Role;
 use crate::types::{RequestVoteArgs, RequestVoteReply};
 
 impl Raft {
-    /// Asks everybody for a vote.
+    /// Candidates.1, its last part: asks all other servers for their votes.
     pub(crate) fn ask_all(self: &Arc<Self>, args: &RequestVoteArgs, others: impl Iterator<Item = usize>) {
         for peer in others {
             let (raft, args) = (Arc::clone(self), args.clone());
@@ -29,14 +29,15 @@ impl Raft {
         }
         state.see_term(reply.term);
         state.save();
-        // An answer to an older question says nothing about this election.
+        // StaleReply: a reply to the request of an earlier term says nothing about this election.
         if reply.granted && state.role == Role::Candidate && state.term == args.term {
             state.take_vote(peer);
             self.changed.notify_all(); // It may lead now.
         }
     }
 
-    /// Somebody asks for this server's vote.
+    /// RequestVote RPC, receiver implementation (Figure 2). A candidate of an earlier term is refused
+    /// (RequestVote.1). The vote goes to one candidate, whose log is at least as up-to-date (RequestVote.2).
     pub(crate) fn request_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
         if state.killed {

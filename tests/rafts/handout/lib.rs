@@ -1,15 +1,17 @@
-//! Raft in blocking threads, written from the handout and the paper.
+//! Raft in blocking threads, written as the handouts 2A to 2D say. Read this solution first.
 //!
-//! One lock guards all state (`state.rs`, `log.rs`), and publishes it (`view.rs`).
-//! Three threads live as long as the server: a ticker wakes every 10 ms and looks
-//! what is due, a sender makes a leader's calls (`replication.rs`), an applier hands
-//! to the service what is committed. Each call has a thread of its own, as it may
-//! take seconds. Who stands for election asks for votes in `election.rs`.
+//! One lock guards all state (`state.rs`, `log.rs`), and publishes it for the tests (`view.rs`). Three threads live as
+//! long as the server. The ticker wakes every 10 ms and starts an election if one is due (`election.rs`). The sender
+//! makes a leader's calls (`replication.rs`). The applier hands committed entries to the service. Each call has a
+//! thread of its own, since it may take seconds.
 //!
-//! Whoever changes what must survive a crash writes it to disk before the lock
-//! opens, so nobody ever acts on a state that may be forgotten.
+//! A thread that changes the persistent state saves it before it releases the lock. So no other thread ever acts on a
+//! state that a crash could take back.
 //!
-//! Boundary: one server. Knows others by their ends only.
+//! A comment such as `// RequestVote.2` marks the line that obeys that rule of Figure 2 or 13. `tests/docs/rules.md`
+//! lists the rules, and `cargo lab explain RequestVote.2` prints one.
+//!
+//! Boundary: one server. Knows the other servers only by their ends.
 
 use std::fmt;
 use std::ops::Range;
@@ -37,20 +39,20 @@ pub use self::types::{
 pub use self::view::{PeerProgress, RoleName, Shown, View};
 pub use bytes::Bytes;
 
-/// How long a server waits for a leader before it stands for election. The upper
-/// end leaves room for the ticker, which looks only now and then.
+/// How long a server waits for a leader before it becomes a candidate. The upper
+/// end leaves room for the ticker, which checks the deadline only at each tick.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(300)..Duration::from_millis(600);
 
-/// What a deadline is drawn from.
+/// The range from which each election timeout is drawn.
 const DRAWN_FROM: Range<Duration> = Duration::from_millis(300)..Duration::from_millis(580);
 
-/// How often an idle leader tells each of the others that it is there.
+/// How often an idle leader sends a heartbeat to each follower.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often the ticker looks.
+/// How often the ticker checks the deadlines.
 const TICK: Duration = Duration::from_millis(10);
 
-/// How long a hand-over to the service goes on before it looks for a kill.
+/// How long the applier waits for the service before it checks whether the server was killed.
 const APPLY_PATIENCE: Duration = Duration::from_millis(500);
 
 /// One Raft server.
@@ -62,7 +64,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Starts server `me` with what `disk` kept of earlier lives.
+    /// Starts server `me` with the state that is on its `disk`.
     ///
     /// `ends[i]` calls server i; the one at `me` is never used. Commands that are
     /// committed go to `apply`.
@@ -84,7 +86,7 @@ impl Raft {
         raft
     }
 
-    /// The RPCs that other servers may call here.
+    /// The RPCs that other servers may call here (Followers.1).
     pub fn service(self: &Arc<Self>) -> Service {
         let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
         Service::new()
@@ -99,7 +101,7 @@ impl Raft {
         (state.term, state.role == Role::Leader)
     }
 
-    /// Takes a command if this server leads: where it will be if it is committed.
+    /// Appends a command if this server leads (Leaders.2). Returns its index and its term.
     ///
     /// # Errors
     ///
@@ -121,7 +123,7 @@ impl Raft {
         Ok(state.log.last())
     }
 
-    /// The service has written itself down as of `index`, which it has applied.
+    /// The service has made a snapshot of its state as of `index`.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         let mut state = self.state.lock();
         if !state.killed {
@@ -144,7 +146,7 @@ impl Raft {
         self.changed.notify_all();
     }
 
-    /// The ticker's life.
+    /// The ticker's loop. It begins an election when the timer has fired (Followers.2, Candidates.4).
     fn tick(self: &Arc<Self>) {
         loop {
             thread::sleep(TICK);
@@ -158,11 +160,11 @@ impl Raft {
                 drop(state);
                 self.ask_all(&args, others);
             }
-            self.changed.notify_all(); // Somebody may be due to hear from this leader.
+            self.changed.notify_all(); // A heartbeat may be due.
         }
     }
 
-    /// The applier's life.
+    /// The applier's loop. It sends each committed entry to the service, in order.
     fn apply(&self, service: &Sender<ApplyMsg>) {
         loop {
             let mut state = self.state.lock();

@@ -12,7 +12,7 @@ use crate::types::{Entry, EntryId, Index, Term};
 pub(crate) struct Log {
     base: EntryId,
     entries: Vec<Entry>,
-    /// The first index that was touched since somebody was shown the log.
+    /// The first index that has changed since the log was last published.
     touched: Cell<Index>,
 }
 
@@ -63,8 +63,8 @@ impl Log {
         self.entries.truncate(kept);
     }
 
-    /// The snapshot reaches up to `base` now. Keeps what follows, if the log has
-    /// that entry, and nothing otherwise.
+    /// The snapshot now reaches up to `base`. The entries after it stay if the log has that
+    /// entry (InstallSnapshot.6). Otherwise no entry stays (InstallSnapshot.7).
     pub(crate) fn start_after(&mut self, base: EntryId) {
         if self.term(base.index) == Some(base.term) {
             self.entries.drain(..(base.index - self.base.index) as usize);
@@ -75,8 +75,8 @@ impl Log {
         self.base = base;
     }
 
-    /// The first index at or below `prev.index`, but above `floor`, from which on
-    /// nothing here can be the leader's, who has `prev` where we have not.
+    /// The leader has the entry `prev`, and this log has another entry there. Returns the first
+    /// index above `floor` from which on this log's entries cannot be trusted to be the leader's.
     pub(crate) fn first_in_doubt(&self, prev: EntryId, floor: Index) -> Index {
         let ours = self.term(prev.index);
         let mut first = prev.index;
@@ -96,8 +96,8 @@ impl Log {
         index
     }
 
-    /// From where on the log differs from what was shown last; from now on it
-    /// counts as shown.
+    /// The first index that has changed since the log was last published. The change now counts
+    /// as published.
     pub(crate) fn take_touched(&self) -> Index {
         self.touched.replace(Index::MAX).clamp(self.base.index + 1, self.last().index + 1)
     }

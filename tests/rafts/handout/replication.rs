@@ -1,10 +1,10 @@
-//! Log replication, §5.3, and snapshots to those who are far behind, §7.
+//! Log replication, §5.3, and snapshots for followers that are far behind, §7.
 //!
-//! The sender waits for the answer to a call before it sends more to the same
-//! server, but no longer than to the next heartbeat: the call may be lost, and not
-//! know it yet. Heartbeats carry what the other lacks.
+//! The sender waits for the reply to a call before it sends more entries to the same
+//! follower. It waits no longer than until the next heartbeat, since the call may be
+//! lost. A heartbeat carries the entries that the follower lacks.
 //!
-//! Boundary: the way of entries from log to log. Who leads is in `election.rs`.
+//! Boundary: how entries get from log to log. Who leads is in `election.rs`.
 
 use labsim::sync::Arc;
 use labsim::time::Instant;
@@ -32,8 +32,8 @@ struct Request {
 }
 
 impl State {
-    /// What a leader has to send: to those who lack entries and have no call to
-    /// answer, and to those who have heard nothing for a while.
+    /// The requests that a leader has to send now: to followers whose heartbeat is due (Leaders.1),
+    /// and to followers that lack entries and have no open call (Leaders.3).
     fn requests(&mut self) -> Vec<Request> {
         if self.role != Role::Leader {
             return Vec::new();
@@ -69,7 +69,7 @@ impl State {
         Request { peer, number: self.calls, message }
     }
 
-    /// The other server has the log up to `index`, on disk.
+    /// Leaders.3, after a success: the follower has stored the log up to `index`.
     fn matched(&mut self, peer: usize, index: Index) -> bool {
         let peer = &mut self.peers[peer];
         peer.matched = peer.matched.max(index);
@@ -78,11 +78,11 @@ impl State {
         true
     }
 
-    /// The other server lacks `prev`: goes back, over all entries of terms that
-    /// cannot be common to both logs. Returns whether that is news.
+    /// Leaders.3, after a refusal: the follower lacks `prev`. Moves its next index back over all terms
+    /// that the two logs cannot share (§5.3, at its end). Returns whether the index has moved.
     fn refused(&mut self, peer: usize, prev: EntryId, reply: &AppendEntriesReply) -> bool {
         if self.peers[peer].next != prev.index + 1 {
-            return false; // An old answer: we are elsewhere by now.
+            return false; // The reply is stale: the next index has moved since the request.
         }
         let mut next = reply.retry_at;
         if reply.conflict != 0 {
@@ -97,7 +97,7 @@ impl State {
 }
 
 impl Raft {
-    /// The sender's life. Only a thread of this node may start the threads of the
+    /// The sender's loop. Only a thread of this node may start the threads of the
     /// calls; `start` runs on anybody's.
     pub(crate) fn send(self: &Arc<Self>) {
         loop {
@@ -120,7 +120,7 @@ impl Raft {
         }
     }
 
-    /// One call and what follows from its answer. If there is none, the next
+    /// Makes one call and handles its reply. If no reply comes, the next
     /// heartbeat tries again.
     fn exchange(&self, Request { peer, number, message }: Request) {
         let end = &self.ends[peer];
@@ -141,7 +141,7 @@ impl Raft {
         }
     }
 
-    /// Lets `learn` look at an answer, if it is one to the present leader.
+    /// Runs `learn` only if this server still leads the term of the request (StaleReply).
     fn answered(
         &self,
         peer: usize,
@@ -165,7 +165,8 @@ impl Raft {
         }
     }
 
-    /// A leader sends entries, or says that it is there.
+    /// AppendEntries RPC, receiver implementation (Figure 2). A leader of an earlier term is refused
+    /// (AppendEntries.1). A candidate follows the leader of its own term (Candidates.3).
     pub(crate) fn append_entries(&self, args: AppendEntriesArgs) -> AppendEntriesReply {
         let mut state = self.state.lock();
         let state = &mut *state;
@@ -176,6 +177,7 @@ impl Raft {
         state.see_term(args.term);
         state.follow();
 
+        // AppendEntries.5: after a success, commit no further than the last entry of this request.
         let reply = match state.take_entries(&args) {
             Ok(()) => {
                 let reaches = args.prev.index + args.entries.len() as Index;
@@ -190,7 +192,8 @@ impl Raft {
         reply
     }
 
-    /// A leader sends its snapshot.
+    /// InstallSnapshot RPC, receiver implementation (Figure 13). A leader of an earlier term is refused
+    /// (InstallSnapshot.1). The snapshot comes in one piece, and replaces the old one (InstallSnapshot.5).
     pub(crate) fn install_snapshot(&self, args: InstallSnapshotArgs) -> InstallSnapshotReply {
         let mut state = self.state.lock();
         if state.killed || args.term < state.term {
@@ -198,7 +201,7 @@ impl Raft {
         }
         state.see_term(args.term);
         state.follow();
-        // What is committed here is here already, and in the service or on its way.
+        // A snapshot of entries that are committed here already would take the service back in time.
         if args.last_included.index > state.commit_index {
             note!("snapshot", "{} takes one up to {}", state.me, args.last_included.index);
             state.log.start_after(args.last_included);
@@ -214,11 +217,12 @@ impl Raft {
 }
 
 impl State {
-    /// Steps 2 to 4 of AppendEntries. The error says where to try next, and which
-    /// term stands in the way.
+    /// Stores the entries of a request. The error says where the leader should go on, and which
+    /// term is in conflict.
     fn take_entries(&mut self, args: &AppendEntriesArgs) -> Result<(), (Index, Term)> {
         let (prev, base) = (args.prev, self.log.base().index);
-        // What is in the snapshot is committed, so the leader has it too.
+        // AppendEntries.2: the log must have the entry at `prev`. The entries in the snapshot are
+        // committed, so the leader has them too.
         if prev.index >= base {
             match self.log.term(prev.index) {
                 Some(term) if term == prev.term => {}
@@ -226,6 +230,7 @@ impl State {
                 None => return Err((self.log.last().index + 1, 0)),
             }
         }
+        // AppendEntries.3, AppendEntries.4: cut the log at the first conflict, and append what is new.
         for (entry, index) in args.entries.iter().zip(prev.index + 1..) {
             if index <= base || self.log.term(index) == Some(entry.term) {
                 continue;

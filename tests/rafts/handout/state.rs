@@ -19,17 +19,17 @@ pub(crate) use crate::view::RoleName as Role;
 /// the vote in it, the end of the snapshot, the entries after it.
 type Saved = (Term, Option<ServerId>, EntryId, Vec<Entry>);
 
-/// What is kept of each server of the cluster, this one included. Of no meaning
-/// but to a candidate (`voted`) or a leader (the rest).
+/// What this server knows of each server of the cluster, itself included. Only a
+/// candidate uses `voted`, and only a leader uses the other fields.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Peer {
-    /// Has given its vote in this term.
+    /// The server has voted for this candidate in the current term.
     pub(crate) voted: bool,
     pub(crate) next: Index,
     pub(crate) matched: Index,
-    /// The number of the call that is to be answered before it is sent more.
+    /// The number of the call whose reply has to come before the server is sent more entries.
     pub(crate) waits_for: Option<u64>,
-    /// When it must be sent something, be it a heartbeat.
+    /// When the server's next heartbeat is due.
     pub(crate) due: Instant,
 }
 
@@ -40,15 +40,15 @@ pub(crate) struct State {
     pub(crate) settings: Settings,
     disk: Disk,
 
-    // On disk.
+    // Persistent state on all servers.
     pub(crate) term: Term,
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
     pub(crate) snapshot: Bytes,
-    /// Something above is not on disk yet.
+    /// One of the fields above has changed since the last save.
     unsaved: bool,
 
-    // In memory.
+    // Volatile state.
     pub(crate) role: Role,
     pub(crate) commit_index: Index,
     pub(crate) last_applied: Index,
@@ -60,7 +60,7 @@ pub(crate) struct State {
 }
 
 impl State {
-    /// A follower with what the disk kept.
+    /// Every server starts as a follower, with the state that is on its disk.
     pub(crate) fn load(me: ServerId, servers: usize, disk: Disk, settings: Settings) -> Self {
         let (saved, snapshot) = disk.load();
         let saved: Saved = if saved.is_empty() {
@@ -91,8 +91,8 @@ impl State {
         }
     }
 
-    /// Writes down what has changed. Before a message leaves that tells of it, and
-    /// before this server counts itself.
+    /// Saves the persistent state if it has changed (Persistent). Call this before a message
+    /// leaves that tells of the change, and before a leader counts its own log.
     pub(crate) fn save(&mut self) {
         if self.unsaved {
             let state = encode(&(self.term, self.voted_for, self.log.base(), self.log.entries()));
@@ -115,12 +115,12 @@ impl State {
         self.me.0 as usize
     }
 
-    /// Waits anew for a leader.
+    /// Restarts the election timer with a new random timeout (§5.2).
     pub(crate) fn reset_election_deadline(&mut self) {
         self.election_deadline = Instant::now() + rand::between(DRAWN_FROM);
     }
 
-    /// "If RPC request or response contains term T > currentTerm: set currentTerm =
+    /// AllServers.2: "If RPC request or response contains term T > currentTerm: set currentTerm =
     /// T, convert to follower."
     pub(crate) fn see_term(&mut self, term: Term) {
         if term > self.term {
@@ -131,7 +131,7 @@ impl State {
         }
     }
 
-    /// Is a follower from now on, in whatever term it is.
+    /// Becomes a follower in the current term.
     pub(crate) fn follow(&mut self) {
         if self.role == Role::Leader {
             note!("election", "{} leads no more", self.me);
@@ -140,7 +140,7 @@ impl State {
         self.role = Role::Follower;
     }
 
-    /// "On conversion to candidate, start election."
+    /// Candidates.1: "On conversion to candidate, start election."
     pub(crate) fn stand(&mut self) {
         self.role = Role::Candidate;
         self.vote_for(self.term + 1, self.me);
@@ -161,7 +161,7 @@ impl State {
         self.unsaved = true;
     }
 
-    /// A vote for this candidate. With a majority it leads.
+    /// Counts a vote for this candidate. With a majority it becomes the leader (Candidates.2).
     pub(crate) fn take_vote(&mut self, peer: usize) {
         self.peers[peer].voted = true;
         let votes = self.peers.iter().filter(|peer| peer.voted).count();
@@ -171,20 +171,21 @@ impl State {
         note!("election", "{} leads term {}", self.me, self.term);
         self.role = Role::Leader;
         let (now, last) = (Instant::now(), self.log.last().index);
+        // Leaders.1: the first heartbeats are due at once.
         for peer in &mut self.peers {
             *peer = Peer { next: last + 1, matched: 0, waits_for: None, due: now, ..*peer };
         }
         self.count_myself();
     }
 
-    /// All of a leader's own log is on disk.
+    /// Counts the leader's own log, all of which is on disk.
     pub(crate) fn count_myself(&mut self) {
         let me = self.my_place();
         self.peers[me].matched = self.log.last().index;
         self.advance_commit();
     }
 
-    /// "If there exists an N such that N > commitIndex, a majority of matchIndex[i]
+    /// Leaders.4: "If there exists an N such that N > commitIndex, a majority of matchIndex[i]
     /// ≥ N, and log[N].term == currentTerm: set commitIndex = N."
     pub(crate) fn advance_commit(&mut self) {
         let mut matched: Vec<Index> = self.peers.iter().map(|peer| peer.matched).collect();
@@ -195,7 +196,8 @@ impl State {
         }
     }
 
-    /// What the service is to be handed next. It counts as applied.
+    /// AllServers.1: the next message for the service, which now counts as applied. If the service
+    /// is behind the snapshot, it gets the snapshot (InstallSnapshot.8).
     pub(crate) fn next_to_apply(&mut self) -> Option<ApplyMsg> {
         let EntryId { term, index } = self.log.base();
         if self.last_applied < index {
@@ -211,10 +213,10 @@ impl State {
         Some(ApplyMsg::Command { index, term, command })
     }
 
-    /// The service has written itself down as of `index`.
+    /// Replaces the log up to `index` by the service's snapshot (§7).
     pub(crate) fn take_snapshot(&mut self, index: Index, data: Bytes) {
         if index <= self.log.base().index || index > self.last_applied {
-            return; // Old, or nothing that we have handed out.
+            return; // The snapshot is old, or has entries that the service was never sent.
         }
         let term = self.log.term(index).expect("what was applied and is not in the snapshot is in the log");
         self.log.start_after(EntryId { term, index });

@@ -8,17 +8,18 @@ use tests::check::{MEMBERSHIP, RULES};
 
 use super::root;
 
-/// The code of raft, without its tests: file, line, and what the line says. A folder
-/// has the tests of the file of its name.
-fn lines() -> Vec<(String, usize, String)> {
-    let folder = root().join("raft/src");
+/// The rules of Figure 13 that are about chunks, which no lab asks for.
+const CHUNK_RULES: [&str; 3] = ["InstallSnapshot.2", "InstallSnapshot.3", "InstallSnapshot.4"];
+
+/// The code of a Raft, without its tests: file, line, and what the line says.
+fn lines(folders: &[&str]) -> Vec<(String, usize, String)> {
     let mut lines = Vec::new();
-    for entry in fs::read_dir(folder).expect("raft has sources") {
+    for entry in folders.iter().flat_map(|folder| fs::read_dir(root().join(folder)).expect("it has sources")) {
         let path = entry.expect("it can be read").path();
-        if path.is_dir() {
+        let name = path.strip_prefix(root()).expect("it is in the project").to_string_lossy().into_owned();
+        if path.is_dir() || name.ends_with("tests.rs") {
             continue;
         }
-        let name = path.file_name().expect("it has a name").to_string_lossy().into_owned();
         let text = fs::read_to_string(&path).expect("it is text");
         let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
         lines.extend(code.lines().zip(1..).map(|(line, number)| (name.clone(), number, line.trim().to_owned())));
@@ -35,27 +36,38 @@ fn cited(line: &str) -> Vec<&str> {
     ids.filter(|word| word.split_once('.').is_some_and(|(family, _)| families.contains(&family))).collect()
 }
 
-#[test]
-fn every_rule_is_cited_at_a_line_that_obeys_it() {
-    let lines = lines();
+/// The rules that no comment in the code of `folder` cites.
+fn uncited(folder: &str) -> Vec<&'static str> {
+    let lines = lines(&[folder]);
+    assert!(lines.len() > 500, "{folder} was not found");
     let comments: Vec<_> = lines.iter().filter(|(.., line)| line.contains("//")).collect();
-    for rule in RULES.into_iter().chain(MEMBERSHIP) {
+    let is_uncited = |&rule: &&str| {
         let is_cited = |line: &str| match rule.contains('.') {
             true => cited(line).contains(&rule),
             false => line.contains(&format!("({rule})")) || line.contains(&format!("{rule}:")),
         };
         // Essays do not count: the citation stands where the code is.
-        let places = comments.iter().filter(|(.., line)| !line.starts_with("//!") && is_cited(line)).count();
-        assert!(places > 0, "no line of raft/src cites {rule}");
-    }
-    assert!(lines.len() > 500, "raft was not found");
+        !comments.iter().any(|(.., line)| !line.starts_with("//!") && is_cited(line))
+    };
+    RULES.into_iter().chain(MEMBERSHIP).filter(is_uncited).collect()
+}
+
+#[test]
+fn every_rule_is_cited_at_a_line_that_obeys_it() {
+    assert_eq!(uncited("raft/src"), CHUNK_RULES, "all other rules are obeyed outside of extensions/");
+    assert!(!uncited("raft/src/extensions").iter().any(|rule| CHUNK_RULES.contains(rule)));
+}
+
+#[test]
+fn the_raft_of_the_handouts_cites_every_rule_of_its_parts() {
+    assert_eq!(uncited("tests/rafts/handout"), [&CHUNK_RULES[..], &MEMBERSHIP].concat());
 }
 
 #[test]
 fn no_rule_is_cited_that_the_paper_does_not_have() {
-    for (file, number, line) in lines() {
+    for (file, number, line) in lines(&["raft/src", "raft/src/extensions", "tests/rafts/handout"]) {
         for id in cited(&line) {
-            assert!(RULES.contains(&id) || MEMBERSHIP.contains(&id), "raft/src/{file}:{number} cites {id}");
+            assert!(RULES.contains(&id) || MEMBERSHIP.contains(&id), "{file}:{number} cites {id}");
         }
     }
 }
