@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use course::bank::{ASSERTIONS, Edit, load};
+use course::bank::{ASSERTIONS, Bug, Edit, load};
 use tests::suites::PARTS;
 
 use super::root;
@@ -48,6 +48,18 @@ fn every_bug_finds_its_place_in_the_solution() {
     }
     let numbers: BTreeSet<_> = bank.iter().map(|bug| bug.name.split('-').next()).collect();
     assert_eq!(numbers.len(), bank.len(), "two bugs have one number");
+}
+
+#[test]
+fn every_hard_bug_finds_its_place_too() {
+    let files: Vec<_> =
+        fs::read_dir(root().join("tests/bugs/hard")).unwrap().map(|file| file.unwrap().path()).collect();
+    assert!(!files.is_empty());
+    for file in files {
+        let name = file.file_stem().unwrap().to_string_lossy();
+        let bug = Bug::parse(&name, &fs::read_to_string(&file).unwrap()).unwrap();
+        bug.edits.iter().for_each(|edit| drop(edited(&name, edit).unwrap()));
+    }
 }
 
 #[test]
