@@ -19,6 +19,7 @@ mod page;
 mod pages;
 mod pictures;
 mod read_after_write;
+mod real_settings;
 mod record;
 mod starter;
 mod sweeps;

@@ -15,7 +15,8 @@
 //! If not, a higher term that arrives when its timer may have fired counts as such a moment.
 //!
 //! A call that is not in the paper may be a pre-vote (§9.6 of the thesis), which puts the candidacy off, or a chunk of a
-//! snapshot. So it may be a reason to wait, and need not be one.
+//! snapshot. So it may be a reason to wait, and need not be one. A call named TimeoutNow (§3.10) allows one early
+//! candidacy.
 //!
 //! Boundary: judges by messages. Knows the timeouts that raft declares.
 
@@ -64,6 +65,8 @@ struct ServerState {
     moved: Option<(Duration, Section)>,
     /// When it last took part in a call that is not in the paper. Any wait may have lasted until then.
     other_call: Duration,
+    /// It has received a TimeoutNow since its last candidacy, so its next candidacy may come at any time.
+    is_told_to_campaign: bool,
     /// When and where it last became a follower in a higher term.
     adopted: Option<(Duration, Section)>,
     /// The highest term that it has received.
@@ -94,6 +97,10 @@ impl Watcher for Campaigns {
 
     fn other_call(&mut self, _known: &Known, server: ServerId, moment: Duration) {
         self.servers.entry(server).or_default().other_call = moment;
+    }
+
+    fn timeout_now(&mut self, server: ServerId) {
+        self.servers.entry(server).or_default().is_told_to_campaign = true;
     }
 
     fn repeats(&mut self, _known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
@@ -233,11 +240,12 @@ impl ServerState {
         let last = self.reasons.iter().rfind(|reason| reason.since <= decided).copied();
         let candidacy = known.server(me).sections.role;
         self.note(known, Reason { since: decided, until: moment, what: "it became a candidate", section: candidacy });
+        let may_be_early = std::mem::take(&mut self.is_told_to_campaign);
         let Some(Reason { since, until, what, section }) = last else { return Ok(()) };
         let until = until.max(self.other_call);
         let (longest, shortest) = (moment - since, moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
-        let (code, waited, limit) = if longest + EARLY + slack < timeout.start {
+        let (code, waited, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {
             (Code::ElectionTooEarly, longest, timeout.start)
         } else if is_late {
             (Code::ElectionTooLate, shortest, timeout.end)
@@ -295,6 +303,8 @@ mod tests {
         Restarts(u64, Term, u32),
         /// It publishes a view as a candidate of a term in which it has not voted for itself.
         Keeps(u64, Term),
+        /// It receives a TimeoutNow.
+        TimeoutNow,
         /// It sets its timer.
         Waits(u64),
         /// It sets its timer as a candidate of that term.
@@ -322,6 +332,7 @@ mod tests {
             match *step {
                 Starts(millis) => watcher.begin_life(&known, ServerId(0), Duration::from_millis(millis)),
                 Leads => state(&mut watcher).reasons.clear(),
+                Event::TimeoutNow => watcher.timeout_now(ServerId(0)),
                 Begins(millis, term) => {
                     let args = asks(term, ServerId(0));
                     watcher.hear(&known, &at(millis, wire(0, 1, true, Said::RequestVote(&args))))?;
@@ -411,6 +422,12 @@ mod tests {
         let broken =
             judged(&[Starts(0), Asked(200, 1, true), Asked(400, 2, true), Begins(600, 3)]).expect_err(too_early);
         assert!(broken.message.contains(too_early), "{}", broken.message);
+    }
+
+    #[test]
+    fn a_timeout_now_allows_one_early_candidacy() {
+        judged(&[Starts(0), Heard(200, 1, 1), Event::TimeoutNow, Begins(210, 2)]).unwrap();
+        judged(&[Starts(0), Event::TimeoutNow, Begins(100, 1), Begins(200, 2)]).expect_err("the second is too early");
     }
 
     #[test]

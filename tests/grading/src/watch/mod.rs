@@ -488,6 +488,9 @@ pub fn install(
             if passing.moment == Moment::RequestLeaves {
                 watchers.known.other_calls.insert((from, to), labsim::elapsed());
             }
+            if passing.moment == Moment::RequestArrives && passing.method == "TimeoutNow" {
+                watchers.watchers.iter_mut().for_each(|watcher| watcher.timeout_now(to));
+            }
             watchers.note_other_call(if passing.leaves() { from } else { to });
         }
     });

@@ -66,6 +66,9 @@ pub(crate) trait Watcher: Debug + Send {
     /// A server makes a call that is not in the paper, or receives such a request or its reply.
     fn other_call(&mut self, _known: &Known, _server: ServerId, _moment: Duration) {}
 
+    /// A leader that hands over tells a server to begin an election at once (§3.10 of the thesis).
+    fn timeout_now(&mut self, _server: ServerId) {}
+
     /// A server's disk was synced.
     fn synced(&mut self, _known: &Known, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
         Ok(())

@@ -1,0 +1,93 @@
+//! The adversaries against servers that have the settings of the real cluster, while an operator moves the leadership.
+//!
+//! No lab switches these settings on, so without these tests the watchers would never judge the code behind them. The
+//! tests have no points, and a warning fails them. `LAB_SEEDS` chooses other seeds.
+//!
+//! Boundary: the solution only. The timeouts keep the lengths of its constants, by which the watchers judge.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use labsim::node::Node;
+use labsim::{environment, rand, thread};
+use raft_config::{Extensions, Limits, TRANSFER_LEADERSHIP, Timeouts};
+use tests::adversary::{self, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
+use tests::harness::Lab;
+use tests::run::{Job, Mode, Run, SeedRange};
+use tests::suites::{self, LabTest};
+use tests::watch::Strictness;
+
+/// The calls that only these settings bring about, in all runs of this process.
+static PRE_VOTES: AtomicU64 = AtomicU64::new(0);
+static TIMEOUTS_NOW: AtomicU64 = AtomicU64::new(0);
+
+/// The pause between two transfers of leadership. It leaves time for the adversary's scenarios.
+const TRANSFER_PAUSE: std::ops::Range<Duration> = Duration::from_secs(1)..Duration::from_secs(6);
+
+fn play(lab: &Lab, recipe: &Recipe) {
+    let mut limits = Limits::real_cluster();
+    // The labs' commands and snapshots are tiny. Under every other seed the limits are tiny too, so that they are met.
+    if labsim::seed().is_some_and(|seed| seed % 2 == 1) {
+        (limits.piece_bytes, limits.batch_bytes, limits.uncommitted_bytes, limits.window) = (200, 500, 100, 2);
+    }
+    environment::set(limits);
+    environment::set(Extensions::real_cluster());
+    environment::set(Timeouts { election: raft::ELECTION_TIMEOUT, heartbeat: raft::HEARTBEAT_INTERVAL });
+    lab.restart_all(); // A server reads its settings when it starts.
+    lab.network().observe(|passing| match passing.method {
+        "PreVote" => _ = PRE_VOTES.fetch_add(1, Ordering::Relaxed),
+        "TimeoutNow" => _ = TIMEOUTS_NOW.fetch_add(1, Ordering::Relaxed),
+        _ => {}
+    });
+
+    let operator = Node::new("operator");
+    let any = lab.network().end(operator, operator);
+    let servers: Vec<_> = (0..lab.count()).map(|server| any.to(&format!("S{server}"))).collect();
+    operator.spawn("operator", move || {
+        loop {
+            thread::sleep(rand::between(TRANSFER_PAUSE));
+            for server in &servers {
+                server.call_then("transfer", TRANSFER_LEADERSHIP, (), |(), _: Result<bool, _>| ());
+            }
+        }
+    });
+    adversary::run(lab, recipe);
+}
+
+/// Runs `body` with the setup of the lab test `like`.
+fn check(like: &str, body: fn(&Lab)) {
+    let test = Box::leak(Box::new(LabTest { points: 0, body, ..*suites::find(like).expect("it is a lab test") }));
+    let seeds: SeedRange = std::env::var("LAB_SEEDS").as_deref().unwrap_or("20").parse().expect("LAB_SEEDS");
+    let before = [&PRE_VOTES, &TIMEOUTS_NOW].map(|count| count.load(Ordering::Relaxed));
+    let failures: Vec<String> = (seeds.first..seeds.end)
+        .filter_map(|seed| {
+            let run = Run::once(Job { test, seed }, Mode::Simulated, Strictness::Strict);
+            let cause = run.result.broken.map(|violation| violation.message).or(run.result.unknown)?;
+            Some(format!("seed {seed}: {cause}"))
+        })
+        .collect();
+    assert!(failures.is_empty(), "{like} with the settings of a real cluster:\n{}", failures.join("\n"));
+    let after = [&PRE_VOTES, &TIMEOUTS_NOW].map(|count| count.load(Ordering::Relaxed));
+    assert!(after[0] > before[0] && after[1] > before[1], "the settings had no effect");
+}
+
+#[test]
+fn logs_survive_the_adversary() {
+    check("adversary_2c", |lab| play(lab, &RECIPE_2C));
+}
+
+#[test]
+fn snapshots_survive_the_adversary() {
+    check("adversary_2d", |lab| play(lab, &RECIPE_2D));
+}
+
+#[test]
+fn changes_of_members_survive_the_adversary() {
+    check("adversary_2e", |lab| play(lab, &RECIPE_2E));
+}
+
+#[test]
+fn clients_survive_the_adversary() {
+    check("adversary_3a", |lab| play(lab, &RECIPE_3A));
+    check("adversary_3b", |lab| play(lab, &RECIPE_3B));
+}
