@@ -1,7 +1,7 @@
-//! A client: finds the leader, asks again until it knows, and numbers its calls so that
-//! nothing is executed twice.
+//! The client: it finds the leader, retries until it has a result, and numbers its writes so that none is executed
+//! twice (§8).
 //!
-//! Boundary: one call at a time. Knows messages, and nothing of servers.
+//! Boundary: makes one call at a time. Knows the messages, and nothing of how a server works.
 
 use std::fmt;
 
@@ -14,8 +14,7 @@ use serde::de::DeserializeOwned;
 use crate::interface::{ClerkError, Why};
 use crate::message::{Refusal, Request, SessionId, Write, WriteOutcome};
 
-/// How long to wait when every server was asked and none leads: an election takes a
-/// few hundred milliseconds.
+/// The pause after every server was asked and none leads. An election takes a few hundred milliseconds.
 const NO_LEADER_PAUSE: Duration = Duration::from_millis(30);
 
 /// One client of the service.
@@ -45,66 +44,71 @@ const NO_LEADER_PAUSE: Duration = Duration::from_millis(30);
 /// ```
 pub struct Clerk {
     servers: Vec<ClientEnd>,
-    /// Who led when last asked: an index into `servers`.
+    /// The server to ask first, which is the last known leader: an index into `servers`.
     leader: usize,
-    /// How long a call may take. None: as long as it takes.
+    /// The longest time that a call may take, if there is a limit.
     patience: Option<Duration>,
-    session: Option<SessionId>,
-    /// The last call of the session.
-    number: u64,
+    /// The clerk's session. The first write opens it.
+    session: Option<Session>,
 }
 
-/// What came of asking around.
-struct Asked<R> {
-    /// None if the clerk's patience was over first.
-    answer: Option<R>,
-    /// A try before the answer may have been executed, or may yet be.
-    is_in_doubt: bool,
+#[derive(Clone, Copy)]
+struct Session {
+    id: SessionId,
+    /// The number that the next write gets.
+    next_number: u64,
+}
+
+/// The result of sending one request until a server has answered it.
+struct Outcome<R> {
+    answer: Result<R, Why>,
+    /// True if a try that got no answer may have been executed, or may yet be.
+    maybe_executed: bool,
 }
 
 impl Clerk {
-    /// A clerk of the service on these servers, in any order, with all the time in the
-    /// world. It must be used by threads of the node that the ends belong to.
+    /// Returns a clerk of the service on these servers, which may be in any order. Its calls never time out.
+    ///
+    /// Only threads of the node that the ends belong to may use the clerk.
     ///
     /// # Panics
     ///
     /// If there are no servers.
     pub fn new(servers: Vec<ClientEnd>) -> Self {
         assert!(!servers.is_empty(), "there is nobody to ask");
-        Self { servers, leader: 0, patience: None, session: None, number: 0 }
+        Self { servers, leader: 0, patience: None, session: None }
     }
 
-    /// The same, which gives a call up when it has taken so long. A try that is under way
-    /// then ends first: that may be another 7 seconds on a bad network.
+    /// Returns a clerk that gives a call up after `patience`. The clerk first waits for an RPC that is under way, which
+    /// may take another 7 seconds on a bad network.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience: Some(patience), ..self }
     }
 
-    /// A key's value; empty if it was never written.
+    /// Returns the value of a key, which is empty if the key was never written.
     ///
     /// # Errors
     ///
-    /// [`ClerkError::NotExecuted`] only, and only with a patience: a read changes nothing.
+    /// Always [`ClerkError::NotExecuted`], since a read changes nothing.
     pub fn get(&mut self, key: impl Into<String>) -> Result<String, ClerkError> {
-        let asked = self.ask("Get", &key.into(), self.deadline());
-        asked.answer.ok_or(ClerkError::NotExecuted(Why::OutOfPatience))
+        self.call_leader("Get", &key.into(), self.deadline()).answer.map_err(ClerkError::NotExecuted)
     }
 
-    /// Gives a key a value.
+    /// Replaces the value of a key.
     ///
     /// # Errors
     ///
-    /// See [`ClerkError`]. Without a patience, only if the session has expired.
+    /// See [`ClerkError`]. A clerk without a patience fails only if its session has expired.
     pub fn put(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         self.write(key.into(), Write::Put(value.into()))
     }
 
-    /// Adds to the end of a key's value.
+    /// Adds a text to the end of a key's value.
     ///
     /// # Errors
     ///
-    /// As [`put`](Self::put).
+    /// The errors of [`put`](Self::put).
     pub fn append(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         self.write(key.into(), Write::Append(value.into()))
     }
@@ -113,40 +117,47 @@ impl Clerk {
         let deadline = self.deadline();
         let session = match self.session {
             Some(session) => session,
-            // It does no harm if this is executed twice, and another session is left.
-            None => self.ask("OpenSession", &(), deadline).answer.ok_or(ClerkError::NotExecuted(Why::OutOfPatience))?,
+            None => self.open_session(deadline).map_err(ClerkError::NotExecuted)?,
         };
-        self.session = Some(session);
-        self.number += 1;
-        let request = Request { session, number: self.number, key, write };
-        let asked = self.ask("Write", &request, deadline);
-        let why = match asked.answer {
-            Some(WriteOutcome::Done) => return Ok(()),
-            Some(WriteOutcome::SessionExpired) => {
-                (self.session, self.number) = (None, 0);
+        // All tries carry the same number, so that the store can tell a retry from a new call.
+        let request = Request { session: session.id, number: session.next_number, key, write };
+        self.session = Some(Session { next_number: request.number + 1, ..session });
+
+        let outcome = self.call_leader("Write", &request, deadline);
+        let why = match outcome.answer {
+            Ok(WriteOutcome::Done) => return Ok(()),
+            Ok(WriteOutcome::SessionExpired) => {
+                self.session = None;
                 Why::SessionExpired
             }
-            None => Why::OutOfPatience,
+            Err(why) => why,
         };
-        Err(if asked.is_in_doubt { ClerkError::MaybeExecuted(why) } else { ClerkError::NotExecuted(why) })
+        Err(if outcome.maybe_executed { ClerkError::MaybeExecuted(why) } else { ClerkError::NotExecuted(why) })
     }
 
+    /// A retry may open a second session. That does no harm: the unused session is evicted in time.
+    fn open_session(&mut self, deadline: Option<Instant>) -> Result<Session, Why> {
+        let id = self.call_leader("OpenSession", &(), deadline).answer?;
+        Ok(Session { id, next_number: 1 })
+    }
+
+    /// The moment at which a call that begins now is given up, if the clerk has a patience.
     fn deadline(&self) -> Option<Instant> {
         self.patience.map(|patience| Instant::now() + patience)
     }
 
-    /// Asks one server after the other, the last known leader first, until one answers.
-    fn ask<A, R>(&mut self, method: &'static str, args: &A, deadline: Option<Instant>) -> Asked<R>
+    /// Sends a request to one server after the other, beginning with the last known leader, until a server answers.
+    fn call_leader<A, R>(&mut self, method: &'static str, args: &A, deadline: Option<Instant>) -> Outcome<R>
     where
         A: Serialize + fmt::Debug + 'static,
         R: DeserializeOwned + fmt::Debug + 'static,
     {
-        let mut is_in_doubt = false;
+        let mut maybe_executed = false;
         for tries in 1_usize.. {
             match self.servers[self.leader].call::<A, Result<R, Refusal>>(method, args) {
-                Ok(Ok(answer)) => return Asked { answer: Some(answer), is_in_doubt },
-                Ok(Err(refusal)) => is_in_doubt |= !refusal.is_certain(),
-                Err(CallError::Lost) => is_in_doubt = true,
+                Ok(Ok(answer)) => return Outcome { answer: Ok(answer), maybe_executed },
+                Ok(Err(refusal)) => maybe_executed |= !refusal.is_certain(),
+                Err(CallError::Lost) => maybe_executed = true,
                 Err(CallError::Refused) => panic!("there is no method {method}: this is another service"),
             }
             self.leader = (self.leader + 1) % self.servers.len();
@@ -157,6 +168,6 @@ impl Clerk {
                 thread::sleep(NO_LEADER_PAUSE);
             }
         }
-        Asked { answer: None, is_in_doubt }
+        Outcome { answer: Err(Why::OutOfPatience), maybe_executed }
     }
 }

@@ -1,78 +1,99 @@
-//! A linearizable key-value service on Raft: parts 3A and 3B of the labs.
+//! A linearizable key-value service on Raft: parts 3A and 3B of the labs, and §8 of the paper.
 //!
-//! Each server has one and the same store. A client's command goes into the log of its
-//! [`raft`] peer; what comes out of the log, in the log's order, is executed on every
-//! server; and the server that took the command answers when *that very command* has
-//! come out. So every client sees one store that does one thing at a time, whoever
-//! crashes and whatever the network loses: each call takes effect at one moment between
-//! its begin and its end (linearizability, Herlihy and Wing 1990).
+//! Every server keeps a copy of the same store. A server appends a client's command to the log of its [`raft`] peer,
+//! every server executes the committed commands in the order of the log, and the server that took the command replies
+//! when it has executed that very command. So the clients see one store that does one thing at a time, whichever
+//! servers crash and whatever the network loses: each call takes effect at one moment between its start and its end
+//! (linearizability, Herlihy and Wing 1990).
 //!
 //! ```text
-//!   Clerk ── Get, Write ──> Server ── start ──> raft ──┐
-//!                             ^                        │ the log, on a majority
-//!                             └── Machine <── apply ───┘
+//!   Clerk ── Get, Write ──> KvServer ──> Replica ── start ──> Raft ──┐
+//!                                           ^                        │ the log, on a majority
+//!                                           └─── Store <── apply ────┘
 //! ```
+//!
+//! # The way of one Put
+//!
+//! 1. `Clerk::put` numbers the call, and `Clerk::call_leader` sends it to one server after the other.
+//! 2. `KvServer::write` makes a command of the request. `Replica::submit_then` passes the command to `Raft::start`, and
+//!    leaves the call in `PendingCalls`, under the index and the term that Raft has returned.
+//! 3. On every server, `Replica::run_service` receives the committed command, and `Store::apply` executes it.
+//! 4. On the server that took the command, `PendingCalls::answer` finds the call, and the reply goes to the clerk.
 //!
 //! # Exactly once
 //!
-//! A [`Clerk`] whose call brings no answer cannot know whether it was executed, and asks
-//! again. So a command may be in the log twice. Each clerk has a *session*, and numbers
-//! its calls; a command whose number its session has seen is not executed again (§8).
-//! The table of sessions is part of the machine: every server has the same one at the
-//! same place in the log, and it is in the snapshot.
+//! A [`Clerk`] that gets no reply cannot know whether its command was executed, and sends it again. So a command may be
+//! in the log twice. Each clerk has a *session* and numbers its calls, and the store skips a command whose number it
+//! has already executed in that session (§8). The table of sessions is part of the store: all servers have the same
+//! table at the same index of the log, and a snapshot contains it.
 //!
-//! A session is opened by a command of its own, and its name is where that command
-//! stands in the log: no two are the same, and a request that comes late cannot open one
-//! again. At most [`Settings::sessions_max`] are kept. When one more is opened, the one
-//! that was used longest ago goes, on every server at the same place. Its clerk is told,
-//! and nothing is executed: [`Why::SessionExpired`].
+//! A session is opened by a command of its own, and is named after the index of that command. So no two sessions have
+//! the same name, and a request that arrives late cannot open a session again. The store keeps at most
+//! [`Settings::sessions_max`] sessions, and evicts the least recently used session to make room. A write in an evicted
+//! session is not executed, and its clerk returns [`Why::SessionExpired`].
 //!
-//! # What a clerk may conclude
+//! # What a client may conclude
 //!
-//! An answer is what was executed, once. [`ClerkError::NotExecuted`]: it was not, and
-//! never will be, unless the network doubles requests: a copy that comes late may find
-//! another server there than its twin. [`ClerkError::MaybeExecuted`]: it was, or will be, or never: once at
-//! most. A clerk without a [`patience`](Clerk::with_patience) asks until it knows.
+//! | result | the command |
+//! |---|---|
+//! | `Ok` | was executed exactly once |
+//! | [`ClerkError::NotExecuted`] | was not executed and never will be, unless the network duplicates requests |
+//! | [`ClerkError::MaybeExecuted`] | was executed once, will be executed once, or will never be executed |
+//!
+//! A clerk without a [patience](Clerk::with_patience) tries until a server gives it the result.
 //!
 //! # Reads
 //!
-//! A server that answered from its own store could be one that was deposed, or lags.
-//! [`Reads::Log`] sends reads through the log like everything else. [`Reads::Index`]
-//! asks Raft instead whether this server leads still (`Raft::read_index`, §8), which
-//! needs no entry and no disk; where Raft cannot tell yet, it goes through the log.
+//! A server must not answer a Get from its own store, since it may lag behind or may have been deposed.
+//! [`Reads::Log`] sends a Get through the log like a write. [`Reads::Index`] has Raft confirm that this server still
+//! leads (`Raft::read_index`, §8), which needs no entry and no disk. A new leader that has not committed an entry yet
+//! sends the Get through the log.
 //!
-//! # The order to read it in
+//! # The files of parts 3A and 3B
 //!
-//! | file | is |
+//! Read them in this order.
+//!
+//! | file | contains |
 //! |---|---|
-//! | `interface.rs` | settings and errors |
-//! | `message.rs` | what crosses the network, and what is in the log |
-//! | `sessions.rs` | which commands were executed already |
-//! | `store.rs` | the store: what a command does, and what a snapshot holds |
-//! | `values.rs` | a map that goes on changing while a snapshot of it is written |
-//! | `calls.rs` | which call gets which answer |
-//! | `replica.rs` | any deterministic machine, replicated: submit, wait, answer |
-//! | `server.rs` | the service that clients call |
-//! | `clerk.rs` | a client |
+//! | `interface.rs` | the settings and the errors |
+//! | `message.rs` | requests, replies, and the commands in the log |
+//! | `clerk.rs` | the client, which finds the leader and retries |
+//! | `server.rs` | the RPC handlers |
+//! | `replica.rs` | a replicated state machine: submit a command, apply the log, make snapshots |
+//! | `pending_calls.rs` | the table that matches applied commands with waiting calls |
+//! | `store.rs` | the state machine: what a command does, and what a snapshot holds |
+//! | `sessions.rs` | the table that detects duplicate commands |
+//!
+//! # The extensions
+//!
+//! The files in `extensions/` serve real machines, with large stores and many clients. The labs ask for none of them,
+//! and you can read them in any order.
+//!
+//! | file | contains |
+//! |---|---|
+//! | `tuning.rs` | the limits and timeouts that a real cluster sets |
+//! | `batched_reads.rs` | a thread that confirms the leadership once for many reads |
+//! | `snapshot_policy.rs` | the rule that lets the log of a large store grow longer |
+//! | `background_snapshots.rs` | a thread that encodes a snapshot while commands go on |
+//! | `cow_map.rs` | a copy-on-write map, which that thread shares with the store |
 //!
 //! # What is left out
 //!
-//! A clerk learns who leads by asking around. A call that waits for a leader which was
-//! cut off is given up after [`ANSWER_TIMEOUT`], and no earlier. A snapshot is taken over
-//! with the state's lock held. Sessions do not expire with time. Values are strings, and
-//! an append copies nothing but itself; a Get copies the whole value.
+//! A server does not tell a clerk who leads. A leader that was cut off gives a call up only after [`ANSWER_TIMEOUT`].
+//! A snapshot is restored while the lock is held. Sessions do not expire with time. Keys cannot be deleted. Values are
+//! strings, and a Get copies the whole value.
 //!
-//! Boundary: uses raft's public interface, labrpc and labsim. Knows no test.
+//! Boundary: uses the public interface of raft, and labrpc and labsim. Knows no test.
 
-mod calls;
 mod clerk;
+mod extensions;
 mod interface;
 mod message;
+mod pending_calls;
 mod replica;
 mod server;
 mod sessions;
 mod store;
-mod values;
 
 pub use clerk::Clerk;
 pub use interface::{ClerkError, Reads, Settings, Why};

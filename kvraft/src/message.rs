@@ -1,4 +1,4 @@
-//! What clerks and servers say to each other, and what is in the log.
+//! The requests and replies between clerks and servers, and the commands in the log.
 //!
 //! Boundary: plain data. What a command does is in `store.rs`.
 
@@ -7,70 +7,69 @@ use std::fmt;
 use raft::Index;
 use serde::{Deserialize, Serialize};
 
-/// A clerk's session: the place in the log of the command that has opened it.
+/// The name of a clerk's session: the log index of the command that has opened the session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct SessionId(pub Index);
 
-/// What changes a key.
+/// A change to the value of a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Write {
-    /// The key has this value from now on.
+    /// Replaces the key's value by this text.
     Put(String),
-    /// This is added to the end of the key's value.
+    /// Adds this text to the end of the key's value.
     Append(String),
 }
 
-/// A write, and how to know it again when it comes twice.
+/// A clerk's request to write. The session and the number identify the request if it arrives twice (§8).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Request {
-    /// Whose it is.
+    /// The session of the clerk that sends the request.
     pub session: SessionId,
-    /// The number of the call in its session, from 1 on. All tries have the same.
+    /// The number of the call in its session, from 1 on. All tries of a call have the same number.
     pub number: u64,
-    /// Which key.
+    /// The key to write.
     pub key: String,
-    /// What to do to it.
+    /// The change to the key's value.
     pub write: Write,
 }
 
-/// An entry of the log.
+/// A command for the store, as it is kept in an entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Command {
-    /// A clerk begins.
+    /// Opens a session for a new clerk.
     OpenSession,
-    /// A read. It has no number: to execute it twice does no harm.
+    /// Reads a key. A read has no number, since executing it twice does no harm.
     Get {
-        /// Which key.
+        /// The key to read.
         key: String,
     },
-    /// A write.
+    /// Writes a key, unless the same request was executed before.
     Write(Request),
 }
 
-/// What came of a write.
+/// The result of a write that was committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WriteOutcome {
-    /// It was executed, now or by an earlier try.
+    /// The write was executed, by this try or by an earlier try.
     Done,
-    /// The service has forgotten this session. This try was not executed; whether an
-    /// earlier one was, nobody knows any more.
+    /// The store has evicted the session. This try was not executed, and the store no longer knows whether an earlier
+    /// try was.
     SessionExpired,
 }
 
-/// Why a server does not answer.
+/// The reason why a server has no result for a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Refusal {
-    /// It does not lead. This try was not executed, and will not be.
+    /// The server does not lead. This try was not executed, and will not be.
     NotLeader,
-    /// It led, and another leader's entry has taken the place of this one. This try was
-    /// not executed, and will not be.
+    /// The server led, but another leader's entry has replaced the command. This try was not executed, and will not be.
     Lost,
-    /// It is not known in time. This try may have been executed, or may yet be.
+    /// The server has not learned the result in time. This try may have been executed, or may yet be.
     TimedOut,
 }
 
 impl Refusal {
-    /// True if the try surely has no effect.
+    /// True if the refused try certainly has no effect.
     pub fn is_certain(self) -> bool {
         self != Self::TimedOut
     }

@@ -1,7 +1,8 @@
-//! The service that clients call.
+//! The RPC handlers of a server: each turns a request into a command, and the command's answer into a reply.
 //!
-//! Boundary: messages in, answers out. Order and waiting are in `replica.rs`, what
-//! commands do in `store.rs`.
+//! No handler waits. It leaves a callback with the [`Replica`], and the callback sends the reply.
+//!
+//! Boundary: does not order commands or wait for them (`replica.rs`), and does not execute them (`store.rs`).
 
 use std::sync::Arc;
 
@@ -11,12 +12,13 @@ use labsim::disk::Disk;
 use raft::{Raft, ReadError, ServerId};
 use serde::Serialize;
 
+use crate::extensions::Tuning;
 use crate::interface::{Reads, Settings};
 use crate::message::{Command, Refusal, Request, SessionId, WriteOutcome};
 use crate::replica::{Replica, SubmitError};
 use crate::store::{Answer, Store};
 
-/// Answers a clerk.
+/// Sends the reply to one request of a clerk.
 type Reply<T> = Responder<Result<T, Refusal>>;
 
 /// One server of the key-value service.
@@ -26,37 +28,39 @@ pub struct KvServer {
 }
 
 impl KvServer {
-    /// Starts server `me` of the cluster that `ends` lead to, with what its disk has kept.
-    /// The caller has to offer [`service`](Self::service) to the others and to clients.
-    /// The threads belong to the calling thread's node.
+    /// Starts server `me` of the cluster that `ends` lead to, from the state that its disk has kept.
+    ///
+    /// The caller has to offer [`service`](Self::service) to the other servers and to the clients. The server's
+    /// threads belong to the node of the calling thread.
     ///
     /// # Panics
     ///
-    /// As [`Raft::new`]; if `sessions_max` is 0.
+    /// If [`Raft::new`] panics, or if `sessions_max` is 0.
     pub fn new(ends: Vec<ClientEnd>, me: ServerId, disk: Disk, settings: Settings) -> Arc<Self> {
+        let tuning = Tuning::from_environment();
         let (apply_tx, apply_rx) = channel::unbounded();
         let raft = Raft::new(ends, me, disk, apply_tx, settings.raft);
         let store = Store::new(settings.sessions_max);
-        let replica = Replica::new(raft, apply_rx, store, settings.max_raft_state);
+        let replica = Replica::with_tuning(raft, apply_rx, store, settings.max_raft_state, tuning);
         Arc::new(Self { replica, reads: settings.reads })
     }
 
-    /// What this server offers: to clients, and Raft's own to the other servers.
+    /// The RPC methods of this server: Raft's methods for the other servers, and the methods for clerks.
     pub fn service(self: &Arc<Self>) -> Service {
-        let [opens, reads, writes] = [(); 3].map(|()| Arc::clone(self));
-        let raft = self.raft().service();
-        raft.method_later("OpenSession", move |(), reply| opens.open_session(reply))
-            .method_later("Get", move |key, reply| reads.get(key, reply))
-            .method_later("Write", move |request, reply| writes.write(request, reply))
+        let (opener, reader, writer) = (Arc::clone(self), Arc::clone(self), Arc::clone(self));
+        self.raft()
+            .service()
+            .method_later("OpenSession", move |(), reply| opener.open_session(reply))
+            .method_later("Get", move |key, reply| reader.get(key, reply))
+            .method_later("Write", move |request, reply| writer.write(request, reply))
     }
 
-    /// Its Raft.
+    /// The Raft peer of this server.
     pub fn raft(&self) -> &Arc<Raft> {
         self.replica.raft()
     }
 
-    /// Tells this server's threads to end. What others ask is still answered, mostly by
-    /// a refusal.
+    /// Tells this server's threads to end. Later requests of clerks are refused.
     pub fn kill(&self) {
         self.raft().kill();
     }
@@ -76,18 +80,10 @@ impl KvServer {
     }
 
     fn get(self: &Arc<Self>, key: String, reply: Reply<String>) {
-        if self.reads == Reads::Log {
-            return self.get_through_log(key, reply);
+        match self.reads {
+            Reads::Log => self.get_through_log(key, reply),
+            Reads::Index => self.get_by_read_index(key, reply),
         }
-        // Weak, since the server keeps this function.
-        let (server, asked) = (Arc::downgrade(self), key.clone());
-        let answer = move |read| match (read, server.upgrade()) {
-            (Ok(value), _) => reply.send(Ok(value)),
-            (Err(ReadError::NothingCommitted), Some(server)) => server.get_through_log(key, reply), // A new leader.
-            (Err(ReadError::TimedOut), _) => reply.send(Err(Refusal::TimedOut)),
-            (Err(_), _) => reply.send(Err(Refusal::NotLeader)),
-        };
-        self.replica.read_then(move |store| store.get(&asked), answer);
     }
 
     fn get_through_log(&self, key: String, reply: Reply<String>) {
@@ -97,14 +93,30 @@ impl KvServer {
         });
     }
 
-    /// Replies with what `unpack` makes of the command's answer.
+    /// Answers a Get from the store, without an entry in the log (§8).
+    fn get_by_read_index(self: &Arc<Self>, key: String, reply: Reply<String>) {
+        // The server owns the callback, so a strong reference would be a cycle.
+        let (server, key_to_read) = (Arc::downgrade(self), key.clone());
+        let send_reply = move |result| match (result, server.upgrade()) {
+            (Ok(value), _) => reply.send(Ok(value)),
+            // A new leader does not know which entries are committed until it has committed an entry of its own.
+            (Err(ReadError::NothingCommitted), Some(server)) => server.get_through_log(key, reply),
+            (Err(ReadError::TimedOut), _) => reply.send(Err(Refusal::TimedOut)),
+            (Err(_), _) => reply.send(Err(Refusal::NotLeader)),
+        };
+        self.replica.read_then(move |store| store.get(&key_to_read), send_reply);
+    }
+
+    /// Sends a command through the log. `unpack` takes the content of the reply out of the store's answer.
     fn submit<T: Serialize + Message>(&self, command: &Command, reply: Reply<T>, unpack: fn(Answer) -> T) {
-        self.replica.submit_then(command, move |answer| {
-            reply.send(answer.map(unpack).map_err(|error| match error {
-                SubmitError::NotTaken => Refusal::NotLeader,
-                SubmitError::Lost => Refusal::Lost,
-                SubmitError::Unknown => Refusal::TimedOut,
-            }));
-        });
+        let send_reply = move |result: Result<Answer, SubmitError>| {
+            reply.send(match result {
+                Ok(answer) => Ok(unpack(answer)),
+                Err(SubmitError::NotTaken) => Err(Refusal::NotLeader),
+                Err(SubmitError::Lost) => Err(Refusal::Lost),
+                Err(SubmitError::Unknown) => Err(Refusal::TimedOut),
+            });
+        };
+        self.replica.submit_then(command, send_reply);
     }
 }

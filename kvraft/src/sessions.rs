@@ -1,9 +1,8 @@
-//! Which writes were executed already (§8: "if it receives a command whose serial number
-//! has already been executed, it responds immediately without re-executing").
+//! The table that detects duplicate writes (§8: "if it receives a command whose serial number has already been
+//! executed, it responds immediately without re-executing").
 //!
-//! Part of the machine: changed by commands only, in the log's order, and written into
-//! the snapshot. So every server knows the same at the same place in the log, and a
-//! server that took a snapshot over knows what the others know.
+//! The table is part of the state machine: only commands change it, in the order of the log, and a snapshot contains
+//! it. So all servers have the same table at the same index, even a server that has installed a snapshot.
 //!
 //! Boundary: sessions and numbers. Does not know what the commands do.
 
@@ -14,50 +13,48 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::SessionId;
 
-/// Whether a command is to be executed.
+/// Says whether the store has to execute a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Freshness {
-    /// It was not executed before.
+    /// The write was not executed before.
     New,
-    /// It was.
+    /// The write was executed before, or its clerk has gone on to a later call.
     Seen,
-    /// The session is not known (any more).
+    /// The session was evicted, or was never opened.
     Expired,
 }
 
-/// Every clerk's session, up to a limit.
+/// The sessions of the clerks, up to a limit.
 ///
 /// Invariant: `by_use` has each session once, under the index of its last use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Sessions {
     max: usize,
     sessions: BTreeMap<SessionId, Session>,
-    /// The one that was used longest ago is the first.
+    /// The sessions in the order of their last use. The first session is the next to be evicted.
     by_use: BTreeSet<(Index, SessionId)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Session {
-    /// The last call that was executed. A clerk makes one at a time, so all before it
-    /// have their answers.
+    /// The number of the last executed call. A clerk makes one call at a time, so all its earlier calls have ended.
     number: u64,
-    /// Where in the log it was used last.
+    /// The index of the last command that has used the session.
     used: Index,
 }
 
 impl Sessions {
-    /// No sessions yet, and at most `max` of them ever.
+    /// Returns an empty table that keeps at most `max` sessions.
     ///
     /// # Panics
     ///
-    /// If that is 0.
+    /// If `max` is 0.
     pub fn new(max: usize) -> Self {
         assert!(max >= 1, "a service without sessions serves nobody");
         Self { max, sessions: BTreeMap::new(), by_use: BTreeSet::new() }
     }
 
-    /// Opens a session by the entry at `index`. If that is one too many, the one that was
-    /// used longest ago is forgotten.
+    /// Opens a session for the command at `index`. If the table is full, evicts the least recently used session.
     pub fn open(&mut self, index: Index) -> SessionId {
         let id = SessionId(index);
         self.sessions.insert(id, Session { number: 0, used: index });
@@ -70,8 +67,8 @@ impl Sessions {
         id
     }
 
-    /// Takes notice of a session's call with that number, at `index` of the log. It
-    /// counts as executed from now on.
+    /// Says whether the call `number` of a session is new, and counts the call as executed from now on. `index` is the
+    /// index of the call's command.
     pub fn use_number(&mut self, id: SessionId, number: u64, index: Index) -> Freshness {
         let Some(session) = self.sessions.get_mut(&id) else { return Freshness::Expired };
         self.by_use.remove(&(session.used, id));
@@ -84,7 +81,7 @@ impl Sessions {
         Freshness::New
     }
 
-    /// How many there are.
+    /// The number of open sessions.
     pub fn count(&self) -> usize {
         self.sessions.len()
     }
@@ -101,13 +98,13 @@ mod tests {
         let (a, b) = (sessions.open(1), sessions.open(2));
         assert_eq!(sessions.use_number(a, 1, 3), Freshness::New);
         assert_eq!(sessions.use_number(a, 1, 4), Freshness::Seen);
-        assert_eq!(sessions.use_number(b, 1, 5), Freshness::New, "another clerk's");
+        assert_eq!(sessions.use_number(b, 1, 5), Freshness::New, "the number belongs to another clerk");
         assert_eq!(sessions.use_number(a, 2, 6), Freshness::New);
-        assert_eq!(sessions.use_number(a, 1, 7), Freshness::Seen, "it comes very late");
+        assert_eq!(sessions.use_number(a, 1, 7), Freshness::Seen, "an old copy arrives late");
     }
 
     #[test]
-    fn who_was_silent_longest_is_forgotten_3a() {
+    fn the_least_recently_used_session_is_evicted_3a() {
         let mut sessions = Sessions::new(2);
         let (a, b) = (sessions.open(1), sessions.open(2));
         sessions.use_number(a, 1, 3);
@@ -124,7 +121,7 @@ mod tests {
             let mut sessions = Sessions::new(3);
             let mut executed = BTreeSet::new();
             for (index, (who, number)) in (1..).zip(calls) {
-                // Index 1 to 5 are sessions by and by; some calls come before theirs is open.
+                // Sessions are opened at some of the indexes 1 to 5, and some calls come before their session is open.
                 if number == 4 {
                     sessions.open(index);
                 } else if sessions.use_number(SessionId(who), number, index) == Freshness::New {

@@ -1,51 +1,64 @@
-//! The store: keys with their values, and which clerk has written what.
+//! The state machine of the service: keys with their values, and the sessions of the clerks.
 //!
-//! Deterministic: the same commands in the same order make the same store and the same
-//! answers, on every server and in every life.
+//! The store is deterministic. The same commands in the same order lead to the same store and the same answers, on
+//! every server and after every restart.
 //!
-//! Boundary: one machine. Knows no log and no network.
+//! Boundary: executes commands. Knows no log and no network.
 
 use raft::{Bytes, Index};
 use serde::{Deserialize, Serialize};
 
-use crate::message::{Command, SessionId, Write, WriteOutcome};
+use crate::extensions::CowMap;
+use crate::message::{Command, Request, SessionId, Write, WriteOutcome};
 use crate::replica::Machine;
 use crate::sessions::{Freshness, Sessions};
-use crate::values::Values;
 
-/// What a command comes to.
+/// The store's answer to a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// A session is open.
+    /// The name of the session that was opened.
     Opened(SessionId),
-    /// A key's value; empty if it was never written.
+    /// The value that was read. It is empty if the key was never written.
     Value(String),
-    /// What came of a write.
+    /// The result of a write.
     Written(WriteOutcome),
 }
 
-/// Keys with their values, and the sessions of those who write them.
+/// Keys with their values, and the sessions of the clerks that write them.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Store {
-    values: Values,
+    /// A map from keys to values that is cheap to clone for a snapshot.
+    values: CowMap,
     sessions: Sessions,
 }
 
 impl Store {
-    /// Nothing, for at most so many sessions.
+    /// Returns an empty store that keeps at most `sessions_max` sessions.
     pub fn new(sessions_max: usize) -> Self {
-        Self { values: Values::default(), sessions: Sessions::new(sessions_max) }
+        Self { values: CowMap::default(), sessions: Sessions::new(sessions_max) }
     }
 
-    /// A key's value; empty if it was never written.
+    /// Returns the value of a key, which is empty if the key was never written.
     pub fn get(&self, key: &str) -> String {
         self.values.get(key).cloned().unwrap_or_default()
     }
 
+    /// Executes a write, unless an earlier entry of the log held the same request (§8).
+    fn write_once(&mut self, index: Index, request: Request) -> WriteOutcome {
+        match self.sessions.use_number(request.session, request.number, index) {
+            Freshness::New => {
+                self.write(request.key, request.write);
+                WriteOutcome::Done
+            }
+            Freshness::Seen => WriteOutcome::Done,
+            Freshness::Expired => WriteOutcome::SessionExpired,
+        }
+    }
+
     fn write(&mut self, key: String, write: Write) {
         match write {
-            Write::Put(value) => *self.values.get_mut(key) = value,
-            Write::Append(value) => self.values.get_mut(key).push_str(&value),
+            Write::Put(value) => *self.values.get_or_default(key) = value,
+            Write::Append(value) => self.values.get_or_default(key).push_str(&value),
         }
     }
 }
@@ -58,16 +71,7 @@ impl Machine for Store {
         match command {
             Command::OpenSession => Answer::Opened(self.sessions.open(index)),
             Command::Get { key } => Answer::Value(self.get(&key)),
-            Command::Write(request) => {
-                let freshness = self.sessions.use_number(request.session, request.number, index);
-                if freshness == Freshness::New {
-                    self.write(request.key, request.write);
-                }
-                Answer::Written(match freshness {
-                    Freshness::New | Freshness::Seen => WriteOutcome::Done,
-                    Freshness::Expired => WriteOutcome::SessionExpired,
-                })
-            }
+            Command::Write(request) => Answer::Written(self.write_once(index, request)),
         }
     }
 
@@ -81,15 +85,14 @@ impl Machine for Store {
     }
 
     fn restore(&mut self, snapshot: &[u8]) {
-        self.values = Values::default(); // Or both would be in memory at once.
-        *self = labrpc::decode(snapshot).expect("a snapshot is what a store has written");
+        self.values = CowMap::default(); // Frees the old values first, so that two stores are never in memory.
+        *self = labrpc::decode(snapshot).expect("a store has encoded the snapshot");
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::Request;
 
     fn write(session: SessionId, number: u64, write: Write) -> Command {
         Command::Write(Request { session, number, key: "k".to_owned(), write })

@@ -5,16 +5,16 @@
 
 use std::fmt;
 
-/// What may be chosen when a server is started.
+/// The settings with which a server is started.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// A snapshot is made when the log has about this many bytes. None: never.
+    /// The server makes a snapshot when the log has about this many bytes, and never if this is `None`.
     pub max_raft_state: Option<usize>,
     /// How a Get is answered.
     pub reads: Reads,
-    /// So many clerks are remembered; at least 1. The same on all servers.
+    /// The most clerks that the service remembers. It is at least 1, and the same on all servers.
     pub sessions_max: usize,
-    /// Raft's own.
+    /// The settings of the server's Raft peer.
     pub raft: raft::Settings,
 }
 
@@ -24,34 +24,34 @@ impl Default for Settings {
     }
 }
 
-/// How a Get is answered. Both are linearizable.
+/// How a Get is answered. Both ways are linearizable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Reads {
-    /// By an entry in the log, like everything else.
+    /// The Get goes through the log, like a write.
     #[default]
     Log,
-    /// By asking whether this server leads still (§8), where that is possible.
+    /// The server confirms that it still leads, and answers from its store (§8), whenever that is possible.
     Index,
 }
 
-/// Why a call was given up.
+/// The reason why a clerk has given a call up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Why {
-    /// The clerk's patience was over.
+    /// The clerk has stopped trying before any server gave it the result.
     OutOfPatience,
-    /// The service has forgotten this clerk: too many others were there since its last
-    /// call. The next call opens another session.
+    /// The service has forgotten this clerk: too many other clerks have come since its
+    /// last call. The clerk's next call opens a new session.
     SessionExpired,
 }
 
-/// A call without an answer.
+/// The error of a call that has no result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClerkError {
-    /// It has not been executed, and never will be. To call again is safe, on a network
-    /// that does not double requests.
+    /// The call has not been executed, and never will be. It is safe to call again, on a
+    /// network that does not duplicate requests.
     NotExecuted(Why),
-    /// It has been executed, or will be, or never: once at most. To call again may do it
-    /// twice.
+    /// The call has been executed once, will be executed once, or will never be executed.
+    /// If you call again, the command may take effect twice.
     MaybeExecuted(Why),
 }
 

@@ -1,0 +1,35 @@
+//! Snapshots that are encoded and saved while the service goes on applying commands (§5.1.1 of Ongaro's thesis).
+//!
+//! Encoding a large store takes seconds, and every call would wait for it. So the service thread only freezes the
+//! machine's state, with [`Machine::snapshot_later`], and a thread of its own does the rest.
+//!
+//! Boundary: a thread. When a snapshot is due is decided in `snapshot_policy.rs`.
+
+use std::sync::Arc;
+
+use labsim::thread;
+use raft::{Bytes, Raft};
+
+use crate::replica::{Machine, Replica, State};
+
+impl<M: Machine> Replica<M> {
+    /// Encodes the present state of the machine on a new thread, and passes the bytes to `save` on that thread.
+    pub(crate) fn encode_in_background(
+        self: &Arc<Self>,
+        state: &mut State<M>,
+        save: impl FnOnce(&Raft, Bytes) + Send + 'static,
+    ) {
+        state.snapshot_policy.begin_snapshot();
+        let (replica, encode) = (Arc::clone(self), state.machine.snapshot_later());
+        thread::spawn("snapshot", move || {
+            let data = encode();
+            let snapshot_bytes = data.len();
+            save(replica.raft(), data);
+            replica.with_state(|state| {
+                state.snapshot_policy.finish_snapshot(snapshot_bytes);
+                // The log may have outgrown its limit again, and no further command may come to trigger the check.
+                replica.snapshot_if_due(state);
+            });
+        });
+    }
+}

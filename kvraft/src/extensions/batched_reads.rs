@@ -1,0 +1,80 @@
+//! Batched reads: one confirmation of the leadership serves many reads (§6.4 of Ongaro's thesis).
+//!
+//! [`Replica::read`] blocks its thread for a round trip to a majority. Here a read is queued instead. The reader thread
+//! takes the whole queue, and serves it with a single `Replica::read`. Every read of the batch arrived before that
+//! call began, so each read still sees all commands that were answered before it arrived.
+//!
+//! Boundary: a queue and its thread. When the machine may be read is decided in `replica.rs`.
+
+use std::sync::Arc;
+
+use labsim::thread;
+use raft::ReadError;
+
+use crate::replica::{Machine, Replica};
+
+/// The first step of a read, which runs under the replica's lock: it looks at the machine, or learns why it may not.
+type QueuedRead<M> = Box<dyn FnOnce(Result<&M, ReadError>) -> Delivery + Send>;
+
+/// The second step of a read, which runs without the lock: it passes the result to the caller's callback.
+type Delivery = Box<dyn FnOnce()>;
+
+/// The reads that wait for the reader thread.
+pub(crate) struct ReadQueue<M>(Vec<QueuedRead<M>>);
+
+impl<M> ReadQueue<M> {
+    pub(crate) fn new() -> Self {
+        Self(Vec::new())
+    }
+
+    /// Empties the queue, runs the first step of each read, and returns the second steps.
+    fn evaluate(&mut self, machine: Result<&M, ReadError>) -> Vec<Delivery> {
+        self.0.drain(..).map(|read| read(machine)).collect()
+    }
+}
+
+impl<M: Machine> Replica<M> {
+    /// Like [`read`](Self::read), but returns at once and passes the result to the callback `then`.
+    ///
+    /// The callback runs with no lock held, and must not block.
+    pub fn read_then<T: 'static>(
+        &self,
+        body: impl FnOnce(&M) -> T + Send + 'static,
+        then: impl FnOnce(Result<T, ReadError>) + Send + 'static,
+    ) {
+        let mut state = self.state.lock();
+        if state.is_stopped {
+            drop(state); // The callback may take the lock.
+            return then(Err(ReadError::Killed));
+        }
+        state.read_queue.0.push(Box::new(|machine| {
+            let result = machine.map(body);
+            Box::new(|| then(result))
+        }));
+        self.read_queued.notify_one();
+    }
+
+    pub(crate) fn spawn_reader(self: &Arc<Self>) {
+        let replica = Arc::clone(self);
+        thread::spawn("reader", move || replica.run_reader());
+    }
+
+    /// Serves one batch of reads after the other. Returns when the service thread has ended and the queue is empty.
+    fn run_reader(&self) {
+        while let Some(mut batch) = self.next_batch() {
+            let deliveries = match self.read(|machine| batch.evaluate(Ok(machine))) {
+                Ok(deliveries) => deliveries,
+                Err(error) => batch.evaluate(Err(error)),
+            };
+            deliveries.into_iter().for_each(|deliver| deliver());
+        }
+    }
+
+    /// Waits for a read, and takes all queued reads. Returns `None` if no read can be queued any more.
+    fn next_batch(&self) -> Option<ReadQueue<M>> {
+        let mut state = self.state.lock();
+        self.read_queued.wait_while(&mut state, |state| !state.is_stopped && state.read_queue.0.is_empty());
+        let batch = std::mem::replace(&mut state.read_queue, ReadQueue::new());
+        (!batch.0.is_empty()).then_some(batch)
+    }
+}

@@ -1,0 +1,77 @@
+//! The rule that says when a snapshot is due.
+//!
+//! In part 3B a snapshot is due when the commands since the last snapshot have `max_raft_state` bytes. With that rule
+//! alone, the cost of snapshots for each command would grow with the store. So a real cluster also lets the log grow to
+//! a share of the last snapshot's size (§5.1.2 of Ongaro's thesis).
+//!
+//! Boundary: counts bytes. Makes no snapshot.
+
+/// An estimate of the bytes that an entry takes in the log besides its command.
+const ENTRY_OVERHEAD_BYTES: usize = 8;
+
+pub(crate) struct SnapshotPolicy {
+    /// The size of the log, in bytes, at which a snapshot is due. With `None` the service makes no snapshots.
+    max_raft_state: Option<usize>,
+    /// The log may also grow to this share of `snapshot_bytes`, if that is more than `max_raft_state`.
+    log_percent: usize,
+    /// The size of the entries that were applied since the last snapshot began.
+    log_bytes: usize,
+    /// The size of the last snapshot.
+    snapshot_bytes: usize,
+    /// True while a snapshot is being encoded or saved.
+    is_in_progress: bool,
+}
+
+impl SnapshotPolicy {
+    pub(crate) fn new(max_raft_state: Option<usize>, log_percent: usize) -> Self {
+        Self { max_raft_state, log_percent, log_bytes: 0, snapshot_bytes: 0, is_in_progress: false }
+    }
+
+    pub(crate) fn count_command(&mut self, command_bytes: usize) {
+        self.log_bytes += command_bytes + ENTRY_OVERHEAD_BYTES;
+    }
+
+    /// Notes that Raft has delivered a snapshot, which replaces all entries that were counted.
+    pub(crate) fn count_installed_snapshot(&mut self, snapshot_bytes: usize) {
+        (self.log_bytes, self.snapshot_bytes) = (0, snapshot_bytes);
+    }
+
+    pub(crate) fn is_due(&self) -> bool {
+        let Some(max_raft_state) = self.max_raft_state else { return false };
+        let limit = max_raft_state.max(self.snapshot_bytes / 100 * self.log_percent);
+        !self.is_in_progress && self.log_bytes > 0 && self.log_bytes >= limit
+    }
+
+    pub(super) fn begin_snapshot(&mut self) {
+        (self.log_bytes, self.is_in_progress) = (0, true);
+    }
+
+    pub(super) fn finish_snapshot(&mut self, snapshot_bytes: usize) {
+        (self.snapshot_bytes, self.is_in_progress) = (snapshot_bytes, false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_is_due_after_so_many_bytes_3b() {
+        // The limit, the size of the log, the size of the last snapshot, and whether a snapshot is due.
+        let rows = [
+            (Some(30), 29, 0, false),
+            (Some(30), 30, 0, true),
+            (Some(30), 99, 400, false),
+            (Some(30), 100, 400, true),
+            (Some(0), 0, 0, false),
+            (None, 999, 0, false),
+        ];
+        for (max_raft_state, log_bytes, snapshot_bytes, is_due) in rows {
+            let mut policy = SnapshotPolicy { log_bytes, snapshot_bytes, ..SnapshotPolicy::new(max_raft_state, 25) };
+            assert_eq!(policy.is_due(), is_due, "{log_bytes} bytes");
+            policy.begin_snapshot();
+            policy.log_bytes = log_bytes;
+            assert!(!policy.is_due(), "only one snapshot is made at a time");
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! The limits and timeouts that a real cluster sets for its servers. The labs set none, and get the defaults.
+//!
+//! Boundary: the only file that reads [`labsim::environment`]. A constructor reads it once, and passes the values on.
+
+use labsim::environment;
+use labsim::time::Duration;
+use raft_config::{Limits, Timeouts};
+
+use crate::replica::ANSWER_TIMEOUT;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Tuning {
+    pub(crate) limits: Limits,
+    /// How long a call waits for its command to be applied.
+    pub(crate) answer_timeout: Duration,
+}
+
+impl Tuning {
+    pub(crate) fn from_environment() -> Self {
+        // Machines that need long election timeouts also need long to commit a command.
+        let answer_timeout = match environment::get::<Timeouts>() {
+            Some(timeouts) => ANSWER_TIMEOUT.max(timeouts.election.end),
+            None => ANSWER_TIMEOUT,
+        };
+        Self { limits: environment::get().unwrap_or_default(), answer_timeout }
+    }
+}

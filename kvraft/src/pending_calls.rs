@@ -1,0 +1,249 @@
+//! The calls that wait for their commands to be applied.
+//!
+//! A call waits for a *position* in the log: the index and the term that `Raft::start` has returned. The index alone
+//! is not enough, since another leader may commit another command there.
+//!
+//! | the service thread receives | the command that waits at (index, term) |
+//! |---|---|
+//! | an entry with that index and that term | was executed, and its call gets the answer |
+//! | an entry with that index and another term | is lost |
+//! | an entry with an earlier index and a later term | is lost, since terms never fall along a log |
+//! | a snapshot that includes that index | may or may not have been executed |
+//!
+//! `Raft::start` is called without the replica's lock, so a command may be applied before its call has begun to wait.
+//! Therefore unclaimed answers are kept while any call is between `begin` and `wait`.
+//!
+//! Boundary: a table. It runs no callback: the replica takes the finished calls out, and runs them without its lock.
+
+use std::collections::BTreeMap;
+
+use labsim::time::Instant;
+use raft::{EntryId, Index, StartError};
+
+use crate::replica::SubmitError;
+
+/// Receives the result of one call. `A` is the machine's answer.
+pub(crate) type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
+
+/// The position that a command has in the log if it is ever committed. Positions are ordered by index first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(crate) struct LogPosition {
+    pub(crate) index: Index,
+    pub(crate) term: u64,
+}
+
+impl From<EntryId> for LogPosition {
+    fn from(entry: EntryId) -> Self {
+        Self { index: entry.index, term: entry.term }
+    }
+}
+
+/// A call that is between [`PendingCalls::begin`] and [`PendingCalls::wait`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Submission {
+    /// The last applied index when the call began. Its command gets a later index.
+    applied_before: Index,
+}
+
+struct WaitingCall<A> {
+    deadline: Instant,
+    callback: Callback<A>,
+}
+
+pub(crate) struct PendingCalls<A> {
+    waiting: BTreeMap<LogPosition, WaitingCall<A>>,
+    /// The calls that have a result, and whose callbacks have not run yet.
+    finished: Vec<(Callback<A>, Result<A, SubmitError>)>,
+    /// The last applied index, and the term of the last applied command.
+    applied: LogPosition,
+    /// The last index that the latest installed snapshot includes.
+    snapshot_index: Index,
+    /// The calls that are inside of `Raft::start`, the oldest call first.
+    submissions: Vec<Submission>,
+    /// The answers that may belong to one of the `submissions`.
+    unclaimed: BTreeMap<LogPosition, A>,
+}
+
+impl<A> PendingCalls<A> {
+    pub(crate) fn new() -> Self {
+        Self {
+            waiting: BTreeMap::new(),
+            finished: Vec::new(),
+            applied: LogPosition::default(),
+            snapshot_index: 0,
+            submissions: Vec::new(),
+            unclaimed: BTreeMap::new(),
+        }
+    }
+
+    /// Notes that a call is about to pass its command to `Raft::start`.
+    pub(crate) fn begin(&mut self) -> Submission {
+        let submission = Submission { applied_before: self.applied.index };
+        self.submissions.push(submission);
+        submission
+    }
+
+    /// Lets a call wait for the position that `Raft::start` has returned, or finishes the call if its result is known.
+    pub(crate) fn wait(
+        &mut self,
+        submission: Submission,
+        started: Result<LogPosition, StartError>,
+        deadline: Instant,
+        callback: Callback<A>,
+    ) {
+        match started {
+            Err(_) => self.finished.push((callback, Err(SubmitError::NotTaken))),
+            Ok(position) if position.index > self.applied.index => {
+                self.waiting.insert(position, WaitingCall { deadline, callback });
+            }
+            Ok(position) => {
+                // The service thread has already passed this index.
+                let result = match self.unclaimed.remove(&position) {
+                    Some(answer) => Ok(answer),
+                    None if position.index <= self.snapshot_index => Err(SubmitError::Unknown),
+                    None => Err(SubmitError::Lost),
+                };
+                self.finished.push((callback, result));
+            }
+        }
+        self.submissions.remove(self.submissions.binary_search(&submission).expect("`begin` has added it"));
+        match self.submissions.first() {
+            Some(oldest) => self.unclaimed.retain(|position, _| position.index > oldest.applied_before),
+            None => self.unclaimed.clear(),
+        }
+    }
+
+    /// Gives the answer of the command at `position` to the call that has submitted it, if that call is on this server.
+    pub(crate) fn answer(&mut self, position: LogPosition, answer: A) {
+        if let Some(call) = self.waiting.remove(&position) {
+            self.finished.push((call.callback, Ok(answer)));
+        } else if !self.submissions.is_empty() {
+            self.unclaimed.insert(position, answer);
+        }
+    }
+
+    /// Notes that the entry at `applied` was applied, and fails the calls whose commands can no longer be committed.
+    pub(crate) fn advance_to(&mut self, applied: LogPosition) {
+        let is_lost = |position: &LogPosition| position.index <= applied.index || position.term < applied.term;
+        // Within a term it is enough to look at the first waiting call.
+        if applied.term > self.applied.term || self.waiting.keys().next().is_some_and(is_lost) {
+            self.fail_if(SubmitError::Lost, |position, _| is_lost(position));
+        }
+        self.applied = applied;
+    }
+
+    /// Notes that a snapshot up to `index` was installed. It does not tell which commands it includes.
+    pub(crate) fn skip_to(&mut self, index: Index) {
+        (self.applied.index, self.snapshot_index) = (index, index);
+        self.fail_if(SubmitError::Unknown, |position, _| position.index <= index);
+    }
+
+    /// Gives up the calls whose deadlines have passed.
+    pub(crate) fn expire(&mut self, now: Instant) {
+        self.fail_if(SubmitError::Unknown, |_, call| call.deadline <= now);
+    }
+
+    /// Gives up all waiting calls.
+    pub(crate) fn expire_all(&mut self) {
+        self.fail_if(SubmitError::Unknown, |_, _| true);
+    }
+
+    /// The earliest deadline of a waiting call.
+    pub(crate) fn first_deadline(&self) -> Option<Instant> {
+        self.waiting.values().map(|call| call.deadline).min()
+    }
+
+    /// Removes the finished calls, and returns their callbacks with their results.
+    pub(crate) fn take_finished(&mut self) -> Vec<(Callback<A>, Result<A, SubmitError>)> {
+        std::mem::take(&mut self.finished)
+    }
+
+    fn fail_if(&mut self, error: SubmitError, fails: impl Fn(&LogPosition, &WaitingCall<A>) -> bool) {
+        for (position, call) in std::mem::take(&mut self.waiting) {
+            if fails(&position, &call) {
+                self.finished.push((call.callback, Err(error)));
+            } else {
+                self.waiting.insert(position, call);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SubmitError::{Lost, Unknown};
+    use super::*;
+
+    const fn at(index: Index, term: u64) -> LogPosition {
+        LogPosition { index, term }
+    }
+
+    fn wait(calls: &mut PendingCalls<u64>, submission: Submission, position: LogPosition) {
+        calls.wait(submission, Ok(position), Instant::now(), Box::new(drop));
+    }
+
+    fn waiting_at(positions: &[LogPosition]) -> PendingCalls<u64> {
+        let mut calls = PendingCalls::new();
+        for position in positions {
+            let submission = calls.begin();
+            wait(&mut calls, submission, *position);
+        }
+        calls
+    }
+
+    fn apply(calls: &mut PendingCalls<u64>, position: LogPosition, answer: u64) {
+        calls.answer(position, answer);
+        calls.advance_to(position);
+    }
+
+    fn results(calls: &mut PendingCalls<u64>) -> Vec<Result<u64, SubmitError>> {
+        calls.take_finished().into_iter().map(|(_, result)| result).collect()
+    }
+
+    #[test]
+    fn a_call_is_answered_for_its_own_command_only_3a() {
+        let rows = [
+            // The waiting calls, the committed entry, and the results of the calls that it finishes.
+            (vec![at(1, 1)], at(1, 1), vec![Ok(5)]),
+            (vec![at(1, 1)], at(1, 2), vec![Err(Lost)]),
+            (vec![at(2, 1)], at(1, 1), vec![]),
+            (vec![at(2, 1)], at(1, 2), vec![Err(Lost)]),
+            (vec![at(2, 2)], at(1, 1), vec![]),
+            (vec![at(1, 2)], at(1, 1), vec![Err(Lost)]),
+            (vec![at(1, 1), at(1, 2), at(2, 2)], at(1, 2), vec![Ok(5), Err(Lost)]),
+        ];
+        for (waiting, committed, expected) in rows {
+            let mut calls = waiting_at(&waiting);
+            apply(&mut calls, committed, 5);
+            assert_eq!(results(&mut calls), expected);
+        }
+    }
+
+    /// Raft has taken a command, and the command is applied before its call waits.
+    #[test]
+    fn an_answer_may_come_early_3a() {
+        let mut calls = PendingCalls::new();
+        let first = calls.begin();
+        (1..=2).for_each(|index| apply(&mut calls, at(index, 1), index));
+        let (second, third) = (calls.begin(), calls.begin());
+        (3..=4).for_each(|index| apply(&mut calls, at(index, 1), index));
+        wait(&mut calls, third, at(4, 2));
+        wait(&mut calls, first, at(1, 1));
+        assert_eq!(calls.unclaimed.len(), 2, "only answers 3 and 4 may belong to the second call");
+        wait(&mut calls, second, at(3, 1));
+        apply(&mut calls, at(5, 1), 5);
+        assert!(calls.unclaimed.is_empty(), "no call is left that could claim an answer");
+        let fourth = calls.begin();
+        calls.skip_to(6);
+        wait(&mut calls, fourth, at(6, 1));
+        assert_eq!(results(&mut calls), [Err(Lost), Ok(1), Ok(3), Err(Unknown)]);
+    }
+
+    #[test]
+    fn a_snapshot_leaves_a_call_in_doubt_3b() {
+        let mut calls = waiting_at(&[at(2, 1), at(3, 1), at(4, 1)]);
+        calls.skip_to(3);
+        apply(&mut calls, at(4, 1), 8);
+        assert_eq!(results(&mut calls), [Err(Unknown), Err(Unknown), Ok(8)]);
+    }
+}
