@@ -6,16 +6,13 @@
 use std::fmt;
 
 use labrpc::{CallError, ClientEnd};
-use labsim::thread;
 use labsim::time::{Duration, Instant};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::interface::{ClerkError, Why};
+use crate::extensions::{Backoff, CallFailure, Cause, CommandSummary, Preflight};
+use crate::interface::ClerkError;
 use crate::message::{Refusal, Request, SessionId, Write, WriteOutcome};
-
-/// The pause after every server was asked and none leads. An election takes a few hundred milliseconds.
-const NO_LEADER_PAUSE: Duration = Duration::from_millis(30);
 
 /// One client of the service.
 ///
@@ -61,7 +58,7 @@ struct Session {
 
 /// The result of sending one request until a server has answered it.
 struct Outcome<R> {
-    answer: Result<R, Why>,
+    answer: Result<R, Cause>,
     /// True if a try that got no answer may have been executed, or may yet be.
     maybe_executed: bool,
 }
@@ -92,16 +89,17 @@ impl Clerk {
     ///
     /// Always [`ClerkError::NotExecuted`], since a read changes nothing.
     pub fn get(&mut self, key: impl Into<String>) -> Result<String, ClerkError> {
-        self.call_leader("Get", &key.into(), self.deadline()).answer.map_err(ClerkError::NotExecuted)
+        Ok(self.try_get(key)?)
     }
 
     /// Replaces the value of a key.
     ///
     /// # Errors
     ///
-    /// See [`ClerkError`]. A clerk without a patience fails only if its session has expired.
+    /// See [`ClerkError`]. A clerk without a patience fails only if its session has expired, or if the command exceeds
+    /// a server's limit. Only [`try_write`](Self::try_write) can name that limit as the cause.
     pub fn put(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
-        self.write(key.into(), Write::Put(value.into()))
+        Ok(self.try_write(key, Write::Put(value.into()))?)
     }
 
     /// Adds a text to the end of a key's value.
@@ -110,34 +108,50 @@ impl Clerk {
     ///
     /// The errors of [`put`](Self::put).
     pub fn append(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
-        self.write(key.into(), Write::Append(value.into()))
+        Ok(self.try_write(key, Write::Append(value.into()))?)
     }
 
-    fn write(&mut self, key: String, write: Write) -> Result<(), ClerkError> {
+    /// Like [`get`](Self::get), with a more precise error.
+    ///
+    /// # Errors
+    ///
+    /// See [`CallFailure`].
+    pub fn try_get(&mut self, key: impl Into<String>) -> Result<String, CallFailure> {
+        let key = key.into();
+        let outcome = self.call_leader("Get", &key, CommandSummary::of_get(&key), self.deadline());
+        outcome.answer.map_err(|cause| CallFailure { cause, maybe_executed: false })
+    }
+
+    /// Like [`put`](Self::put) and [`append`](Self::append), with a more precise error.
+    ///
+    /// # Errors
+    ///
+    /// See [`CallFailure`].
+    pub fn try_write(&mut self, key: impl Into<String>, write: Write) -> Result<(), CallFailure> {
         let deadline = self.deadline();
         let session = match self.session {
             Some(session) => session,
-            None => self.open_session(deadline).map_err(ClerkError::NotExecuted)?,
+            None => self.open_session(deadline).map_err(|cause| CallFailure { cause, maybe_executed: false })?,
         };
         // All tries carry the same number, so that the store can tell a retry from a new call.
-        let request = Request { session: session.id, number: session.next_number, key, write };
+        let request = Request { session: session.id, number: session.next_number, key: key.into(), write };
         self.session = Some(Session { next_number: request.number + 1, ..session });
 
-        let outcome = self.call_leader("Write", &request, deadline);
-        let why = match outcome.answer {
+        let outcome = self.call_leader("Write", &request, CommandSummary::of_write(&request), deadline);
+        let cause = match outcome.answer {
             Ok(WriteOutcome::Done) => return Ok(()),
             Ok(WriteOutcome::SessionExpired) => {
                 self.session = None;
-                Why::SessionExpired
+                Cause::SessionExpired
             }
-            Err(why) => why,
+            Err(cause) => cause,
         };
-        Err(if outcome.maybe_executed { ClerkError::MaybeExecuted(why) } else { ClerkError::NotExecuted(why) })
+        Err(CallFailure { cause, maybe_executed: outcome.maybe_executed })
     }
 
     /// A retry may open a second session. That does no harm: the unused session is evicted in time.
-    fn open_session(&mut self, deadline: Option<Instant>) -> Result<Session, Why> {
-        let id = self.call_leader("OpenSession", &(), deadline).answer?;
+    fn open_session(&mut self, deadline: Option<Instant>) -> Result<Session, Cause> {
+        let id = self.call_leader("OpenSession", &(), CommandSummary::OPEN_SESSION, deadline).answer?;
         Ok(Session { id, next_number: 1 })
     }
 
@@ -147,27 +161,37 @@ impl Clerk {
     }
 
     /// Sends a request to one server after the other, beginning with the last known leader, until a server answers.
-    fn call_leader<A, R>(&mut self, method: &'static str, args: &A, deadline: Option<Instant>) -> Outcome<R>
+    fn call_leader<A, R>(
+        &mut self,
+        method: &'static str,
+        args: &A,
+        summary: CommandSummary,
+        deadline: Option<Instant>,
+    ) -> Outcome<R>
     where
         A: Serialize + fmt::Debug + 'static,
         R: DeserializeOwned + fmt::Debug + 'static,
     {
-        let mut maybe_executed = false;
-        for tries in 1_usize.. {
-            match self.servers[self.leader].call::<A, Result<R, Refusal>>(method, args) {
-                Ok(Ok(answer)) => return Outcome { answer: Ok(answer), maybe_executed },
+        let (mut preflight, mut backoff) = (Preflight::new(summary, deadline), Backoff::new());
+        let (mut tries, mut maybe_executed) = (0_usize, false);
+        let answer = loop {
+            let server = &self.servers[self.leader];
+            // A small request is sent at once. A large request first waits until the server has room for it.
+            match preflight.send_when_admitted(server, || server.call::<A, Result<R, Refusal>>(method, args)) {
+                Ok(Ok(answer)) => break Ok(answer),
                 Ok(Err(refusal)) => maybe_executed |= !refusal.is_certain(),
                 Err(CallError::Lost) => maybe_executed = true,
-                Err(CallError::Refused) => panic!("there is no method {method}: this is another service"),
+                Err(CallError::Refused) => break Err(preflight.cause_of_refusal(method)),
             }
             self.leader = (self.leader + 1) % self.servers.len();
             if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-                break;
+                break Err(preflight.cause_of_timeout());
             }
+            tries += 1;
             if tries.is_multiple_of(self.servers.len()) {
-                thread::sleep(NO_LEADER_PAUSE);
+                backoff.sleep(); // Every server was asked in vain, so an election may be under way.
             }
-        }
-        Outcome { answer: Err(Why::OutOfPatience), maybe_executed }
+        };
+        Outcome { answer, maybe_executed }
     }
 }

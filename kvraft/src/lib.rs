@@ -14,8 +14,8 @@
 //!
 //! # The way of one Put
 //!
-//! 1. `Clerk::put` numbers the call, and `Clerk::call_leader` sends it to one server after the other.
-//! 2. `KvServer::write` makes a command of the request. `Replica::submit_then` passes the command to `Raft::start`, and
+//! 1. `Clerk::try_write` numbers the call, and `Clerk::call_leader` sends it to one server after the other.
+//! 2. `KvServer::write` makes a command of the request. `Replica::start` passes the command to `Raft::start`, and
 //!    leaves the call in `PendingCalls`, under the index and the term that Raft has returned.
 //! 3. On every server, `Replica::run_service` receives the committed command, and `Store::apply` executes it.
 //! 4. On the server that took the command, `PendingCalls::answer` finds the call, and the reply goes to the clerk.
@@ -40,7 +40,8 @@
 //! | [`ClerkError::NotExecuted`] | was not executed and never will be, unless the network duplicates requests |
 //! | [`ClerkError::MaybeExecuted`] | was executed once, will be executed once, or will never be executed |
 //!
-//! A clerk without a [patience](Clerk::with_patience) tries until a server gives it the result.
+//! A clerk without a [patience](Clerk::with_patience) tries until a server gives it the result, or refuses the
+//! command as too large. [`Clerk::try_get`] and [`Clerk::try_write`] return a [`CallFailure`], which names that cause.
 //!
 //! # Reads
 //!
@@ -76,6 +77,11 @@
 //! | `snapshot_policy.rs` | the rule that lets the log of a large store grow longer |
 //! | `background_snapshots.rs` | a thread that encodes a snapshot while commands go on |
 //! | `cow_map.rs` | a copy-on-write map, which that thread shares with the store |
+//! | `admission.rs` | a server's limits on the size of a command and on uncommitted bytes |
+//! | `budget.rs` | the leader's account of uncommitted bytes, and the queue for large writes |
+//! | `preflight.rs` | a clerk's question whether the leader has room for a command |
+//! | `backoff.rs` | a clerk's growing pauses between tries |
+//! | `call_failure.rs` | an error that says when a limit has ended a call |
 //!
 //! # What is left out
 //!
@@ -96,6 +102,7 @@ mod sessions;
 mod store;
 
 pub use clerk::Clerk;
+pub use extensions::{CallFailure, Cause};
 pub use interface::{ClerkError, Reads, Settings, Why};
 pub use message::{Command, Refusal, Request, SessionId, Write, WriteOutcome};
 pub use replica::{ANSWER_TIMEOUT, Machine, Replica, SubmitError};

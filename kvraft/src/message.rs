@@ -62,7 +62,8 @@ pub enum WriteOutcome {
 pub enum Refusal {
     /// The server does not lead. This try was not executed, and will not be.
     NotLeader,
-    /// The server led, but another leader's entry has replaced the command. This try was not executed, and will not be.
+    /// The server has dropped the command: another leader's entry has replaced it, or it exceeds the server's
+    /// [limits](raft_config::Limits). This try was not executed, and will not be.
     Lost,
     /// The server has not learned the result in time. This try may have been executed, or may yet be.
     TimedOut,
@@ -79,7 +80,7 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NotLeader => "this server does not lead; ask another",
-            Self::Lost => "the leader was deposed before this was committed; ask again",
+            Self::Lost => "the leader was deposed, or this exceeds its limits; it was not executed",
             Self::TimedOut => "not committed in time; it may have been executed, or may yet be",
         })
     }

@@ -26,7 +26,7 @@ use crate::replica::SubmitError;
 pub(crate) type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
 
 /// The position that a command has in the log if it is ever committed. Positions are ordered by index first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct LogPosition {
     pub(crate) index: Index,
     pub(crate) term: u64,
@@ -110,6 +110,15 @@ impl<A> PendingCalls<A> {
         match self.submissions.first() {
             Some(oldest) => self.unclaimed.retain(|position, _| position.index > oldest.applied_before),
             None => self.unclaimed.clear(),
+        }
+    }
+
+    /// Lets a retry wait for the entry of an earlier try. The earlier call is given up, if it still waits.
+    pub(crate) fn take_over(&mut self, position: LogPosition, deadline: Instant, callback: Callback<A>) {
+        if position.index <= self.applied.index {
+            self.finished.push((callback, Err(SubmitError::Unknown)));
+        } else if let Some(earlier) = self.waiting.insert(position, WaitingCall { deadline, callback }) {
+            self.finished.push((earlier.callback, Err(SubmitError::Unknown)));
         }
     }
 
@@ -237,6 +246,16 @@ mod tests {
         calls.skip_to(6);
         wait(&mut calls, fourth, at(6, 1));
         assert_eq!(results(&mut calls), [Err(Lost), Ok(1), Ok(3), Err(Unknown)]);
+    }
+
+    #[test]
+    fn a_retry_takes_the_place_of_the_earlier_try_3a() {
+        let mut calls = waiting_at(&[at(1, 1)]);
+        calls.take_over(at(1, 1), Instant::now(), Box::new(drop));
+        assert_eq!(results(&mut calls), [Err(Unknown)]);
+        apply(&mut calls, at(1, 1), 7);
+        calls.take_over(at(1, 1), Instant::now(), Box::new(drop));
+        assert_eq!(results(&mut calls), [Ok(7), Err(Unknown)], "the second retry comes too late for the answer");
     }
 
     #[test]

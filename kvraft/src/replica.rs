@@ -12,13 +12,13 @@ use labsim::channel::{self, Receiver, RecvTimeoutError};
 use labsim::sync::{Condvar, Mutex};
 use labsim::thread;
 use labsim::time::{Duration, Instant};
-use raft::{ApplyMsg, Bytes, Index, Raft, ReadError};
+use raft::{ApplyMsg, Bytes, Index, Raft, ReadError, StartError};
 use raft_config::Configuration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::extensions::{ReadQueue, SnapshotPolicy, Tuning};
-use crate::pending_calls::{LogPosition, PendingCalls};
+use crate::pending_calls::{Callback, LogPosition, PendingCalls};
 
 /// How long a call waits for its command to be applied. A leader that was cut off never learns that the command is
 /// lost, and its clients are better served elsewhere.
@@ -150,10 +150,16 @@ impl<M: Machine> Replica<M> {
         command: &M::Command,
         then: impl FnOnce(Result<M::Answer, SubmitError>) + Send + 'static,
     ) {
+        _ = self.start(command, Box::new(then));
+    }
+
+    /// Passes a command to Raft, and lets the callback `then` wait for its position in the log. Returns that position.
+    pub(crate) fn start(&self, command: &M::Command, then: Callback<M::Answer>) -> Result<LogPosition, StartError> {
         let command = Bytes::from(labrpc::encode(command));
         let submission = self.state.lock().pending.begin();
         let started = self.raft.start(command).map(LogPosition::from); // Without our lock: Raft may take its time.
-        self.with_state(|state| state.pending.wait(submission, started, self.answer_deadline(), Box::new(then)));
+        self.with_state(|state| state.pending.wait(submission, started, self.answer_deadline(), then));
+        started
     }
 
     /// Reads the machine without an entry in the log (§8). `body` sees the effect of every command that was answered

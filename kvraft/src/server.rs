@@ -12,7 +12,7 @@ use labsim::disk::Disk;
 use raft::{Raft, ReadError, ServerId};
 use serde::Serialize;
 
-use crate::extensions::Tuning;
+use crate::extensions::{Admission, Tuning};
 use crate::interface::{Reads, Settings};
 use crate::message::{Command, Refusal, Request, SessionId, WriteOutcome};
 use crate::replica::{Replica, SubmitError};
@@ -25,6 +25,8 @@ type Reply<T> = Responder<Result<T, Refusal>>;
 pub struct KvServer {
     replica: Arc<Replica<Store>>,
     reads: Reads,
+    /// An extension: the limits of a server in a real cluster.
+    admission: Admission,
 }
 
 impl KvServer {
@@ -42,17 +44,19 @@ impl KvServer {
         let raft = Raft::new(ends, me, disk, apply_tx, settings.raft);
         let store = Store::new(settings.sessions_max);
         let replica = Replica::with_tuning(raft, apply_rx, store, settings.max_raft_state, tuning);
-        Arc::new(Self { replica, reads: settings.reads })
+        let admission = Admission::new(Arc::clone(&replica), tuning.limits);
+        Arc::new(Self { replica, reads: settings.reads, admission })
     }
 
     /// The RPC methods of this server: Raft's methods for the other servers, and the methods for clerks.
     pub fn service(self: &Arc<Self>) -> Service {
-        let (opener, reader, writer) = (Arc::clone(self), Arc::clone(self), Arc::clone(self));
+        let [opener, reader, writer, admitter] = std::array::from_fn(|_| Arc::clone(self));
         self.raft()
             .service()
             .method_later("OpenSession", move |(), reply| opener.open_session(reply))
             .method_later("Get", move |key, reply| reader.get(key, reply))
             .method_later("Write", move |request, reply| writer.write(request, reply))
+            .method_later("Admit", move |command, reply| reply.send(admitter.admission.verdict(command)))
     }
 
     /// The Raft peer of this server.
@@ -117,6 +121,9 @@ impl KvServer {
                 Err(SubmitError::Unknown) => Err(Refusal::TimedOut),
             });
         };
+        if self.admission.has_limits() {
+            return self.admission.submit_then(command, Box::new(send_reply));
+        }
         self.replica.submit_then(command, send_reply);
     }
 }

@@ -81,6 +81,11 @@ impl Sessions {
         Freshness::New
     }
 
+    /// True if the session is open, and [`use_number`](Self::use_number) would take this call for a duplicate.
+    pub(crate) fn has_executed(&self, id: SessionId, number: u64) -> bool {
+        self.sessions.get(&id).is_some_and(|session| number <= session.number)
+    }
+
     /// The number of open sessions.
     pub fn count(&self) -> usize {
         self.sessions.len()

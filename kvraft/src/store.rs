@@ -29,7 +29,7 @@ pub enum Answer {
 pub struct Store {
     /// A map from keys to values that is cheap to clone for a snapshot.
     values: CowMap,
-    sessions: Sessions,
+    pub(crate) sessions: Sessions,
 }
 
 impl Store {

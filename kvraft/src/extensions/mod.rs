@@ -1,14 +1,23 @@
 //! What a service on real machines needs beyond parts 3A and 3B. The crate's documentation lists the files.
 //!
-//! Boundary: an extension changes how fast a call is served and what it costs, and never the effect of a command.
+//! Boundary: an extension changes when a command is served and what it costs, and never the effect of the command.
 
+mod admission;
 mod background_snapshots;
+mod backoff;
 mod batched_reads;
+mod budget;
+mod call_failure;
 mod cow_map;
+mod preflight;
 mod snapshot_policy;
 mod tuning;
 
+pub(crate) use self::admission::{Admission, CommandSummary};
+pub(crate) use self::backoff::Backoff;
 pub(crate) use self::batched_reads::ReadQueue;
+pub use self::call_failure::{CallFailure, Cause};
 pub(crate) use self::cow_map::CowMap;
+pub(crate) use self::preflight::Preflight;
 pub(crate) use self::snapshot_policy::SnapshotPolicy;
 pub(crate) use self::tuning::Tuning;

@@ -32,10 +32,10 @@ pub struct Limits {
     pub log_percent: usize,
     /// A leader ignores up to so many snapshots in a row, if a follower that answers still needs their entries.
     pub snapshots_skipped: usize,
-    /// A service refuses a command that has more bytes.
+    /// A service refuses a command whose key and value together have more bytes.
     pub command_bytes: usize,
     /// A service refuses new commands while the commands that it has started, and that are not committed yet, have so
-    /// many bytes.
+    /// many bytes. The key-value service counts small and large commands separately, so that neither kind starves.
     pub uncommitted_bytes: usize,
 }
 
@@ -45,7 +45,7 @@ impl Limits {
         Self {
             log_percent: 25,
             snapshots_skipped: 3,
-            command_bytes: (4 << 20) + 1024,
+            command_bytes: 4 << 20,
             uncommitted_bytes: 8 << 20,
             ..Self::default()
         }

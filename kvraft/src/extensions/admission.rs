@@ -1,0 +1,190 @@
+//! Admission control: a server with [`Limits`] bounds the size of a command, and the bytes that are not committed yet.
+//!
+//! Without the bounds, one huge entry delays the heartbeats until the leader is deposed, and a leader that has lost its
+//! majority appends every retry of every clerk until its memory is full. So a command is examined before it is
+//! submitted:
+//!
+//! | the command | the server |
+//! |---|---|
+//! | is larger than [`Limits::command_bytes`] | drops it |
+//! | is a write that the store has already executed | replies at once (§8) |
+//! | is a write that this leader has already appended | lets the call wait for that entry |
+//! | finds [`Limits::uncommitted_bytes`] used up | drops it |
+//!
+//! The reply for a dropped command is [`Refusal::Lost`](crate::Refusal::Lost), which every clerk understands as "not
+//! executed". A clerk that wants the reason calls `Admit`, and gets a [`Verdict`].
+//!
+//! Boundary: stands between the RPC handlers and the replica. The bytes are counted in `budget.rs`, and the clerk's
+//! side is in `preflight.rs`.
+
+use std::sync::Arc;
+
+use labsim::note;
+use labsim::sync::Mutex;
+use labsim::time::{Duration, Instant};
+use raft::Index;
+use raft_config::Limits;
+use serde::{Deserialize, Serialize};
+
+use super::Cause;
+use super::budget::{Budget, Charge};
+use crate::message::{Command, Request, SessionId, Write, WriteOutcome};
+use crate::pending_calls::Callback;
+use crate::replica::{Replica, SubmitError};
+use crate::store::{Answer, Store};
+
+/// A command of this size is *large*: sending it in vain costs much more than asking first.
+pub(super) const LARGE_BYTES: usize = 64 << 10;
+
+/// The least time between two notes about dropped commands.
+const NOTE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Identifies a write. All tries of the write have the same id.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(super) struct WriteId {
+    pub(super) session: SessionId,
+    pub(super) number: u64,
+}
+
+/// What admission needs to know of a command. It is the argument of `Admit`.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct CommandSummary {
+    /// The size of the key and the value together.
+    pub(super) bytes: usize,
+    pub(super) write: Option<WriteId>,
+}
+
+impl CommandSummary {
+    pub(crate) const OPEN_SESSION: Self = Self { bytes: 0, write: None };
+
+    pub(crate) fn of_get(key: &str) -> Self {
+        Self { bytes: key.len(), write: None }
+    }
+
+    pub(crate) fn of_write(request: &Request) -> Self {
+        let (Write::Put(value) | Write::Append(value)) = &request.write;
+        let id = WriteId { session: request.session, number: request.number };
+        Self { bytes: request.key.len() + value.len(), write: Some(id) }
+    }
+
+    fn of(command: &Command) -> Self {
+        match command {
+            Command::OpenSession => Self::OPEN_SESSION,
+            Command::Get { key } => Self::of_get(key),
+            Command::Write(request) => Self::of_write(request),
+        }
+    }
+
+    pub(super) fn is_large(self) -> bool {
+        self.bytes >= LARGE_BYTES
+    }
+}
+
+/// The reply to `Admit`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Verdict {
+    /// The leader has room for the command now.
+    Admitted,
+    NotLeader,
+    /// The leader has no room now. A large write keeps its place in the queue as long as its clerk keeps asking.
+    Busy,
+    /// This server will never take the command.
+    TooLarge {
+        limit_bytes: usize,
+    },
+}
+
+pub(crate) struct Admission {
+    replica: Arc<Replica<Store>>,
+    limits: Limits,
+    /// No other lock is taken while this lock is held.
+    budget: Mutex<Budget>,
+    last_note: Mutex<Option<Instant>>,
+}
+
+impl Admission {
+    pub(crate) fn new(replica: Arc<Replica<Store>>, limits: Limits) -> Self {
+        let budget = Mutex::new(Budget::new(limits.uncommitted_bytes));
+        Self { replica, limits, budget, last_note: Mutex::new(None) }
+    }
+
+    /// False in the labs, where commands go straight to the replica.
+    pub(crate) fn has_limits(&self) -> bool {
+        self.limits.command_bytes < usize::MAX || self.limits.uncommitted_bytes < usize::MAX
+    }
+
+    /// Like [`Replica::submit_then`], within the limits. A dropped command ends with [`SubmitError::Lost`].
+    pub(crate) fn submit_then(&self, command: &Command, then: Callback<Answer>) {
+        let summary = CommandSummary::of(command);
+        if summary.bytes > self.limits.command_bytes {
+            self.note_drop(Cause::TooLarge { bytes: summary.bytes, limit_bytes: Some(self.limits.command_bytes) });
+            return then(Err(SubmitError::Lost));
+        }
+        let (last_applied, is_executed) = self.look_at_store(summary);
+        if is_executed {
+            return then(Ok(Answer::Written(WriteOutcome::Done)));
+        }
+        let mut charge = self.budget.lock().charge(summary, last_applied);
+        if charge != Charge::Accepted {
+            // The obstacle may be an entry of an earlier term. Raft is asked only now, to spare its lock.
+            if !self.check_leadership() {
+                return then(Err(SubmitError::NotTaken));
+            }
+            charge = self.budget.lock().charge(summary, last_applied);
+        }
+        match charge {
+            Charge::Accepted => match self.replica.start(command, then) {
+                Ok(position) => self.budget.lock().record(summary, position),
+                Err(_) => self.budget.lock().refund(summary),
+            },
+            Charge::AlreadyInLog(position) => {
+                let deadline = self.replica.answer_deadline();
+                self.replica.with_state(|state| state.pending.take_over(position, deadline, then));
+            }
+            Charge::NoRoom => {
+                self.note_drop(Cause::Overloaded);
+                then(Err(SubmitError::Lost));
+            }
+        }
+    }
+
+    /// Handles `Admit`. The verdict is only advice: `submit_then` examines the command again when it arrives.
+    pub(crate) fn verdict(&self, summary: CommandSummary) -> Verdict {
+        if summary.bytes > self.limits.command_bytes {
+            return Verdict::TooLarge { limit_bytes: self.limits.command_bytes };
+        }
+        if !self.check_leadership() {
+            return Verdict::NotLeader;
+        }
+        let (last_applied, is_executed) = self.look_at_store(summary);
+        let (now, expiry) = (Instant::now(), self.replica.answer_deadline());
+        if is_executed || self.budget.lock().take_turn(summary, last_applied, now, expiry) {
+            Verdict::Admitted
+        } else {
+            Verdict::Busy
+        }
+    }
+
+    /// Returns the last applied index, and whether the command is a write that the store has executed by then.
+    fn look_at_store(&self, summary: CommandSummary) -> (Index, bool) {
+        let state = self.replica.state.lock();
+        let is_executed = summary.write.is_some_and(|id| state.machine.sessions.has_executed(id.session, id.number));
+        (state.last_applied, is_executed)
+    }
+
+    /// Returns whether this server leads, and releases the commands of earlier terms from the budget.
+    fn check_leadership(&self) -> bool {
+        let (term, is_leader) = self.replica.raft().status();
+        self.budget.lock().release_terms_before(term);
+        is_leader
+    }
+
+    /// Tells the operator why a command was dropped, without flooding the log.
+    fn note_drop(&self, cause: Cause) {
+        let (now, mut last_note) = (Instant::now(), self.last_note.lock());
+        if last_note.is_none_or(|last| now >= last + NOTE_INTERVAL) {
+            *last_note = Some(now);
+            note!("limits", "a command is refused: {cause}");
+        }
+    }
+}

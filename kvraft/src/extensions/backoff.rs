@@ -1,0 +1,31 @@
+//! Exponential backoff with jitter, for a clerk that finds no leader or finds the leader busy.
+//!
+//! The first pause is very short, since a leader that hands over has a successor within milliseconds. Each further
+//! pause is twice as long, up to a cap, so that a long outage costs few calls. The jitter keeps clerks that were
+//! refused together from returning together.
+//!
+//! Boundary: sleeps. Does not know what is retried.
+
+use labsim::time::Duration;
+use labsim::{rand, thread};
+
+const FIRST_PAUSE: Duration = Duration::from_millis(2);
+
+/// A clerk notices a new leader at most this late. It is a small part of an election timeout.
+const PAUSE_MAX: Duration = Duration::from_millis(50);
+
+pub(crate) struct Backoff {
+    next_pause: Duration,
+}
+
+impl Backoff {
+    pub(crate) fn new() -> Self {
+        Self { next_pause: FIRST_PAUSE }
+    }
+
+    /// Sleeps for between half of the next pause and all of it.
+    pub(crate) fn sleep(&mut self) {
+        thread::sleep(rand::between(self.next_pause / 2..self.next_pause));
+        self.next_pause = PAUSE_MAX.min(2 * self.next_pause);
+    }
+}

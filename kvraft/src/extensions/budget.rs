@@ -1,0 +1,255 @@
+//! A leader's account of the commands that it has appended and not applied yet.
+//!
+//! These rules keep the account from ever blocking a server for good:
+//!
+//! - A command is accepted while the bytes in use are below the limit, whatever its own size. So a command that is
+//!   larger than the limit gets its turn too, and the bytes in use exceed the limit by one command at most.
+//! - A command is released when its index is applied, whichever entry or snapshot is there by then.
+//! - A command is also released when its term is over. Its entry may have been replaced, and if it is still in the log,
+//!   it commits only together with a new command (§5.4.2).
+//! - Small and large commands each have the whole limit, so that neither kind can starve the other.
+//! - Clerks with large writes wait in a queue, and send in the order in which they first asked. A place in the queue
+//!   expires if its clerk stops asking.
+//!
+//! Boundary: a table. It takes no lock, reads no clock, and does not call Raft.
+
+use std::collections::BTreeMap;
+
+use labsim::time::Instant;
+use raft::Index;
+
+use super::admission::{CommandSummary, WriteId};
+use crate::message::SessionId;
+use crate::pending_calls::LogPosition;
+
+/// An estimate of the memory that a command takes besides its key and value. Even empty commands use the budget up.
+const OVERHEAD_BYTES: usize = 128;
+
+/// The most places in the queue. A further clerk asks without a place until one is free.
+const QUEUE_MAX: usize = 1024;
+
+/// The result of [`Budget::charge`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Charge {
+    /// The command's bytes are in use now. The caller goes on with [`Budget::record`] or [`Budget::refund`].
+    Accepted,
+    /// An earlier try of the same write is at this position.
+    AlreadyInLog(LogPosition),
+    NoRoom,
+}
+
+/// A clerk that has announced a large write, and has not sent it yet.
+struct QueuedWrite {
+    session: SessionId,
+    bytes: usize,
+    expiry: Instant,
+}
+
+/// Invariant: `small_bytes + large_bytes` is the cost of `commands`, and of the commands that were accepted and are
+/// not yet recorded or refunded.
+pub(super) struct Budget {
+    limit_bytes: usize,
+    small_bytes: usize,
+    large_bytes: usize,
+    commands: BTreeMap<LogPosition, CommandSummary>,
+    /// The positions of the writes among `commands`.
+    writes: BTreeMap<WriteId, LogPosition>,
+    /// No command of `commands` has an earlier term. This saves a search of all commands for each refusal.
+    oldest_term: u64,
+    queue: Vec<QueuedWrite>,
+}
+
+impl Budget {
+    pub(super) fn new(limit_bytes: usize) -> Self {
+        Self {
+            limit_bytes: limit_bytes.max(1), // With a limit of 0, one command at a time still passes.
+            small_bytes: 0,
+            large_bytes: 0,
+            commands: BTreeMap::new(),
+            writes: BTreeMap::new(),
+            oldest_term: 0,
+            queue: Vec::new(),
+        }
+    }
+
+    /// Counts the bytes of a command that is about to be appended, if it is new and there is room.
+    pub(super) fn charge(&mut self, command: CommandSummary, last_applied: Index) -> Charge {
+        self.release_up_to(last_applied);
+        if let Some(position) = self.position_of(command) {
+            return Charge::AlreadyInLog(position);
+        }
+        if *self.bytes_in_use(command) >= self.limit_bytes {
+            return Charge::NoRoom;
+        }
+        *self.bytes_in_use(command) += command.bytes + OVERHEAD_BYTES;
+        if let Some(id) = command.write.filter(|_| command.is_large()) {
+            self.queue.retain(|queued| queued.session != id.session);
+        }
+        Charge::Accepted
+    }
+
+    /// Notes the position that Raft has given to an accepted command.
+    pub(super) fn record(&mut self, command: CommandSummary, position: LogPosition) {
+        self.commands.insert(position, command);
+        self.oldest_term = self.oldest_term.min(position.term);
+        if let Some(id) = command.write {
+            self.writes.insert(id, position);
+        }
+    }
+
+    /// Gives back the bytes of an accepted command.
+    pub(super) fn refund(&mut self, command: CommandSummary) {
+        *self.bytes_in_use(command) -= command.bytes + OVERHEAD_BYTES;
+    }
+
+    /// Returns true if a clerk should send its command now: there is room for it after the writes that are ahead of it
+    /// in the queue. A large write gets a place in the queue, or keeps its place, until `expiry`.
+    pub(super) fn take_turn(
+        &mut self,
+        command: CommandSummary,
+        last_applied: Index,
+        now: Instant,
+        expiry: Instant,
+    ) -> bool {
+        self.release_up_to(last_applied);
+        if self.position_of(command).is_some() {
+            return true; // A retry needs no room.
+        }
+        let bytes_ahead = match command.write {
+            Some(id) if command.is_large() => {
+                self.queue.retain(|queued| queued.expiry > now);
+                self.enqueue(QueuedWrite { session: id.session, bytes: command.bytes, expiry })
+            }
+            _ => 0,
+        };
+        self.bytes_in_use(command).saturating_add(bytes_ahead) < self.limit_bytes
+    }
+
+    /// Releases the commands that this server has appended before `term`.
+    pub(super) fn release_terms_before(&mut self, term: u64) {
+        if term <= self.oldest_term {
+            return;
+        }
+        self.oldest_term = term;
+        for (position, command) in std::mem::take(&mut self.commands) {
+            if position.term < term {
+                self.release(position, command);
+            } else {
+                self.commands.insert(position, command);
+            }
+        }
+    }
+
+    fn release_up_to(&mut self, last_applied: Index) {
+        while let Some(first) = self.commands.first_entry().filter(|first| first.key().index <= last_applied) {
+            let (position, command) = first.remove_entry();
+            self.release(position, command);
+        }
+    }
+
+    fn release(&mut self, position: LogPosition, command: CommandSummary) {
+        self.refund(command);
+        // Two tries that arrive at the same moment may both be appended, and `writes` has only one of them.
+        if let Some(id) = command.write.filter(|id| self.writes.get(id) == Some(&position)) {
+            self.writes.remove(&id);
+        }
+    }
+
+    /// Adds a write to the queue, or renews the place of its session. Returns the bytes of the writes ahead of it.
+    fn enqueue(&mut self, write: QueuedWrite) -> usize {
+        let place = self.queue.iter().position(|queued| queued.session == write.session).unwrap_or(self.queue.len());
+        if place < self.queue.len() {
+            self.queue[place] = write;
+        } else if place < QUEUE_MAX {
+            self.queue.push(write);
+        }
+        self.queue[..place].iter().map(|queued| queued.bytes).fold(0, usize::saturating_add)
+    }
+
+    fn position_of(&self, command: CommandSummary) -> Option<LogPosition> {
+        self.writes.get(&command.write?).copied()
+    }
+
+    /// The counter for commands of the same kind as `command`, small or large.
+    fn bytes_in_use(&mut self, command: CommandSummary) -> &mut usize {
+        if command.is_large() { &mut self.large_bytes } else { &mut self.small_bytes }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim::time::Duration;
+
+    use super::super::admission::LARGE_BYTES;
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    fn write(session: Index, bytes: usize) -> CommandSummary {
+        CommandSummary { bytes, write: Some(WriteId { session: SessionId(session), number: 1 }) }
+    }
+
+    fn append(budget: &mut Budget, command: CommandSummary, index: Index, term: u64) {
+        assert_eq!(budget.charge(command, 0), Charge::Accepted);
+        budget.record(command, LogPosition { index, term });
+    }
+
+    #[test]
+    fn any_one_command_fits_and_makes_room_when_its_index_is_applied_3a() {
+        for limit_bytes in [0, 100] {
+            for command in [CommandSummary::OPEN_SESSION, CommandSummary::of_get("key"), write(1, 999)] {
+                let mut budget = Budget::new(limit_bytes);
+                append(&mut budget, command, 5, 1);
+                assert_eq!(budget.charge(write(2, 1), 4), Charge::NoRoom);
+                assert_eq!(budget.charge(write(2, 1), 9), Charge::Accepted, "a snapshot has passed over index 5");
+                budget.refund(write(2, 1));
+                assert_eq!((budget.small_bytes, budget.commands.len(), budget.writes.len()), (0, 0, 0));
+            }
+        }
+    }
+
+    #[test]
+    fn a_retry_finds_its_entry_until_the_term_is_over_3a() {
+        let (mut budget, now) = (Budget::new(300), Instant::now());
+        append(&mut budget, write(1, 100), 9, 1);
+        append(&mut budget, write(2, 100), 7, 3);
+        assert_eq!(budget.charge(write(1, 100), 0), Charge::AlreadyInLog(LogPosition { index: 9, term: 1 }));
+        assert!(budget.take_turn(write(1, 100), 0, now, now) && !budget.take_turn(write(3, 100), 0, now, now));
+        budget.release_terms_before(3);
+        assert_eq!(budget.charge(write(1, 100), 0), Charge::Accepted);
+        assert_eq!(budget.charge(write(2, 100), 0), Charge::AlreadyInLog(LogPosition { index: 7, term: 3 }));
+    }
+
+    #[test]
+    fn small_and_large_commands_do_not_take_each_others_room_3a() {
+        for (first, second) in [(1, LARGE_BYTES), (LARGE_BYTES, 1)] {
+            let mut budget = Budget::new(100);
+            append(&mut budget, write(1, first), 1, 1);
+            assert_eq!(budget.charge(write(2, first), 0), Charge::NoRoom);
+            assert_eq!(budget.charge(write(2, second), 0), Charge::Accepted);
+        }
+    }
+
+    #[test]
+    fn large_writes_take_turns_and_a_silent_clerk_loses_its_place_3a() {
+        let (mut budget, start) = (Budget::new(LARGE_BYTES), Instant::now());
+        let asks = |budget: &mut Budget, session, last_applied, now| {
+            budget.take_turn(write(session, LARGE_BYTES), last_applied, now, now + 2 * SECOND)
+        };
+        assert_eq!([1, 2, 3, 4].map(|session| asks(&mut budget, session, 0, start)), [true, false, false, false]);
+        append(&mut budget, write(1, LARGE_BYTES), 1, 1);
+        assert!(!asks(&mut budget, 2, 0, start), "the first write is not applied yet");
+        assert!(asks(&mut budget, 2, 1, start));
+        assert_eq!([4, 3].map(|session| asks(&mut budget, session, 1, start + SECOND)), [false, false]);
+        assert_eq!([4, 3].map(|session| asks(&mut budget, session, 1, start + 2 * SECOND)), [false, true]);
+    }
+
+    #[test]
+    fn the_queue_is_bounded_3a() {
+        let (mut budget, now) = (Budget::new(usize::MAX), Instant::now());
+        for session in 0..=QUEUE_MAX as Index {
+            assert!(budget.take_turn(write(session, LARGE_BYTES), 0, now, now + SECOND));
+        }
+        assert_eq!(budget.queue.len(), QUEUE_MAX);
+    }
+}

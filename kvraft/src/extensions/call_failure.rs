@@ -1,0 +1,78 @@
+//! An error for a clerk's call that also names the causes which only a server with limits has.
+//!
+//! [`ClerkError`] belongs to the interface of the labs, and programs match all of its variants. So it cannot grow, and
+//! is a coarser view of a [`CallFailure`].
+//!
+//! Boundary: types.
+
+use std::fmt;
+
+use crate::interface::{ClerkError, Why};
+
+/// The error of [`Clerk::try_get`](crate::Clerk::try_get) and [`Clerk::try_write`](crate::Clerk::try_write).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct CallFailure {
+    /// The event or the limit that has ended the call.
+    pub cause: Cause,
+    /// True if the command may have been executed, or may yet be. It is executed once at most.
+    pub maybe_executed: bool,
+}
+
+/// The cause of a [`CallFailure`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Cause {
+    /// The clerk's patience has ended before any server gave it the result.
+    OutOfPatience,
+    /// The clerk's patience has ended while the leader had no room for more uncommitted commands.
+    Overloaded,
+    /// The store has evicted the clerk's session. The clerk's next write opens a new session.
+    SessionExpired,
+    /// The key and the value are larger than the server accepts.
+    TooLarge {
+        /// The size of the key and the value together.
+        bytes: usize,
+        /// The server's limit. It is unknown if the transport has refused the request before the service saw it.
+        limit_bytes: Option<usize>,
+    },
+}
+
+impl From<CallFailure> for ClerkError {
+    fn from(failure: CallFailure) -> Self {
+        let why = match failure.cause {
+            Cause::SessionExpired => Why::SessionExpired,
+            Cause::OutOfPatience | Cause::Overloaded | Cause::TooLarge { .. } => Why::OutOfPatience,
+        };
+        if failure.maybe_executed { Self::MaybeExecuted(why) } else { Self::NotExecuted(why) }
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OutOfPatience => write!(f, "no server has answered in time"),
+            Self::Overloaded => write!(f, "the leader has too many uncommitted commands"),
+            Self::SessionExpired => write!(f, "the service has forgotten this session"),
+            Self::TooLarge { bytes, limit_bytes: Some(limit) } => {
+                write!(f, "key and value have {bytes} bytes, and the server's limit is {limit}")
+            }
+            Self::TooLarge { bytes, limit_bytes: None } => {
+                write!(f, "key and value have {bytes} bytes, which is more than the server accepts")
+            }
+        }
+    }
+}
+
+impl fmt::Display for CallFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let advice = match (self.maybe_executed, self.cause) {
+            (true, _) => "may have been executed, so read before you call again",
+            (false, Cause::TooLarge { .. }) => "was not executed, so append the value in parts",
+            (false, _) => "was not executed, so call again",
+        };
+        write!(f, "{}; the command {advice}", self.cause)
+    }
+}
+
+impl std::error::Error for CallFailure {}

@@ -1,0 +1,103 @@
+//! The clerk's side of admission control: it asks a server whether a command is welcome before it sends the command.
+//!
+//! The question is an RPC of a few bytes, `Admit`. A clerk asks it in two cases. It asks before each try of a large
+//! command, so that megabytes do not travel to a follower or to a leader that has no room. And it asks after a server
+//! has dropped a command, to learn the reason. A small command that is not refused costs no extra RPC.
+//!
+//! Boundary: deals with one server at a time. `clerk.rs` chooses the server, and `admission.rs` gives the verdict.
+
+use labrpc::{CallError, ClientEnd};
+use labsim::note;
+use labsim::time::{Duration, Instant};
+
+use super::admission::{CommandSummary, Verdict};
+use super::{Backoff, Cause};
+use crate::message::Refusal;
+
+/// How long a clerk stays with a busy leader before it asks the other servers. A leader that was cut off stays busy
+/// for ever, and another server may lead by now.
+const BUSY_WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// The result of one RPC of a clerk.
+type CallResult<R> = Result<Result<R, Refusal>, CallError>;
+
+/// What a clerk knows about the admission of one command, over all tries of the command.
+pub(crate) struct Preflight {
+    command: CommandSummary,
+    /// The clerk's deadline for the whole call.
+    deadline: Option<Instant>,
+    asks_first: bool,
+    /// The last verdict of a server that did not send the clerk on to another server.
+    last_verdict: Option<Verdict>,
+}
+
+impl Preflight {
+    pub(crate) fn new(command: CommandSummary, deadline: Option<Instant>) -> Self {
+        Self { command, deadline, asks_first: command.is_large(), last_verdict: None }
+    }
+
+    /// Runs `send` as soon as `server` has room for the command, and returns the result of `send`.
+    ///
+    /// If the server does not admit the command, the result is what a server would reply: a [`Refusal`] if another try
+    /// may succeed, and [`CallError::Refused`] if the command is too large.
+    pub(crate) fn send_when_admitted<R>(
+        &mut self,
+        server: &ClientEnd,
+        send: impl Fn() -> CallResult<R>,
+    ) -> CallResult<R> {
+        let wait_end = Instant::now() + BUSY_WAIT_MAX;
+        let wait_end = self.deadline.map_or(wait_end, |deadline| deadline.min(wait_end));
+        let mut backoff = Backoff::new();
+        loop {
+            match self.verdict_of(server) {
+                Verdict::NotLeader => return Ok(Err(Refusal::NotLeader)),
+                Verdict::TooLarge { .. } => return Err(CallError::Refused),
+                Verdict::Busy => {}
+                Verdict::Admitted => match send() {
+                    Ok(Err(Refusal::Lost)) => self.asks_first = true,
+                    result => return result,
+                },
+            }
+            if Instant::now() >= wait_end {
+                return Ok(Err(Refusal::Lost));
+            }
+            backoff.sleep();
+        }
+    }
+
+    fn verdict_of(&mut self, server: &ClientEnd) -> Verdict {
+        if !self.asks_first {
+            return Verdict::Admitted;
+        }
+        let verdict = match server.call("Admit", &self.command) {
+            // The command itself was not sent, so a lost question leaves no doubt about it.
+            Ok(Verdict::NotLeader) | Err(CallError::Lost) => return Verdict::NotLeader,
+            Ok(verdict) => verdict,
+            // A server without this method has no limits.
+            Err(CallError::Refused) => Verdict::Admitted,
+        };
+        self.last_verdict = Some(verdict);
+        verdict
+    }
+
+    /// The cause of a call that has run out of time.
+    pub(crate) fn cause_of_timeout(&self) -> Cause {
+        if self.last_verdict == Some(Verdict::Busy) { Cause::Overloaded } else { Cause::OutOfPatience }
+    }
+
+    /// The cause of a call of `method` that has ended with [`CallError::Refused`].
+    ///
+    /// # Panics
+    ///
+    /// If the size of the command cannot be the cause. Then the server does not have the method.
+    pub(crate) fn cause_of_refusal(&self, method: &str) -> Cause {
+        let limit_bytes = match self.last_verdict {
+            Some(Verdict::TooLarge { limit_bytes }) => Some(limit_bytes),
+            _ if self.command.is_large() => None,
+            _ => panic!("there is no method {method}: this is another service"),
+        };
+        let cause = Cause::TooLarge { bytes: self.command.bytes, limit_bytes };
+        note!("limits", "a {method} is given up: {cause}"); // A `ClerkError` cannot name this cause.
+        cause
+    }
+}
