@@ -144,7 +144,8 @@
 //! ([`Config::stall_limit`]). A run whose steps are too slow meets a limit of CPU time
 //! ([`Config::cpu_limit`]).
 //!
-//! All threads of a simulation share one OS thread, and so std's thread-locals: use [`thread_local!`].
+//! All threads of a simulation share one OS thread, and so std's thread-locals: use [`thread_local!`]. A crate that
+//! lends references through std's thread-locals, as scoped-tls does, is unsound if threads switch inside its scopes.
 //!
 //! `docs/inside.md` explains how it works, `docs/failures.md` each kind of
 //! failure, and `docs/debugger.md` breakpoints.

@@ -615,3 +615,23 @@ fn no_recent_function_of_glibc_is_needed() {
     let needed = symbols.lines().find(|line| line.trim_start().starts_with("U gettid"));
     assert_eq!(needed, None);
 }
+
+/// The kernel puts the heap of such a program far from its statics. Needs the static C library.
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn statics_are_reset_in_a_static_pie() {
+    // The flag goes to this one crate, so nothing else is compiled again.
+    let built = Command::new(env!("CARGO"))
+        .args(["rustc", "--offline", "--package", "labsim-tests", "--test", "static_pie"])
+        .args(["--message-format", "json-render-diagnostics", "--", "-C", "target-feature=+crt-static"])
+        .output()
+        .expect("cargo starts");
+    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    let executable =
+        |line| Some(serde_json::from_str::<serde_json::Value>(line).ok()?["executable"].as_str()?.to_owned());
+    let messages = String::from_utf8_lossy(&built.stdout);
+    let program = messages.lines().rev().find_map(executable).expect("cargo names the program");
+    let run = Command::new(program).output().expect("the program starts");
+    let printed = String::from_utf8_lossy(&run.stdout);
+    assert!(printed.contains("1 passed"), "{printed}");
+}

@@ -40,10 +40,7 @@ fn main() {
         println!("{name:44} {median:9.1} ns   {:12.0} per CPU-second", 1e9 / median);
     };
 
-    bench("run: empty, by simulate", &|| {
-        runs(|count| (0..count).for_each(|seed| drop(simulate(Config::seed(seed), || {}))))
-    });
-    bench("run: empty, in a check", &|| runs(|count| drop(labsim::Check::new().seeds(0..count).find(|| {}))));
+    bench("run: empty", &|| runs(|count| (0..count).for_each(|seed| drop(simulate(Config::seed(seed), || {})))));
     for threads in [2, 30, 1000] {
         bench(&format!("step: yield, {threads} threads"), &|| yields(threads));
     }

@@ -53,7 +53,8 @@ pub struct Failure {
     pub stacks: Vec<ThreadStack>,
     /// The payload that [`fail`](crate::fail) was given.
     pub payload: Option<Box<dyn Any + Send>>,
-    /// What may explain it: delays, earlier panics, uses of std that a simulation does not control.
+    /// What may explain it: delays, earlier panics, statics that were reset, uses of std that a simulation does not
+    /// control.
     pub remarks: Vec<String>,
     /// The stack as addresses. Turning them into text takes more stack than a
     /// simulated thread has left, so it is done when the run is over.
@@ -64,6 +65,8 @@ pub struct Failure {
     pub(crate) check: CallSite,
     /// The places where the threads of a deadlock wait, or take their locks.
     pub(crate) waits: BTreeSet<CallSite>,
+    /// The run has found a static reset that had been used before. The seed alone may not fail.
+    pub(crate) follows_static_reset: bool,
 }
 
 /// A thread's name and node, and the return addresses on its stack.
@@ -160,6 +163,7 @@ impl Failure {
             raw_stacks: Vec::new(),
             check: std::panic::Location::caller(),
             waits: BTreeSet::new(),
+            follows_static_reset: false,
         }
     }
 

@@ -10,7 +10,6 @@ pub(crate) mod failure;
 pub(crate) mod hazard;
 pub(crate) mod hints;
 pub(crate) mod ids;
-pub(crate) mod leftovers;
 pub(crate) mod link;
 pub mod load;
 pub(crate) mod mode;

@@ -1,28 +1,81 @@
-//! Whether an object lies in a `static`.
+//! Whether an address lies in a `static`, or in memory that the program has allocated.
 //!
-//! Boundary: reads `/proc` on Linux, and knows nothing on other systems. Each type decides how it begins anew.
+//! Boundary: reads `/proc` on Linux, and knows nothing on other systems. `sync/static_reset.rs` resets statics.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-/// The addresses of the program's writable statics; empty if they are not known.
-static ADDRESSES: LazyLock<Range<usize>> = LazyLock::new(|| {
-    let own = std::ptr::from_ref(&ADDRESSES).addr();
-    read_addresses().filter(|addresses| addresses.contains(&own)).unwrap_or_default()
+use object::read::elf::{FileHeader, ProgramHeader};
+use object::{NativeEndian, elf};
+
+#[cfg(target_pointer_width = "64")]
+type Header = elf::FileHeader64<NativeEndian>;
+#[cfg(not(target_pointer_width = "64"))]
+type Header = elf::FileHeader32<NativeEndian>;
+
+/// The addresses of the program's code, constants and statics; empty if they are not known.
+static PROGRAM: LazyLock<Range<usize>> = LazyLock::new(|| {
+    let own = std::ptr::from_ref(&PROGRAM).addr();
+    read_program_range().filter(|addresses| addresses.contains(&own)).unwrap_or_default()
 });
 
 /// The object's address, if it is a static or a field of one.
 #[inline]
-pub(crate) fn address_of<T>(object: &T) -> Option<usize> {
-    Some(std::ptr::from_ref(object).addr()).filter(|address| ADDRESSES.contains(address))
+pub(crate) fn address_of<T: ?Sized>(object: *const T) -> Option<usize> {
+    Some(object.addr()).filter(|address| PROGRAM.contains(address))
 }
 
-fn read_addresses() -> Option<Range<usize>> {
-    let stat = fs::read("/proc/self/stat").ok()?;
-    let stat = String::from_utf8_lossy(&stat);
-    // The name is field 2 in proc(5). Fields 45 to 47 are `start_data`, `end_data` and `start_brk`.
-    let mut fields = stat.rsplit_once(')')?.1.split_whitespace().skip(45 - 3).map_while(|field| field.parse().ok());
-    let (start, end, heap): (usize, usize, usize) = (fields.next()?, fields.next()?, fields.next()?);
-    Some(start..end.max(heap)) // Statics that begin as zeros lie between the other ones and the heap.
+/// True if a pointer with this address may point to memory that can be freed. Null, a small marker such as
+/// `NonNull::dangling`, and a pointer to a static or a function cannot.
+pub(crate) fn may_be_freed(address: usize) -> bool {
+    const PAGE: usize = 4096;
+    (PAGE..=usize::MAX - PAGE).contains(&address) && !PROGRAM.contains(&address)
+}
+
+/// True if one of these integers is an address in the heap or in a stack at this moment.
+///
+/// Integers below 2^32 do not count, because they would be such an address by chance too often.
+pub(crate) fn contains_allocated_address(integers: &[u64]) -> bool {
+    let is_candidate =
+        |integer: &&u64| (1 << 32..1 << 57).contains(*integer) && usize::try_from(**integer).is_ok_and(may_be_freed);
+    let mut candidates = integers.iter().filter(is_candidate).peekable();
+    candidates.peek().is_some() && {
+        let mappings = read_writable_mappings();
+        candidates.any(|address| mappings.iter().any(|mapping| mapping.contains(address)))
+    }
+}
+
+/// The range of the segments that the program headers tell the kernel to load: see elf(5).
+fn read_program_range() -> Option<Range<usize>> {
+    /// The program headers follow the file's header, and the kernel accepts no more of them than this.
+    const HEADER_BYTES_MAX: u64 = 65 << 10;
+    let mut bytes = Vec::new();
+    File::open("/proc/self/exe").ok()?.take(HEADER_BYTES_MAX).read_to_end(&mut bytes).ok()?;
+    let header = Header::parse(&*bytes).ok()?;
+    let segments = header.program_headers(NativeEndian, &*bytes).ok()?;
+    let loaded = || segments.iter().filter(|segment| segment.p_type(NativeEndian) == elf::PT_LOAD);
+    let start = loaded().map(|segment| segment.p_vaddr(NativeEndian)).min()?;
+    let end = loaded().map(|segment| segment.p_vaddr(NativeEndian) + segment.p_memsz(NativeEndian)).max()?;
+    // A position-independent program is loaded at another address than its headers say.
+    let offset = read_entry_address()?.checked_sub(header.e_entry(NativeEndian) as usize)?;
+    Some(start as usize + offset..end as usize + offset)
+}
+
+/// The address at which this process has begun to execute the program: see getauxval(3).
+fn read_entry_address() -> Option<usize> {
+    const AT_ENTRY: usize = 9;
+    let bytes = fs::read("/proc/self/auxv").ok()?;
+    let pairs = bytes.as_chunks().0.as_chunks().0;
+    pairs.iter().find_map(|[key, value]| (usize::from_ne_bytes(*key) == AT_ENTRY).then(|| usize::from_ne_bytes(*value)))
+}
+
+/// Each line of the file begins like `7f00a000-7f00c000 rw-p`: see proc_pid_maps(5).
+fn read_writable_mappings() -> Vec<Range<u64>> {
+    let parse = |line: &str| {
+        let (start, end) = line.split_once(' ').filter(|(_, rest)| rest.starts_with("rw"))?.0.split_once('-')?;
+        Some(u64::from_str_radix(start, 16).ok()?..u64::from_str_radix(end, 16).ok()?)
+    };
+    String::from_utf8_lossy(&fs::read("/proc/self/maps").unwrap_or_default()).lines().filter_map(parse).collect()
 }

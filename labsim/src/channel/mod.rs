@@ -9,6 +9,10 @@
 //! A [`Timer`] has such a receiver, and can be reset and stopped.
 //! [`select!`](crate::select) and [`Select`] wait for several ends at once.
 //!
+//! When the last receiver goes, an [`unbounded`] channel drops its unread messages. A [`bounded`] channel keeps them
+//! until its last sender is gone too, as crossbeam's does. So a thread that has put the sender of a reply into a
+//! bounded channel, and still has its own sender, waits for that reply for ever.
+//!
 //! A thread that dies drops its ends of its channels like any other value, so
 //! the other side sees the channel disconnected. A send out of a destructor of
 //! a dying thread fails, as if no receiver were left.
@@ -16,13 +20,16 @@
 //! Boundary: messages between threads of one world. Messages between nodes take
 //! [`links`](crate::links), and are bytes.
 
+use std::collections::VecDeque;
+use std::mem::ManuallyDrop;
 use std::panic::{Location, RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
 use self::alarm::Alarm;
 use self::choose::Side;
-use self::simulated::Channel;
+use self::gate::Gate;
+use self::simulated::{Channel, Unread};
 use crate::base::mode::{Mode, mode};
 use crate::sync::{Timeout, opaque};
 use crate::time::Instant;
@@ -34,6 +41,7 @@ pub use crossbeam_channel::{RecvError, RecvTimeoutError, SendError, SendTimeoutE
 
 mod alarm;
 mod choose;
+mod gate;
 mod iter;
 mod machine;
 mod macros;
@@ -62,8 +70,8 @@ pub use self::timers::{Timer, after, at, never, tick};
 #[track_caller]
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     match mode() {
-        Mode::Simulated => simulated(None),
-        Mode::Real | Mode::Outside => real_ends(crossbeam_channel::unbounded()),
+        Mode::Simulated => simulated(None, Unread::GoWithReceivers),
+        Mode::Real | Mode::Outside => real_ends(crossbeam_channel::unbounded(), None),
     }
 }
 
@@ -86,19 +94,42 @@ pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
 #[track_caller]
 pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     match mode() {
-        Mode::Simulated => simulated(Some(capacity)),
-        Mode::Real | Mode::Outside => real_ends(crossbeam_channel::bounded(capacity)),
+        Mode::Simulated => simulated(Some(capacity), Unread::GoWithLastEnd),
+        Mode::Real | Mode::Outside => real_ends(crossbeam_channel::bounded(capacity), None),
+    }
+}
+
+/// As [`bounded`], but the unread messages go with the receiver, as in std. Its ends must not be used in a selection,
+/// and its receiver must not be cloned.
+#[track_caller]
+pub(crate) fn bounded_as_in_std<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
+    match mode() {
+        Mode::Simulated => simulated(Some(capacity), Unread::GoWithReceivers),
+        Mode::Real | Mode::Outside => {
+            real_ends(crossbeam_channel::bounded(capacity), (capacity > 0).then(|| Arc::new(Gate::new())))
+        }
     }
 }
 
 #[track_caller]
-fn simulated<T>(capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
-    let channel = Channel::new(capacity, None);
+fn simulated<T>(capacity: Option<usize>, unread: Unread) -> (Sender<T>, Receiver<T>) {
+    let channel = Channel::new(capacity, unread, None);
     (Sender(SenderKind::Simulated(Arc::clone(&channel))), Receiver(ReceiverKind::Simulated(channel)))
 }
 
-fn real_ends<T>((tx, rx): (crossbeam_channel::Sender<T>, crossbeam_channel::Receiver<T>)) -> (Sender<T>, Receiver<T>) {
-    (Sender(SenderKind::Real(tx)), Receiver(ReceiverKind::Real(rx)))
+fn real_ends<T>(
+    (tx, rx): (crossbeam_channel::Sender<T>, crossbeam_channel::Receiver<T>),
+    gate: Option<Arc<Gate>>,
+) -> (Sender<T>, Receiver<T>) {
+    (Sender(SenderKind::Real(tx, gate.clone())), Receiver(ReceiverKind::Real(rx, gate)))
+}
+
+/// Drops messages, the oldest first. If a destructor panics the others are leaked, as in crossbeam and in std: a second
+/// panic would abort the process.
+fn drop_unread<T>(messages: VecDeque<T>) {
+    let mut messages = ManuallyDrop::new(messages);
+    while messages.pop_front().is_some() {}
+    drop(ManuallyDrop::into_inner(messages));
 }
 
 /// The caller's world, for an end that was made outside of simulations.
@@ -124,12 +155,12 @@ pub struct Receiver<T>(ReceiverKind<T>);
 
 enum SenderKind<T> {
     Simulated(Arc<Channel<T>>),
-    Real(crossbeam_channel::Sender<T>),
+    Real(crossbeam_channel::Sender<T>, Option<Arc<Gate>>),
 }
 
 enum ReceiverKind<T> {
     Simulated(Arc<Channel<T>>),
-    Real(crossbeam_channel::Receiver<T>),
+    Real(crossbeam_channel::Receiver<T>, Option<Arc<Gate>>),
     /// Its messages are moments: `T` is `Instant`, but only the code that made it knows that. So it
     /// stores a function that converts them.
     RealTimer(crossbeam_channel::Receiver<std::time::Instant>, fn(Instant) -> T),
@@ -171,10 +202,11 @@ impl<T> Sender<T> {
         match &self.0 {
             SenderKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
-                channel.home.in_simulation(core, place);
+                channel.owner.in_simulation(core, place);
                 channel.send(core, message, timeout, place)
             }),
-            SenderKind::Real(tx) => machine::send(tx, message, timeout),
+            SenderKind::Real(tx, None) => machine::send(tx, message, timeout),
+            SenderKind::Real(tx, Some(gate)) => gate.send(tx, message, timeout),
         }
     }
 
@@ -184,7 +216,7 @@ impl<T> Sender<T> {
         dispatch::step(Location::caller());
         match &self.0 {
             SenderKind::Simulated(channel) => channel.len(Location::caller()),
-            SenderKind::Real(tx) => tx.len(),
+            SenderKind::Real(tx, _) => tx.len(),
         }
     }
 
@@ -204,7 +236,7 @@ impl<T> Sender<T> {
     pub fn capacity(&self) -> Option<usize> {
         match &self.0 {
             SenderKind::Simulated(channel) => channel.capacity,
-            SenderKind::Real(tx) => tx.capacity(),
+            SenderKind::Real(tx, _) => tx.capacity(),
         }
     }
 
@@ -212,7 +244,7 @@ impl<T> Sender<T> {
     pub fn same_channel(&self, other: &Sender<T>) -> bool {
         match (&self.0, &other.0) {
             (SenderKind::Simulated(a), SenderKind::Simulated(b)) => Arc::ptr_eq(a, b),
-            (SenderKind::Real(a), SenderKind::Real(b)) => a.same_channel(b),
+            (SenderKind::Real(a, _), SenderKind::Real(b, _)) => a.same_channel(b),
             _ => false,
         }
     }
@@ -252,14 +284,14 @@ impl<T> Receiver<T> {
         match &self.0 {
             ReceiverKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
-                channel.home.in_simulation(core, place);
+                channel.owner.in_simulation(core, place);
                 if timeout != Timeout::Zero {
                     // Checked even if a message is there already, since that depends on the schedule.
                     core.no_lock_held("receives", place);
                 }
                 channel.receive(core, timeout.until(core), place)
             }),
-            ReceiverKind::Real(rx) => machine::receive(rx, timeout),
+            ReceiverKind::Real(rx, _) => machine::receive(rx, timeout),
             ReceiverKind::RealTimer(rx, as_message) => {
                 machine::receive(rx, timeout).map(|moment| as_message(Instant::from_std(moment)))
             }
@@ -278,7 +310,7 @@ impl<T> Receiver<T> {
         dispatch::step(Location::caller());
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.len(Location::caller()),
-            ReceiverKind::Real(rx) => rx.len(),
+            ReceiverKind::Real(rx, _) => rx.len(),
             ReceiverKind::RealTimer(rx, _) => rx.len(),
             ReceiverKind::Alarm(alarm, _) => alarm.is_due().into(),
         }
@@ -300,7 +332,7 @@ impl<T> Receiver<T> {
     pub fn capacity(&self) -> Option<usize> {
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.capacity,
-            ReceiverKind::Real(rx) => rx.capacity(),
+            ReceiverKind::Real(rx, _) => rx.capacity(),
             ReceiverKind::RealTimer(rx, _) => rx.capacity(),
             ReceiverKind::Alarm(..) => Some(1),
         }
@@ -312,7 +344,7 @@ impl<T> Receiver<T> {
             (ReceiverKind::Simulated(a), ReceiverKind::Simulated(b)) => {
                 Arc::ptr_eq(a, b) || [a, b].iter().all(|channel| channel.queue.lock().is_never)
             }
-            (ReceiverKind::Real(a), ReceiverKind::Real(b)) => a.same_channel(b),
+            (ReceiverKind::Real(a, _), ReceiverKind::Real(b, _)) => a.same_channel(b),
             (ReceiverKind::RealTimer(a, _), ReceiverKind::RealTimer(b, _)) => a.same_channel(b),
             (ReceiverKind::Alarm(a, _), ReceiverKind::Alarm(b, _)) => Arc::ptr_eq(a, b),
             _ => false,
@@ -337,7 +369,7 @@ impl<T> Clone for Sender<T> {
                 channel.queue.lock().senders += 1;
                 SenderKind::Simulated(Arc::clone(channel))
             }
-            SenderKind::Real(tx) => SenderKind::Real(tx.clone()),
+            SenderKind::Real(tx, gate) => SenderKind::Real(tx.clone(), gate.clone()),
         })
     }
 }
@@ -349,7 +381,7 @@ impl<T> Clone for Receiver<T> {
                 channel.queue.lock().receivers += 1;
                 ReceiverKind::Simulated(Arc::clone(channel))
             }
-            ReceiverKind::Real(rx) => ReceiverKind::Real(rx.clone()),
+            ReceiverKind::Real(rx, gate) => ReceiverKind::Real(rx.clone(), gate.clone()),
             ReceiverKind::RealTimer(rx, as_message) => ReceiverKind::RealTimer(rx.clone(), *as_message),
             ReceiverKind::Alarm(alarm, as_message) => ReceiverKind::Alarm(Arc::clone(alarm), *as_message),
         })
@@ -366,8 +398,10 @@ impl<T> Drop for Sender<T> {
 
 impl<T> Drop for Receiver<T> {
     fn drop(&mut self) {
-        if let ReceiverKind::Simulated(channel) = &self.0 {
-            channel.drop_end(Side::Receive);
+        match &self.0 {
+            ReceiverKind::Simulated(channel) => channel.drop_end(Side::Receive),
+            ReceiverKind::Real(rx, Some(gate)) => gate.close(rx),
+            ReceiverKind::Real(_, None) | ReceiverKind::RealTimer(..) | ReceiverKind::Alarm(..) => {}
         }
     }
 }

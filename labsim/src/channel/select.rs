@@ -85,7 +85,7 @@ impl<'a> Select<'a> {
             SenderKind::Simulated(channel) => {
                 self.simulated.push(SendWrapper::new(Operation { target: &**channel, side: Side::Send }))
             }
-            SenderKind::Real(tx) => _ = self.machine.send(tx),
+            SenderKind::Real(tx, _) => _ = self.machine.send(tx),
         }
         self.add(address(tx))
     }
@@ -96,7 +96,7 @@ impl<'a> Select<'a> {
             ReceiverKind::Simulated(channel) => {
                 self.simulated.push(SendWrapper::new(Operation { target: &**channel, side: Side::Receive }))
             }
-            ReceiverKind::Real(rx) => _ = self.machine.recv(rx),
+            ReceiverKind::Real(rx, _) => _ = self.machine.recv(rx),
             ReceiverKind::RealTimer(rx, _) => _ = self.machine.recv(rx),
             ReceiverKind::Alarm(alarm, _) => self.alarms.push((self.machine.recv(&alarm.nudges), alarm)),
         }
@@ -326,7 +326,7 @@ impl SelectedOperation<'_> {
                 let sent = sim::inside(place, |core| channel.finish_send(core, claim, message, place));
                 sent.map_err(|error| SendError(error.into_inner()))
             }
-            (State::Outside(ready, _finishing), SenderKind::Real(tx)) => ready.send(tx, message),
+            (State::Outside(ready, _finishing), SenderKind::Real(tx, _)) => ready.send(tx, message),
             (State::Dead, _) => Err(SendError(message)),
             (state, _) => {
                 self.state = Some(state);
@@ -346,7 +346,7 @@ impl SelectedOperation<'_> {
                 let place = Location::caller();
                 sim::inside(place, |core| channel.finish_receive(core, claim, None, place)).map_err(|_| RecvError)
             }
-            (State::Outside(ready, _finishing), ReceiverKind::Real(rx)) => ready.recv(rx),
+            (State::Outside(ready, _finishing), ReceiverKind::Real(rx, _)) => ready.recv(rx),
             (State::Outside(ready, _finishing), ReceiverKind::RealTimer(rx, as_message)) => {
                 ready.recv(rx).map(|moment| as_message(Instant::from_std(moment)))
             }

@@ -11,28 +11,39 @@ use crossbeam_channel::{RecvTimeoutError, SendTimeoutError, TrySendError};
 use parking_lot::Mutex;
 
 use super::choose::{Claim, Operation, Selectable, Side, choose};
+use super::drop_unread;
 use super::rendezvous::Meeting;
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
-use crate::sim::{self, Core, Home, WaitList, Waiter, Why};
+use crate::sim::{self, Core, Owner, WaitList, Waiter, Why};
 use crate::sync::{Timeout, wait_in};
 use crate::time::Instant;
 
 /// A simulated channel.
 pub(super) struct Channel<T> {
-    pub(super) home: Home,
+    pub(super) owner: Owner,
     /// Where it was made, for reports.
     pub(super) made: CallSite,
     /// Nothing if it is unbounded.
     pub(super) capacity: Option<usize>,
+    unread: Unread,
     /// Never contended: one OS thread runs a simulation.
     pub(super) queue: Mutex<Queue<T>>,
     pub(super) receivers_waiting: WaitList,
     pub(super) senders_waiting: WaitList,
     /// Threads that only want to know when it is ready. Every change wakes them all.
     pub(super) onlookers: WaitList,
+}
+
+/// When a channel drops the messages that were not received.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unread {
+    /// With the last receiver, as all channels of std and crossbeam's unbounded one do.
+    GoWithReceivers,
+    /// When the receivers and the senders are all gone, as crossbeam's bounded channel does.
+    GoWithLastEnd,
 }
 
 pub(super) struct Queue<T> {
@@ -95,9 +106,9 @@ impl<T> Queue<T> {
 impl<T> Channel<T> {
     /// A channel with one end at each side.
     #[track_caller]
-    pub(super) fn new(capacity: Option<usize>, clock: Option<Clock<T>>) -> Arc<Self> {
-        let (home, made) = (Home::new(), Location::caller());
-        sim::with(|core| home.in_simulation(core, made));
+    pub(super) fn new(capacity: Option<usize>, unread: Unread, clock: Option<Clock<T>>) -> Arc<Self> {
+        let (owner, made) = (Owner::new(), Location::caller());
+        sim::with(|core| owner.in_simulation(core, made));
         let queue = Queue {
             messages: VecDeque::new(),
             senders: 1,
@@ -110,7 +121,16 @@ impl<T> Channel<T> {
             is_never: false,
         };
         let [receivers_waiting, senders_waiting, onlookers] = [const { WaitList::new() }; 3];
-        Arc::new(Self { home, made, capacity, queue: Mutex::new(queue), receivers_waiting, senders_waiting, onlookers })
+        Arc::new(Self {
+            owner,
+            made,
+            capacity,
+            unread,
+            queue: Mutex::new(queue),
+            receivers_waiting,
+            senders_waiting,
+            onlookers,
+        })
     }
 
     /// There is one more message for the receivers, or room for one more.
@@ -145,27 +165,31 @@ impl<T> Channel<T> {
         if *queue.ends(side) > 0 {
             return;
         }
-        // These will never be received. They may own anything, this channel's other
-        // end included, so they are dropped when nothing is locked.
-        let mut unread = std::mem::ManuallyDrop::new(if side == Side::Receive {
-            std::mem::take(&mut queue.messages)
-        } else {
-            VecDeque::new()
-        });
+        let is_discarded = queue.receivers == 0 && (self.unread == Unread::GoWithReceivers || queue.senders == 0);
+        let has_undeliverable = queue.receivers == 0 && !queue.messages.is_empty() && std::mem::needs_drop::<T>();
+        // The messages may own anything, even an end of this channel, so they are dropped when nothing is locked.
+        let unread = if is_discarded { std::mem::take(&mut queue.messages) } else { VecDeque::new() };
         drop(queue);
         // Dropped elsewhere, once its simulation is over, it wakes no thread.
         dispatch::in_simulation(|core| {
-            if self.home.is_in(core) {
+            if self.owner.is_in(core) {
                 self.list(side.other()).wake_all(core);
                 self.onlookers.wake_all(core);
                 if side == Side::Receive && self.is_rendezvous() {
                     self.wake_offering(core);
                 }
+                if has_undeliverable {
+                    let (serial, mut known) =
+                        (self.owner.in_simulation(core, self.made), core.undeliverable.borrow_mut());
+                    if is_discarded {
+                        known.remove(&serial);
+                    } else {
+                        known.insert(serial, self.made);
+                    }
+                }
             }
         });
-        // One by one: if a destructor panics the rest is leaked, as in crossbeam. A second panic would abort.
-        while unread.pop_front().is_some() {}
-        unread.shrink_to_fit();
+        drop_unread(unread);
     }
 
     /// How many messages there are to receive.
@@ -326,7 +350,7 @@ impl<T> Channel<T> {
 
 impl<T> Selectable for Channel<T> {
     fn bind(&self, core: &Core, place: CallSite) {
-        self.home.in_simulation(core, place);
+        self.owner.in_simulation(core, place);
     }
 
     fn is_ready(&self, core: &Core, side: Side) -> bool {

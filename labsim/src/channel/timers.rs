@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::alarm::Alarm;
-use super::simulated::{Channel, Clock};
+use super::simulated::{Channel, Clock, Unread};
 use super::{Receiver, ReceiverKind, mode_outside};
 use crate::base::mode::{Mode, mode};
 use crate::time::Instant;
@@ -109,7 +109,7 @@ impl Timer {
         match &self.ticks.0 {
             ReceiverKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
-                channel.home.in_simulation(core, place);
+                channel.owner.in_simulation(core, place);
                 !core.is_dying() && channel.set_due(core, due.map(Instant::virtual_nanos))
             }),
             ReceiverKind::Alarm(alarm, _) => {
@@ -119,7 +119,7 @@ impl Timer {
                 let due = due.filter(|due| due.to_std().is_some());
                 !dispatch::is_dying() && alarm.set(due)
             }
-            ReceiverKind::Real(_) | ReceiverKind::RealTimer(..) => unreachable!("`stopped` makes no such receiver"),
+            ReceiverKind::Real(..) | ReceiverKind::RealTimer(..) => unreachable!("`stopped` makes no such receiver"),
         }
     }
 }
@@ -199,16 +199,16 @@ pub fn never<T>() -> Receiver<T> {
     match mode() {
         // It counts a sender, which is never gone, and never sends.
         Mode::Simulated => {
-            let channel = Channel::new(Some(0), None);
+            let channel = Channel::new(Some(0), Unread::GoWithReceivers, None);
             channel.queue.lock().is_never = true;
             Receiver(ReceiverKind::Simulated(channel))
         }
-        Mode::Real | Mode::Outside => Receiver(ReceiverKind::Real(crossbeam_channel::never())),
+        Mode::Real | Mode::Outside => Receiver(ReceiverKind::Real(crossbeam_channel::never(), None)),
     }
 }
 
 #[track_caller]
 fn simulated(due: Option<u64>, period: Option<Duration>) -> Receiver<Instant> {
     let clock = Clock { due, period, as_message: |moment| moment };
-    Receiver(ReceiverKind::Simulated(Channel::new(Some(1), Some(clock))))
+    Receiver(ReceiverKind::Simulated(Channel::new(Some(1), Unread::GoWithReceivers, Some(clock))))
 }

@@ -6,7 +6,7 @@ mod report;
 mod smaller;
 
 use std::ops::{Range, RangeInclusive};
-use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::panic::Location;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -146,7 +146,7 @@ impl Check {
         let outcome = self.clone().sweep(body, place);
         if let Err(failure) = &outcome.result {
             let (seed, passed) = (outcome.seed, outcome.seed - self.seeds.start());
-            let report = report::of_seed(&self.program(seed, body, place), &outcome, failure);
+            let report = report::of_seed(&self.program(seed, body, place), &outcome, failure, *self.seeds.start());
             panic!("seed {seed} fails, after {passed} that passed: {report}");
         }
         warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));
@@ -156,17 +156,8 @@ impl Check {
     fn sweep(mut self, body: &Body, place: CallSite) -> Outcome<()> {
         dispatch::hook::install();
         loop {
-            let (config, body) = (self.config.clone(), Arc::clone(body));
-            let runs = self.seeds.clone().map(move |seed| {
-                let body = Arc::clone(&body);
-                let main = move || {
-                    if let Err(payload) = catch_unwind(AssertUnwindSafe(&*body)) {
-                        sim::with(|core| core.body_panicked(payload.as_ref(), place));
-                    }
-                };
-                (Config { seed, ..config.clone() }, Box::new(main) as Box<dyn FnOnce() + Send>)
-            });
-            let outcome = sim::sweep(Box::new(runs), self.config.stall_limit, place);
+            let (config, body) = (Config { seed: *self.seeds.start(), ..self.config.clone() }, Arc::clone(body));
+            let outcome = sim::simulate(config, Box::new(move || body()), place);
             if outcome.result.is_err() || outcome.seed == *self.seeds.end() {
                 return outcome;
             }

@@ -14,7 +14,7 @@ use crate::base::hints::hints_near;
 use crate::base::outcome::{Outcome, TraceStep};
 use crate::decision::{Decision, Kept, Taken};
 use crate::shrink::RunFile;
-use crate::sync::CANNOT_RESET;
+use crate::sync::is_refused_reset;
 
 /// How many of the last turns of threads a report shows.
 const TURNS_SHOWN: usize = 12;
@@ -22,12 +22,13 @@ const TURNS_SHOWN: usize = 12;
 /// A run with more steps is not traced: that takes 32 bytes a switch.
 const TRACED_STEPS_MAX: u64 = 1_000_000;
 
-/// The report of the failed run of a seed.
-pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure) -> String {
+/// The report of the failed run of a seed, in a sweep that began with `first_seed`.
+pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
     let (seed, mut text) = (outcome.seed, details(outcome, failure));
-    if failure.message == CANNOT_RESET {
+    if is_refused_reset(failure) {
         return text; // No seed shows that alone.
     }
+    let caveat = if failure.follows_static_reset { on_earlier_runs(first_seed, seed) } else { String::new() };
     let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
     let small = is_wanted.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
     if let Some((path, file, all)) = small.and_then(|(file, all)| Some((write(&file)?, file, all))) {
@@ -45,7 +46,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
             let _ = writeln!(text, "the small run fails in `{}`: {}", own.thread, own.message);
         }
         let whole = command(&format!("LAB_SHRINK=0 LAB_SEED={seed}"));
-        return text + &format!("the last turns:\n{}the whole run: {whole}\n{}", turns(&small), again(&path));
+        return text + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&small), again(&path));
     }
     if has_ended(outcome) && outcome.steps <= TRACED_STEPS_MAX {
         println!("-- seed {seed} fails; what it prints follows --"); // Tells its prints from those of all runs before.
@@ -57,12 +58,26 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
                 program.config.chosen_scheduler(),
                 turns(&again)
             );
+        } else if let Some(refusal) = again.result.as_ref().err().filter(|failure| is_refused_reset(failure)) {
+            let _ = writeln!(text, "this process cannot make the run again: {refusal}");
         } else {
             text += "a second run of this seed went another way: something bypasses labsim, such as a static of \
                      std's types, or the order of a HashMap without `labsim::interpose!();`\n";
         }
     }
-    text + "run it again: " + &command(&format!("{}LAB_SEED={seed}", if is_wanted { "" } else { "LAB_SHRINK=0 " }))
+    text + &caveat
+        + "run it again: "
+        + &command(&format!("{}LAB_SEED={seed}", if is_wanted { "" } else { "LAB_SHRINK=0 " }))
+}
+
+/// Warns that the commands which repeat one run do not repeat the runs before it.
+fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
+    let warning = "if the reset of a static is the cause, this run may pass when it is repeated alone, as below";
+    if first_seed == seed {
+        return format!("{warning}; the static was used before this check, perhaps by another test\n");
+    }
+    let seeds = format!("LAB_SEEDS={first_seed}..{}", seed.saturating_add(1));
+    format!("{warning}\nwith the runs before it: {}\n", command(&seeds))
 }
 
 /// Makes the run of a file, if it is one of the calling test. Returns its report, if it fails.

@@ -33,7 +33,7 @@ use crate::world::World;
 use crate::world::recorder::Recorder;
 
 /// The id that no simulation has: it marks objects that are used outside of any.
-pub(super) const OUTSIDE: u32 = 1;
+pub(crate) const OUTSIDE: u32 = 1;
 
 /// The panics that have ended threads, if panics may be caught.
 #[derive(Default)]
@@ -118,6 +118,8 @@ pub(crate) struct Core {
     pub(super) some_thread_unwinds: Cell<bool>,
     /// This run's copies of the atomics that lie in statics, by address: a version and the bits.
     pub(crate) statics: RefCell<BTreeMap<usize, (u64, u64)>>,
+    /// The bounded channels that hold messages but have no receiver left: where each was made, by its serial number.
+    pub(crate) undeliverable: RefCell<BTreeMap<u32, CallSite>>,
     pub(super) timer_events: Cell<u64>,
     next_serial: Cell<u32>,
     /// The program has read the clock, or set a time-out.
@@ -147,7 +149,7 @@ impl Core {
             share_of_points: ready.share_of_points(),
             preempts_holders: Cell::new(draws.below(4) == 0),
             delay_left: Cell::new(nanos(config.delay_limit.as_nanos())),
-            pulse: Pulse::begin(id, &config, Arc::clone(&world), thread, begun.as_duration(), ended),
+            pulse: Pulse::begin(id, &config, Arc::clone(&world), thread, ended),
             world,
             begun,
             now: Cell::default(),
@@ -179,6 +181,7 @@ impl Core {
             panics: RefCell::default(),
             some_thread_unwinds: Cell::default(),
             statics: RefCell::default(),
+            undeliverable: RefCell::default(),
             timer_events: Cell::default(),
             next_serial: Cell::new(1),
             has_used_atomics: Cell::default(),

@@ -10,9 +10,8 @@
 #![cfg_attr(not(all(target_os = "linux", target_env = "gnu")), allow(dead_code))]
 
 use std::any::Any;
-use std::time::Duration;
 
-use self::worker::{Runs, run_on_worker};
+use self::worker::run_on_new_thread;
 use crate::base::config::Config;
 use crate::base::failure::FailureKind;
 use crate::base::hints::{Effect, hints_near};
@@ -31,12 +30,12 @@ mod end;
 mod exit;
 mod fiber;
 mod held;
-mod home;
 mod lease;
 mod locals;
 mod lock_graph;
 mod nested;
 mod order;
+mod owner;
 mod panics;
 mod pause;
 mod point;
@@ -59,10 +58,10 @@ mod watchdog;
 mod worker;
 
 pub(crate) use self::causes::Causes;
-pub(crate) use self::core::Core;
+pub(crate) use self::core::{Core, OUTSIDE};
 pub(crate) use self::current::{inside, with};
 pub use self::exit::exit;
-pub(crate) use self::home::Home;
+pub(crate) use self::owner::Owner;
 pub(crate) use self::ready::Point;
 pub(crate) use self::slot::{ThreadKey, Waiter, Why};
 pub(crate) use self::spawn::NewThread;
@@ -74,15 +73,14 @@ pub(crate) fn simulate<T: Send + 'static>(
     place: CallSite,
 ) -> Outcome<T> {
     let report = move |payload: &(dyn Any + Send)| with(|core| core.body_panicked(payload, place));
-    let patience = config.stall_limit;
-    Outcome::of(body, report, |body| sweep(Box::new(std::iter::once((config, body))), patience, place))
+    Outcome::of(body, report, |body| run(config, body, place))
 }
 
-/// Makes some of the runs, and returns the outcome of the last one. All before it have passed.
-pub(crate) fn sweep(runs: Runs, patience: Duration, place: CallSite) -> Outcome<()> {
+/// Makes one run of a body that reports its own panic.
+fn run(config: Config, body: Box<dyn FnOnce() + Send>, place: CallSite) -> Outcome<()> {
     nested::run_inside(place, |outer| {
         let is_nested = !outer.is_empty();
-        let mut outcome = run_on_worker(runs, outer, patience);
+        let mut outcome = run_on_new_thread(config, outer, body);
         outcome.result = outcome.result.map_err(|failure| failure.resolved(is_nested));
         if let Err(failure) = &mut outcome.result {
             // Only now is a place known that had to be read off a stack.

@@ -163,7 +163,7 @@ impl Core {
     fn fail_limit(&self) {
         if self.now.get() > self.time_limit {
             let message = format!("the run went past its limit of {}", Seconds(self.time_limit));
-            self.fail(FailureKind::TimeLimit, message, None);
+            self.fail(FailureKind::TimeLimit, self.with_wait_for_unread(message), None);
         } else {
             let message = format!("more than {} steps: does something spin?", self.config.step_limit);
             self.fail(FailureKind::Limit, message, None);

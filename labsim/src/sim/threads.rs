@@ -21,6 +21,10 @@ const THREADS_SHOWN: usize = 16;
 /// Holders named for each lock, which many threads may read at once.
 const HOLDERS_SHOWN: usize = 4;
 
+fn is_receiving(thread: &Slot) -> bool {
+    matches!(thread.why, Why::Receive | Why::Select)
+}
+
 impl Core {
     /// Fails the run with a line for each waiting thread.
     #[cold]
@@ -134,7 +138,7 @@ impl Core {
         }
     }
 
-    /// `headline`, and a line for each of `threads`.
+    /// `headline`, a line for each of `threads`, and a line on unread messages that they may be waiting for.
     pub(super) fn describe(&self, headline: &str, threads: &[u32]) -> String {
         let mut text = headline.to_owned();
         for slot in threads.iter().take(THREADS_SHOWN) {
@@ -143,7 +147,29 @@ impl Core {
         if threads.len() > THREADS_SHOWN {
             let _ = write!(text, "\n  and {} more threads", threads.len() - THREADS_SHOWN);
         }
+        let receives = |slot: &u32| is_receiving(&self.schedule.borrow().slots[*slot as usize]);
+        if let Some(made) = self.undeliverable.borrow().values().next_back().filter(|_| threads.iter().any(receives)) {
+            let _ = write!(
+                text,
+                "\n  the bounded channel made at {made} has lost its last receiver, and keeps its unread messages \
+                 while a sender is left; if a message owns the sender of a reply, use an unbounded channel, which \
+                 drops them"
+            );
+        }
         text
+    }
+
+    /// Adds the wait of the run's first thread to `headline`, if an unread message may be the reason for that wait.
+    pub(super) fn with_wait_for_unread(&self, headline: String) -> String {
+        let is_blocked = |slot: &u32| {
+            let thread = &self.schedule.borrow().slots[*slot as usize];
+            thread.status == Status::Waiting && thread.waits_for_ever && is_receiving(thread)
+        };
+        let first = self.schedule.borrow().slot_of(1).filter(is_blocked);
+        match first.filter(|_| !self.undeliverable.borrow().is_empty()) {
+            Some(slot) => self.describe(&headline, &[slot]),
+            None => headline,
+        }
     }
 
     /// The threads of `node` whose wait has no time-out.

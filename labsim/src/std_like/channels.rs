@@ -24,10 +24,10 @@ pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     (Sender(tx), Receiver(rx))
 }
 
-/// A channel that holds `bound` messages.
+/// A channel that holds `bound` messages. Unread messages are dropped with the receiver.
 #[track_caller]
 pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
-    let (tx, rx) = channel::bounded(bound);
+    let (tx, rx) = channel::bounded_as_in_std(bound);
     (SyncSender(tx), Receiver(rx))
 }
 

@@ -148,7 +148,7 @@ macro_rules! lock {
         impl<T: ?Sized> $lock<T> {
             /// The value, with no need to lock; in the error, if it is poisoned.
             pub fn get_mut(&mut self) -> LockResult<&mut T> {
-                self.poison.check(self.inner.data.get_mut())
+                self.poison.check(sync::for_writing(self.inner.data.get_mut()))
             }
 
             /// True if a thread has panicked while it could change the data.

@@ -24,7 +24,7 @@
 use std::fmt;
 use std::panic::Location;
 
-use super::anew::{Word, on_copy, stored_outside};
+use super::static_reset::{Operation, Word, note_store, on_copy};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
 use crate::base::statics;
@@ -35,11 +35,12 @@ pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 
 /// Applies `operation`: to the run's own copy, if the word is a static.
 #[inline]
-fn apply<W: Word, R>(word: &W, operation: impl Fn(&W) -> R) -> R {
+#[track_caller]
+fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> R {
     if mode() == Mode::Simulated
         && let Some(address) = statics::address_of(word)
     {
-        return on_copy(word, address, operation);
+        return on_copy(word, address, kind, Location::caller(), operation);
     }
     operation(word)
 }
@@ -62,13 +63,15 @@ macro_rules! steps {
         #[track_caller]
         pub fn $name(&self, value: $value, order: Ordering) -> $value {
             step(Location::caller());
-            apply(&self.word, |word| word.$name(value, order))
+            let before = apply(&self.word, Operation::Reads, |word| word.$name(value, order));
+            note_store(&self.word);
+            before
         }
     )*};
 }
 
 macro_rules! atomic {
-    ($name:ident $(<$t:ident>)?, $value:ty, $to_bits:expr, $of_bits:expr) => {
+    ($name:ident $(<$t:ident>)?, $value:ty, $is_pointer:literal, $to_bits:expr, $of_bits:expr) => {
         #[doc = concat!("As [`std::sync::atomic::", stringify!($name), "`].")]
         #[repr(transparent)]
         pub struct $name$(<$t>)? {
@@ -76,8 +79,14 @@ macro_rules! atomic {
         }
 
         impl$(<$t>)? Word for std::sync::atomic::$name$(<$t>)? {
+            const IS_POINTER: bool = $is_pointer;
+
             fn bits(&self) -> u64 {
                 $to_bits(self.load(Ordering::SeqCst))
+            }
+
+            fn set_bits(&self, bits: u64) {
+                self.store($of_bits(bits), Ordering::SeqCst);
             }
 
             fn of_bits(bits: u64) -> Self {
@@ -96,7 +105,7 @@ macro_rules! atomic {
             #[track_caller]
             pub fn load(&self, order: Ordering) -> $value {
                 step(Location::caller());
-                apply(&self.word, |word| word.load(order))
+                apply(&self.word, Operation::Reads, |word| word.load(order))
             }
 
             /// Sets the value.
@@ -104,8 +113,8 @@ macro_rules! atomic {
             #[track_caller]
             pub fn store(&self, value: $value, order: Ordering) {
                 step(Location::caller());
-                apply(&self.word, |word| word.store(value, order));
-                stored_outside(&self.word);
+                apply(&self.word, Operation::Overwrites, |word| word.store(value, order));
+                note_store(&self.word);
             }
 
             steps! { $value:
@@ -120,7 +129,17 @@ macro_rules! atomic {
                 &self, current: $value, new: $value, success: Ordering, failure: Ordering
             ) -> Result<$value, $value> {
                 step(Location::caller());
-                apply(&self.word, |word| word.compare_exchange(current, new, success, failure))
+                self.exchange(current, new, success, failure)
+            }
+
+            /// As [`compare_exchange`](Self::compare_exchange), without a step.
+            #[inline]
+            #[track_caller]
+            fn exchange(
+                &self, current: $value, new: $value, success: Ordering, failure: Ordering
+            ) -> Result<$value, $value> {
+                let exchanged = apply(&self.word, Operation::Reads, |word| word.compare_exchange(current, new, success, failure));
+                exchanged.inspect(|_| note_store(&self.word))
             }
 
             /// The same as [`compare_exchange`](Self::compare_exchange): it never fails without a reason.
@@ -147,7 +166,7 @@ macro_rules! atomic {
             ) -> Result<$value, $value> {
                 let mut found = self.load(fetch_order);
                 while let Some(new) = update(found) {
-                    match apply(&self.word, |word| word.compare_exchange(found, new, set_order, fetch_order)) {
+                    match self.exchange(found, new, set_order, fetch_order) {
                         Ok(found) => return Ok(found),
                         Err(other) => found = other,
                     }
@@ -173,7 +192,7 @@ macro_rules! atomic {
 
             /// The value, with no need to be atomic.
             pub fn get_mut(&mut self) -> &mut $value {
-                self.word.get_mut()
+                super::for_writing(self.word.get_mut())
             }
 
             /// The address of the value. An access through it is no step.
@@ -201,7 +220,7 @@ macro_rules! atomic {
 
         impl$(<$t>)? fmt::Debug for $name$(<$t>)? {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                apply(&self.word, |word| word.load(Ordering::Relaxed)).fmt(f)
+                apply(&self.word, Operation::Reads, |word| word.load(Ordering::Relaxed)).fmt(f)
             }
         }
     };
@@ -224,7 +243,7 @@ macro_rules! logic {
 
 macro_rules! integers {
     ($($name:ident($value:ty))*) => {$(
-        atomic!($name, $value, |value| value as u64, |bits| bits as $value);
+        atomic!($name, $value, false, |value| value as u64, |bits| bits as $value);
 
         impl $name {
             logic!($value);
@@ -244,8 +263,8 @@ macro_rules! integers {
 
 integers!(AtomicI8(i8) AtomicI16(i16) AtomicI32(i32) AtomicI64(i64) AtomicIsize(isize));
 integers!(AtomicU8(u8) AtomicU16(u16) AtomicU32(u32) AtomicU64(u64) AtomicUsize(usize));
-atomic!(AtomicBool, bool, u64::from, |bits| bits != 0);
-atomic!(AtomicPtr<T>, *mut T, |value: *mut T| value.expose_provenance() as u64, |bits| {
+atomic!(AtomicBool, bool, false, u64::from, |bits| bits != 0);
+atomic!(AtomicPtr<T>, *mut T, true, |value: *mut T| value.expose_provenance() as u64, |bits| {
     std::ptr::with_exposed_provenance_mut(bits as usize)
 });
 
@@ -260,7 +279,7 @@ impl AtomicBool {
 
     /// Applies `operation` without a step.
     pub(crate) fn quietly<R>(&self, operation: impl Fn(&std::sync::atomic::AtomicBool) -> R) -> R {
-        apply(&self.word, operation)
+        apply(&self.word, Operation::Reads, operation)
     }
 }
 

@@ -1,10 +1,10 @@
 //! Barriers: threads wait until a number of them has arrived.
 //!
-//! Boundary: counts arrivals. Waiting itself is in `changing.rs`.
+//! Boundary: counts arrivals. Waiting itself is in `monitor.rs`.
 
 use std::panic::Location;
 
-use super::changing::Changing;
+use super::monitor::Monitor;
 use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
@@ -31,7 +31,7 @@ use crate::sim::{self, Why};
 #[derive(Debug)]
 pub struct Barrier {
     size: usize,
-    round: Changing<Round>,
+    round: Monitor<Round>,
 }
 
 #[derive(Debug)]
@@ -58,7 +58,7 @@ impl BarrierWaitResult {
 impl Barrier {
     /// A barrier for `size` threads. A size of 0 counts as 1: no thread waits.
     pub const fn new(size: usize) -> Self {
-        Self { size, round: Changing::new(Round { number: 0, arrived: 0 }) }
+        Self { size, round: Monitor::new(Round { number: 0, arrived: 0 }) }
     }
 
     /// Waits until the barrier's number of threads has arrived.

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use super::exclusive::Exclusive;
 use super::guard::{HELD, Observable};
-use super::hold::{FREE, Hold, MappedGuard, Wanted};
+use super::hold::{FREE, Hold, LockRequest, MappedGuard};
 use super::mutex::{Locked, MutexGuard, Unobserved};
 use super::opaque;
 use super::waiting::{Chosen, Timeout};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
-use crate::sim::{self, Home, WaitList, Why};
+use crate::sim::{self, Owner, WaitList, Why};
 use crate::time::Instant;
 use crate::{dispatch, real};
 
@@ -43,7 +43,7 @@ use crate::{dispatch, real};
 /// ```
 #[derive(Default)]
 pub struct Condvar {
-    home: Home,
+    owner: Owner,
     /// Simulated threads that wait.
     pub(super) waiters: WaitList,
     /// The number of the lock that they have released.
@@ -71,7 +71,7 @@ impl Condvar {
     /// A condition that no thread waits for.
     pub const fn new() -> Self {
         Self {
-            home: Home::new(),
+            owner: Owner::new(),
             waiters: WaitList::new(),
             lock: AtomicU32::new(0),
             real_waiters: real::Waiters::new(),
@@ -241,7 +241,7 @@ impl Condvar {
     fn assert_one_lock(&self, lock: &Exclusive, place: CallSite) {
         dispatch::in_simulation(|core| {
             if core.config.rules.caught_panics {
-                self.home.enter(core, place, || self.waiters.clear());
+                self.owner.enter(core, place, || self.waiters.clear());
                 let serial = lock.serial(core, place);
                 let is_other = self.lock.load(Ordering::Relaxed) != serial && self.waiters.has_waiter(core);
                 assert!(!is_other, "attempted to use a condition variable with more than one mutex, at {place}");
@@ -255,8 +255,8 @@ impl Condvar {
     pub(super) fn enter(&self, place: CallSite) {
         dispatch::step(place);
         match mode() {
-            Mode::Simulated => _ = sim::with(|core| self.home.enter(core, place, || self.waiters.clear())),
-            Mode::Real | Mode::Outside => self.home.outside(),
+            Mode::Simulated => _ = sim::with(|core| self.owner.enter(core, place, || self.waiters.clear())),
+            Mode::Real | Mode::Outside => self.owner.outside(),
         }
     }
 
@@ -275,7 +275,7 @@ impl Condvar {
         let mut leave_section = || held.take().inspect(|own| end_section(own)).expect(HELD);
         let mode = mode();
         if mode != Mode::Simulated {
-            self.home.outside();
+            self.owner.outside();
             let mut own = leave_section();
             let timed_out = self.wait_outside(mode, &mut own.data, timeout);
             *held = Some(own);
@@ -301,7 +301,7 @@ impl Condvar {
         check: &mut dyn FnMut(),
     ) -> Option<(Hold<'a>, bool)> {
         sim::with(|core| {
-            self.home.enter(core, place, || self.waiters.clear());
+            self.owner.enter(core, place, || self.waiters.clear());
             if core.is_muted(place) && timeout.is_some() {
                 return None; // A destructor of a dead thread must not wait.
             }
@@ -329,7 +329,7 @@ impl Condvar {
                 }
                 chosen = Chosen::new(&self.waiters, core);
             };
-            let take = || Wanted::Plain(lock).acquire(core, place, Timeout::Never).map(|hold| (hold, timed_out));
+            let take = || LockRequest::Plain(lock).acquire(core, place, Timeout::Never).map(|hold| (hold, timed_out));
             if timed_out {
                 chosen.settle(true);
                 return take();

@@ -12,10 +12,10 @@ use std::sync::atomic::{AtomicBool, AtomicU32};
 use super::waiting::{Heir, Timeout, take, wait_in};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Home, WaitList, Why};
+use crate::sim::{Core, Owner, WaitList, Why};
 
 pub(super) struct Exclusive {
-    pub(super) home: Home,
+    pub(super) owner: Owner,
     waiters: WaitList,
     /// How often its holder has taken it; 0 if it is free.
     depth: AtomicU32,
@@ -27,7 +27,7 @@ pub(super) struct Exclusive {
 impl Exclusive {
     pub(super) const fn new() -> Self {
         Self {
-            home: Home::new(),
+            owner: Owner::new(),
             waiters: WaitList::new(),
             depth: AtomicU32::new(0),
             heir: Heir::none(),
@@ -38,7 +38,7 @@ impl Exclusive {
     /// The lock's number in this run.
     #[inline]
     pub(super) fn serial(&self, core: &Core, place: CallSite) -> u32 {
-        self.home.enter(core, place, || {
+        self.owner.enter(core, place, || {
             self.waiters.clear();
             self.depth.store(0, Relaxed);
             self.heir.set(None);

@@ -8,6 +8,7 @@ use std::fmt;
 use std::ops::{Deref, DerefMut};
 
 use super::hold::MappedGuard;
+use super::static_reset::for_writing;
 use crate::base::mode::{Mode, mode};
 use crate::sim;
 
@@ -42,12 +43,14 @@ macro_rules! owns_value {
         impl<T: ?Sized> $lock<T> {
             /// The value, with no need to lock: there is no other reference to the lock.
             pub fn get_mut(&mut self) -> &mut T {
-                self.$($data).+.get_mut()
+                super::for_writing(self.$($data).+.get_mut())
             }
 
             /// The address of the value.
             pub fn data_ptr(&self) -> *mut T {
-                self.$($data).+.data_ptr()
+                let data = self.$($data).+.data_ptr();
+                super::static_reset::note_store(data);
+                data
             }
         }
 
@@ -153,7 +156,8 @@ macro_rules! ways_to_map {
         impl<'a, T: ?Sized> $guard<'a, T> {
             /// A guard for the part of the data that `f` returns.
             pub fn map<U: ?Sized, F: FnOnce(&$($mut)? T) -> &$($mut)? U>(guard: Self, f: F) -> $mapped<'a, U> {
-                let (_, MappedGuard { hold, data }) = Self::parts(guard);
+                let (_, MappedGuard { hold, $($mut)? data }) = Self::parts(guard);
+                $(super::for_writing(&$mut *data);)?
                 MappedGuard { data: parking_lot::$guard::map(data, f), hold }
             }
 
@@ -162,7 +166,8 @@ macro_rules! ways_to_map {
             where
                 F: FnOnce(&$($mut)? T) -> Option<&$($mut)? U>,
             {
-                let (rest, MappedGuard { hold, data }) = Self::parts(guard);
+                let (rest, MappedGuard { hold, $($mut)? data }) = Self::parts(guard);
+                $(super::for_writing(&$mut *data);)?
                 match parking_lot::$guard::try_map(data, f) {
                     Ok(data) => Ok(MappedGuard { data, hold }),
                     Err(data) => Err(Self::of_parts(rest, MappedGuard { data, hold })),
@@ -244,7 +249,7 @@ macro_rules! gives_access {
         impl<T: ?Sized> std::ops::DerefMut for $guard<'_, T> {
             #[inline]
             fn deref_mut(&mut self) -> &mut T {
-                &mut self.held.as_mut().expect(HELD).data
+                self.held.as_mut().expect(HELD)
             }
         }
     };
@@ -279,8 +284,9 @@ impl<D: Deref> Deref for MappedGuard<'_, D> {
 }
 
 impl<D: DerefMut> DerefMut for MappedGuard<'_, D> {
+    #[inline]
     fn deref_mut(&mut self) -> &mut D::Target {
-        &mut self.data
+        for_writing(&mut *self.data)
     }
 }
 

@@ -10,15 +10,14 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::anew::CANNOT_RESET;
 use super::exclusive::Exclusive;
 use super::shared::{Access, Shared};
+use super::static_reset::Reset;
 use super::waiting::Timeout;
-use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::OnDrop;
-use crate::sim::{self, Core, Home, Point};
+use crate::sim::{self, Core, Owner, Point};
 use crate::{dispatch, real};
 
 pub(super) const ENDLESS: &str = "a wait without a time-out ends with the lock";
@@ -27,7 +26,7 @@ pub(super) const FREE: &str =
 
 /// A lock, and the way in which it is wanted.
 #[derive(Clone, Copy)]
-pub(super) enum Wanted<'a> {
+pub(super) enum LockRequest<'a> {
     Plain(&'a Exclusive),
     Fair(&'a Exclusive),
     Reentrant(&'a Exclusive),
@@ -35,7 +34,7 @@ pub(super) enum Wanted<'a> {
 }
 
 /// What a simulated thread holds of a lock; on OS threads, nothing. Dropping it releases that.
-pub(super) struct Hold<'a>(Option<Wanted<'a>>);
+pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
 
 /// A guard that gives access to a part of a lock's data. Dropping it releases the lock.
 #[must_use = "if unused the lock is released at once"]
@@ -45,42 +44,37 @@ pub struct MappedGuard<'a, D> {
     pub(super) hold: Hold<'a>,
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> LockRequest<'a> {
     /// Takes the lock within `timeout`. `lock` takes parking_lot's: at once, or within a time. `reset` gives the data
-    /// of a static its first value back, and returns whether it could.
+    /// of a static its initial value back.
     #[inline]
     #[track_caller]
     pub(super) fn take<D>(
         self,
         timeout: Timeout,
         lock: impl Fn(Option<Duration>) -> Option<D>,
-        reset: &dyn Fn() -> bool,
+        reset: &dyn Fn() -> Reset,
     ) -> Option<MappedGuard<'a, D>> {
         let mode = mode();
         if mode == Mode::Simulated {
             let hold = self.take_simulated(Location::caller(), timeout, reset)?;
             return Some(MappedGuard { data: lock(None).expect(FREE), hold });
         }
-        let (home, _) = self.parts();
-        let was_simulated = home.was_simulated();
-        home.outside();
-        if was_simulated {
-            reset(); // Outside, it only notes what the run has left.
-        }
+        self.parts().0.outside();
         let within = (timeout != Timeout::Zero).then(|| timeout.in_machine_time());
         let data = if mode == Mode::Outside { lock(within) } else { take_real(|| lock(within)) };
         Some(MappedGuard { data: data?, hold: Hold(None) })
     }
 
     #[inline]
-    fn parts(self) -> (&'a Home, &'a AtomicBool) {
+    fn parts(self) -> (&'a Owner, &'a AtomicBool) {
         match self {
-            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => (&lock.home, &lock.is_stale),
-            Self::Shared(lock, _) => (&lock.home, &lock.is_stale),
+            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => (&lock.owner, &lock.is_stale),
+            Self::Shared(lock, _) => (&lock.owner, &lock.is_stale),
         }
     }
 
-    fn take_simulated(self, place: CallSite, timeout: Timeout, reset: &dyn Fn() -> bool) -> Option<Hold<'a>> {
+    fn take_simulated(self, place: CallSite, timeout: Timeout, reset: &dyn Fn() -> Reset) -> Option<Hold<'a>> {
         sim::with(|core| {
             if timeout != Timeout::Never {
                 core.tries_lock();
@@ -90,10 +84,7 @@ impl<'a> Wanted<'a> {
             let is_stale = self.parts().1;
             if is_stale.load(Ordering::Relaxed) {
                 is_stale.store(false, Ordering::Relaxed);
-                if !reset() {
-                    core.fail(FailureKind::OutsideWorld, CANNOT_RESET.to_owned(), Some(place));
-                    core.stop_here(place);
-                }
+                reset().report(core, place);
             }
             core.point_with_lock(place);
             Some(hold)
@@ -149,9 +140,9 @@ impl Hold<'_> {
     #[inline]
     pub(super) fn release(&mut self, core: &Core, is_fair: bool) -> Option<CallSite> {
         match self.0.take()? {
-            Wanted::Plain(lock) | Wanted::Reentrant(lock) => lock.release(core, is_fair),
-            Wanted::Fair(lock) => lock.release(core, true),
-            Wanted::Shared(lock, access) => Some(lock.release(core, access, is_fair)),
+            LockRequest::Plain(lock) | LockRequest::Reentrant(lock) => lock.release(core, is_fair),
+            LockRequest::Fair(lock) => lock.release(core, true),
+            LockRequest::Shared(lock, access) => Some(lock.release(core, access, is_fair)),
         }
     }
 
@@ -173,7 +164,7 @@ impl Hold<'_> {
 
     /// Returns whether the upgradable reader may write now. Always true on OS threads, where parking_lot decides.
     pub(super) fn upgrade(&mut self, place: CallSite, timeout: Timeout) -> bool {
-        let Some(Wanted::Shared(lock, access)) = &mut self.0 else { return true };
+        let Some(LockRequest::Shared(lock, access)) = &mut self.0 else { return true };
         sim::with(|core| {
             core.tries_lock();
             core.point_of(Point::Lock, place);
@@ -182,7 +173,7 @@ impl Hold<'_> {
     }
 
     pub(super) fn downgrade(&mut self, to: Access) {
-        if let Some(Wanted::Shared(lock, access)) = &mut self.0 {
+        if let Some(LockRequest::Shared(lock, access)) = &mut self.0 {
             sim::with(|core| lock.change(core, std::mem::replace(access, to), to));
         }
     }

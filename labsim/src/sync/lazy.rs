@@ -8,8 +8,8 @@ use std::panic::Location;
 
 use parking_lot::OnceState;
 
-use super::anew::PerRun;
 use super::once::Initialisation;
+use super::static_reset::PerRun;
 
 /// A value that is made once, as `std::sync::OnceLock`.
 ///
@@ -111,6 +111,7 @@ impl<T> OnceLock<T> {
         self.0.state.value.into_inner()
     }
 
+    #[track_caller]
     fn slot(&self) -> &Slot<T> {
         self.0.get(Slot::new)
     }

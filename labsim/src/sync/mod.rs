@@ -17,30 +17,38 @@
 //!
 //! # Statics
 //!
-//! On Linux, a static of one of these types begins anew with each run. There is one exception: the data of a lock can
-//! be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`, or an `Option` or `Vec` of
-//! one of these. With other data the second run fails, and says to put the lock into a [`LazyLock`].
+//! On Linux, a static of one of these types is reset for each run. In two cases that is not possible, and the second
+//! run fails with a hint:
 //!
-//! Runs that use statics take turns, and OS threads must not use the same ones meanwhile. Between runs they may: they
-//! find in a lock what the last run has left, and in an atomic the operations of all runs. If they change the value,
-//! later runs begin with that.
+//! - The data of a lock can be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`,
+//!   or an `Option` or `Vec` of one of these. Put a lock with other data into a [`LazyLock`].
+//! - A pointer to allocated memory that was stored before the runs is not restored once a run has replaced it, because
+//!   that run may have freed the memory. This holds for an [`AtomicPtr`](atomic::AtomicPtr), and for an address in a
+//!   64-bit integer. Store the pointer in the body.
+//!
+//! Whatever else a static stands for is not reset with it: a file descriptor, a `static mut`, a process's logger.
+//! So guard set-up that must happen once in the process by std's `Once`, `OnceLock` or `LazyLock`.
+//!
+//! Runs that use statics take turns, and OS threads must not use the same statics meanwhile. Between runs they may.
+//! They find in a lock or a pointer what the last run has left, and in another atomic the operations of all runs. After
+//! they have stored into an atomic, or borrowed a lock's data mutably, later runs begin with the value that they leave.
 //!
 //! Boundary: shared state between threads of one world. Threads are in
 //! [`thread`](crate::thread), messages in [`channel`](crate::channel).
 
-mod anew;
 pub mod atomic;
 mod barrier;
-mod changing;
 mod condvar;
 mod exclusive;
 mod guard;
 mod hold;
 mod lazy;
+mod monitor;
 mod mutex;
 mod once;
 mod rwlock;
 mod shared;
+mod static_reset;
 mod variants;
 mod waiting;
 
@@ -58,7 +66,6 @@ macro_rules! opaque {
 }
 pub(crate) use opaque;
 
-pub(crate) use self::anew::CANNOT_RESET;
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub(crate) use self::guard::made_by_new;
@@ -71,6 +78,7 @@ pub use self::rwlock::{
     MappedRwLockReadGuard, MappedRwLockWriteGuard, RwLock, RwLockGuard, RwLockReadGuard, RwLockUpgradableReadGuard,
     RwLockWriteGuard,
 };
+pub(crate) use self::static_reset::{for_writing, is_refused_reset};
 pub use self::variants::{
     FairMutex, FairMutexGuard, MappedFairMutexGuard, MappedReentrantMutexGuard, ReentrantMutex, ReentrantMutexGuard,
 };

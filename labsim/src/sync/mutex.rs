@@ -5,10 +5,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::anew::reset_data;
 use super::exclusive::Exclusive;
 use super::guard::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::hold::{ENDLESS, MappedGuard, Wanted};
+use super::hold::{ENDLESS, LockRequest, MappedGuard};
+use super::static_reset::reset_data;
 use super::waiting::Timeout;
 use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Core};
@@ -61,7 +61,7 @@ impl<T: ?Sized> Unobserved<T> {
     pub(crate) fn take(&self, timeout: Timeout) -> Locked<'_, T> {
         let lock =
             |within: Option<Duration>| within.map_or_else(|| self.data.try_lock(), |time| self.data.try_lock_for(time));
-        Wanted::Plain(&self.state).take(timeout, lock, &|| reset_data(self.data.try_lock()))
+        LockRequest::Plain(&self.state).take(timeout, lock, &|| reset_data(self.data.try_lock()))
     }
 }
 
@@ -138,7 +138,7 @@ impl<T: ?Sized> Mutex<T> {
     /// True if a thread holds the lock at this moment.
     #[track_caller]
     pub fn is_locked(&self) -> bool {
-        Wanted::Plain(&self.inner.state).is_taken(|| self.inner.data.is_locked())
+        LockRequest::Plain(&self.inner.state).is_taken(|| self.inner.data.is_locked())
     }
 
     #[inline]

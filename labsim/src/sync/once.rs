@@ -5,13 +5,13 @@
 //! node crashes, it counts as not run, and one of the threads that wait takes over.
 //!
 //! Boundary: which thread runs the initialiser, and which ones wait for it. Waiting
-//! itself is in `changing.rs`.
+//! itself is in `monitor.rs`.
 
 use std::fmt;
 use std::panic::Location;
 
-use super::anew::PerRun;
-use super::changing::Changing;
+use super::monitor::Monitor;
+use super::static_reset::PerRun;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
 use crate::base::statics;
@@ -32,11 +32,11 @@ struct Stage {
 }
 
 /// One initialisation.
-pub(super) struct Initialisation(Changing<Stage>);
+pub(super) struct Initialisation(Monitor<Stage>);
 
 impl Initialisation {
     pub(super) const fn new(state: OnceState) -> Self {
-        Self(Changing::new(Stage { state, runner: 0 }))
+        Self(Monitor::new(Stage { state, runner: 0 }))
     }
 
     /// The state, without a step.
@@ -176,6 +176,7 @@ impl Once {
         self.progress().wait(true);
     }
 
+    #[track_caller]
     fn progress(&self) -> &Initialisation {
         // It may guard data that all runs share.
         dispatch::in_simulation(|core| statics::address_of(self).map(|_| core.lease_statics()));

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use parking_lot::RwLock as Inner;
 
-use super::anew::reset_data;
 use super::guard::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::hold::{ENDLESS, MappedGuard, Wanted};
+use super::hold::{ENDLESS, LockRequest, MappedGuard};
 use super::shared::{Access, Shared};
+use super::static_reset::reset_data;
 use super::waiting::Timeout;
 use crate::time::Instant;
 use crate::{dispatch, real};
@@ -106,13 +106,13 @@ impl<T: ?Sized> RwLock<T> {
     /// True if a thread holds the lock at this moment, in any way.
     #[track_caller]
     pub fn is_locked(&self) -> bool {
-        Wanted::Shared(&self.state, Access::Write).is_taken(|| self.data.is_locked())
+        LockRequest::Shared(&self.state, Access::Write).is_taken(|| self.data.is_locked())
     }
 
     /// True if a thread holds the lock for writing at this moment.
     #[track_caller]
     pub fn is_locked_exclusive(&self) -> bool {
-        Wanted::Shared(&self.state, Access::Read).is_taken(|| self.data.is_locked_exclusive())
+        LockRequest::Shared(&self.state, Access::Read).is_taken(|| self.data.is_locked_exclusive())
     }
 
     #[inline]
@@ -125,7 +125,7 @@ impl<T: ?Sized> RwLock<T> {
         within: fn(&'a Inner<T>, Duration) -> Option<D>,
     ) -> Option<MappedGuard<'a, D>> {
         let lock = |time: Option<Duration>| time.map_or_else(|| at_once(&self.data), |time| within(&self.data, time));
-        Wanted::Shared(&self.state, access).take(timeout, lock, &|| reset_data(self.data.try_write()))
+        LockRequest::Shared(&self.state, access).take(timeout, lock, &|| reset_data(self.data.try_write()))
     }
 }
 

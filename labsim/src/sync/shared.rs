@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use super::waiting::{Heir, Timeout, take};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Home, WaitList, Why};
+use crate::sim::{Core, Owner, WaitList, Why};
 
 /// The ways to hold a read-write lock.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,7 +79,7 @@ impl State {
 }
 
 pub(super) struct Shared {
-    pub(super) home: Home,
+    pub(super) owner: Owner,
     state: Mutex<State>,
     readers: WaitList,
     writers: WaitList,
@@ -92,7 +92,7 @@ pub(super) struct Shared {
 impl Shared {
     pub(super) const fn new() -> Self {
         Self {
-            home: Home::new(),
+            owner: Owner::new(),
             state: Mutex::new(State::FREE),
             readers: WaitList::new(),
             writers: WaitList::new(),
@@ -103,7 +103,7 @@ impl Shared {
     }
 
     pub(super) fn serial(&self, core: &Core, place: CallSite) -> u32 {
-        self.home.enter(core, place, || {
+        self.owner.enter(core, place, || {
             [&self.readers, &self.writers, &self.upgrader].into_iter().for_each(WaitList::clear);
             *self.state.lock() = State::FREE;
             self.heir.set(None);

@@ -5,10 +5,10 @@
 use std::panic::Location;
 use std::time::Duration;
 
-use super::anew::{is_unused, reset_data};
 use super::exclusive::Exclusive;
 use super::guard::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::hold::{ENDLESS, MappedGuard, Wanted};
+use super::hold::{ENDLESS, LockRequest, MappedGuard};
+use super::static_reset::{refuse_if_used, reset_data};
 use super::waiting::Timeout;
 use crate::dispatch;
 use crate::time::Instant;
@@ -44,14 +44,14 @@ macro_rules! mutex {
             /// True if a thread holds the lock at this moment.
             #[track_caller]
             pub fn is_locked(&self) -> bool {
-                Wanted::$wanted(&self.state).is_taken(|| self.data.is_locked())
+                LockRequest::$wanted(&self.state).is_taken(|| self.data.is_locked())
             }
 
             #[track_caller]
             fn take(&self, timeout: Timeout) -> Option<MappedGuard<'_, parking_lot::$guard<'_, T>>> {
                 let Self { state, data } = self;
                 let lock = |time: Option<Duration>| time.map_or_else(|| data.try_lock(), |time| data.try_lock_for(time));
-                Wanted::$wanted(state).take(timeout, lock, &|| $reset(data.try_lock()))
+                LockRequest::$wanted(state).take(timeout, lock, &|| $reset(data.try_lock()))
             }
         }
 
@@ -71,7 +71,7 @@ mapped_guard!(FairMutex, FairMutexGuard -> MappedFairMutexGuard, mut);
 
 mutex! {
     /// A lock that its holder may take again, as `parking_lot::ReentrantMutex`.
-    ReentrantMutex, ReentrantMutexGuard, Reentrant, is_unused
+    ReentrantMutex, ReentrantMutexGuard, Reentrant, refuse_if_used
 }
 gives_access!(ReentrantMutexGuard);
 ways_to_release!(ReentrantMutexGuard, remutex -> ReentrantMutex, take);

@@ -27,7 +27,7 @@ use crate::base::ids::{CallSite, Life};
 use crate::base::load;
 use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::{Dying, OnDrop};
-use crate::sim::{self, Home, ThreadKey};
+use crate::sim::{self, Owner, ThreadKey};
 use crate::sync::opaque;
 use crate::{dispatch, real};
 
@@ -73,7 +73,7 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     let place = Location::caller();
     let scope = Scope {
         naming: PhantomData,
-        home: Home::new(),
+        owner: Owner::new(),
         mode: mode(),
         life: dispatch::life(),
         opened_while_dying: dispatch::is_dying(),
@@ -114,7 +114,7 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
 /// Where scoped threads are spawned. See [`scope`].
 pub struct Scope<'scope, 'env: 'scope, N = Named> {
     naming: PhantomData<N>,
-    home: Home,
+    owner: Owner,
     mode: Mode,
     /// The life of the thread that opened the scope: the scope's threads live no longer.
     life: Option<Life>,
@@ -181,9 +181,10 @@ impl<N> Builder<N> {
         let place = Location::caller();
         scope.enter(place);
         let packet = Arc::new(Packet { result: Mutex::new(None), data: Arc::clone(&scope.data) });
-        let child = Child { body, packet: Arc::clone(&packet), running: Running::new(&scope.data), place };
-        let handle =
-            self.start(Ok(scope.life), Duration::ZERO, place, erase_lifetime(Box::new(move || child.run())))?;
+        let theirs = Arc::clone(&packet);
+        let running = Running::new(&scope.data);
+        let child = Child { body: erase_lifetime(Box::new(move || run_into(theirs, place, body))), running };
+        let handle = self.start(Ok(scope.life), Duration::ZERO, place, Box::new(move || child.run()))?;
         if let Handle::Simulated(key) = &handle.thread().handle {
             scope.add_child(*key);
         }
@@ -198,8 +199,8 @@ impl<N> Scope<'_, '_, N> {
     #[track_caller]
     fn enter(&self, place: CallSite) {
         match self.mode {
-            Mode::Simulated => sim::inside(place, |core| _ = self.home.in_simulation(core, place)),
-            Mode::Real | Mode::Outside => self.home.outside(),
+            Mode::Simulated => sim::inside(place, |core| _ = self.owner.in_simulation(core, place)),
+            Mode::Real | Mode::Outside => self.owner.outside(),
         }
         let is_at_home = mode() == self.mode && dispatch::life() == self.life;
         assert!(is_at_home, "a thread of another world or node spawned in a scope, at {place}");
@@ -282,29 +283,32 @@ impl<N> Scope<'_, '_, N> {
     }
 }
 
-/// A scoped thread's body, and the data for the clean-up after it.
-struct Child<F, T> {
+/// A scoped thread's body, and its place in the count.
+struct Child {
     // The order matters where a body is dropped without having run: fields are
     // dropped in this order, the count last.
-    body: F,
-    packet: Arc<Packet<T>>,
+    body: Box<dyn FnOnce() + Send>,
     running: Running,
-    place: CallSite,
 }
 
-impl<F: FnOnce() -> T, T> Child<F, T> {
+impl Child {
+    /// A reference in a function's argument must stay valid until the function returns, and the scope may end as soon
+    /// as `running` is dropped. So it is dropped here, where the body's borrows are behind a box, and not by a function
+    /// that takes the closure itself.
     fn run(self) {
-        let Child { body, packet, running, place } = self;
-        let result = run_body(place, body);
-        if result.is_err() {
-            packet.data.panicked.lock().extend(dispatch::in_simulation(sim::Core::current_key));
-        }
-        *packet.result.lock() = Some(result);
-        // If no join takes the result, this drops it. Its destructor may panic: then `running` is
-        // dropped all the same, and after it.
-        drop(packet);
-        drop(running);
+        let Child { body, running } = self;
+        body();
+        drop(running); // If the body unwinds, `running` is dropped after it too.
     }
+}
+
+/// Runs a scoped thread's closure, and leaves its result in `packet`. If no join takes the result, this drops it.
+fn run_into<T>(packet: Arc<Packet<T>>, place: CallSite, body: impl FnOnce() -> T) {
+    let result = run_body(place, body);
+    if result.is_err() {
+        packet.data.panicked.lock().extend(dispatch::in_simulation(sim::Core::current_key));
+    }
+    *packet.result.lock() = Some(result);
 }
 
 /// Counts one body for as long as it exists.
@@ -349,9 +353,10 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     // SAFETY: the two types differ in nothing but the lifetime. What `body` borrows is alive for
     // `'scope`, which lasts at least until `scope` returns or is unwound, because `body` in there
     // is handed a `&'scope Scope` that points into that frame. So it is enough that no frame of
-    // `scope` goes while a body exists. Each body owns a `Running`, which is the last thing of it
-    // to go: at the end of `Child::run`, after the closure and its result, or as the last of its
-    // fields if it never ran. `scope` leaves its frame at four lines, all below `assert_all_ended`,
+    // `scope` goes while a body exists. Each body lies in a `Child` with a `Running`, which goes after
+    // it: at the end of `Child::run`, when every call that had the closure or its result has
+    // returned, or as the last field if the body never ran.
+    // `scope` leaves its frame at four lines, all below `assert_all_ended`,
     // which returns only if no `Running` exists; and none can be made after that, since `spawn`
     // takes a `&'scope Scope`, and only the scope's body, which has returned, and the bodies that
     // are gone could have one. It remains to be shown that nothing leaves the frame earlier
@@ -362,8 +367,8 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     //   cannot get out of `'scope`.
     // - Panic in the scope's body: caught, and thrown again below the check.
     //   If that has failed a simulated run, see its end, below.
-    // - Panic in a child: caught in `Child::run`. One from the destructor of its
-    //   result unwinds `run`, and drops `running` on its way.
+    // - Panic in a child: caught in `run_into`. One from the destructor of its
+    //   result unwinds `Child::run`, and drops `running` on its way.
     // - A spawn that fails (no memory for a stack, too many threads, the
     //   operating system refuses) drops the body, and `Running` with it, before it
     //   returns or throws. So does one that never starts, since its life is over

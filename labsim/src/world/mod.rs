@@ -22,7 +22,7 @@ use self::recorder::Recorder;
 use self::watchers::WatchTable;
 use crate::base::decision::{Kept, Taken};
 use crate::base::failure::{Failure, FailureKind};
-use crate::base::ids::{Life, NodeId};
+use crate::base::ids::{CallSite, Life, NodeId};
 use crate::base::note::Note;
 use crate::base::outcome::{Outcome, Trace};
 use crate::base::stream::{Stream, scramble};
@@ -38,6 +38,9 @@ pub(crate) mod watchers;
 pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 
 const REMARKS_KEPT: usize = 4;
+
+/// How many of the statics that a run has found reset are named in its failure.
+const STATICS_NAMED: usize = 3;
 
 /// How long a table may stay locked when the run is over.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
@@ -73,6 +76,8 @@ pub(crate) struct World {
     failure: Mutex<Option<Failure>>,
     /// The last ones; they go with the failure.
     pub(crate) remarks: Mutex<VecDeque<Remark>>,
+    /// The statics that the run has found reset after others had used them: each address, and where it was used.
+    pub(crate) static_resets: Mutex<Vec<(usize, CallSite)>>,
     /// The run is over and its threads are unwound, which some of them may take for a panic.
     pub(crate) ignores_panics: AtomicBool,
 }
@@ -101,6 +106,7 @@ impl World {
             own_clocks: AtomicBool::new(false),
             failure: Mutex::new(None),
             remarks: Mutex::default(),
+            static_resets: Mutex::default(),
             ignores_panics: AtomicBool::new(false),
         }
     }
@@ -163,12 +169,27 @@ impl World {
         self.failure.lock().is_some()
     }
 
+    /// Names the last statics that the run has found reset, if there are any.
+    fn remark_on_statics(&self) -> Option<String> {
+        let resets = self.static_resets.try_lock().filter(|resets| !resets.is_empty())?;
+        let places: Vec<_> = resets.iter().rev().take(STATICS_NAMED).map(|(_, place)| place.to_string()).collect();
+        Some(format!(
+            "labsim resets its statics for each run, and has reset the static used at {}; for set-up that must happen \
+             once in the process, such as a logger's, use std's Once, OnceLock or LazyLock",
+            places.join(" and the one at ")
+        ))
+    }
+
     /// What these tables know of a run that is over. A thread that was stopped for good may have one
     /// locked, which is then left out.
     pub(crate) fn outcome(&self) -> Outcome<()> {
         let remarks = self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default();
-        let remarks = remarks.into_iter().map(|remark| remark.text).collect();
-        let failure = self.failure.lock().take().map(|failure| Failure { remarks, ..failure });
+        let failure = self.failure.lock().take().map(|failure| {
+            let on_statics = self.remark_on_statics();
+            let follows_static_reset = on_statics.is_some();
+            let remarks = remarks.into_iter().map(|remark| remark.text).chain(on_statics).collect();
+            Failure { remarks, follows_static_reset, ..failure }
+        });
         let notes = self.notes.try_lock_for(FREE_WITHIN).map(|mut notes| std::mem::take(&mut *notes));
         let record = self.record.try_lock_for(FREE_WITHIN).map(|mut record| record.take(failure.as_ref()));
         let mut record = record.unwrap_or_default();

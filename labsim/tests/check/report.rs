@@ -90,3 +90,30 @@ fn the_end_of_a_time_slice_is_not_called_a_preemption() {
     let text = printed("report::the_end_of_a_time_slice_is_not_called_a_preemption", "LAB_SEED", "");
     assert!(text.contains("until its time slice ends at ") && !text.contains("is preempted"), "{text}");
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_run_that_has_used_up_a_static_is_not_said_to_bypass_labsim() {
+    if std::env::var_os("INNER").is_some() {
+        static NAMES: Mutex<Vec<&str>> = Mutex::new(Vec::new());
+        return labsim::check(|| assert_eq!(NAMES.lock().unwrap().pop(), Some("first")));
+    }
+    let text = printed("report::a_run_that_has_used_up_a_static_is_not_said_to_bypass_labsim", "LAB_SEED", "");
+    assert_says(&text, "this process cannot make the run again: this lock is a static");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_failure_that_needs_earlier_runs_comes_with_a_command_that_makes_them() {
+    if std::env::var_os("INNER").is_some() {
+        static SET_UP: labsim::sync::Once = labsim::sync::Once::new();
+        static LOGGER: std::sync::OnceLock<()> = std::sync::OnceLock::new();
+        return labsim::check(|| SET_UP.call_once(|| LOGGER.set(()).expect("a logger is set already")));
+    }
+    let test = "report::a_failure_that_needs_earlier_runs_comes_with_a_command_that_makes_them";
+    let text = printed(test, "LAB_SEED", "");
+    assert_says(&text, "this run may pass when it is repeated alone");
+    assert_says(&text, "with the runs before it: LAB_SEEDS=0..2 cargo test");
+    assert_says(printed(test, "LAB_SEEDS", "0..2"), "seed 1 fails");
+    assert_says(printed(test, "LAB_SEED", "1"), "1 passed");
+}

@@ -219,7 +219,7 @@ fn the_last_receiver_to_go_ends_a_send() {
 
 /// A message may own anything, the other end of its own channel included.
 #[test]
-fn unread_messages_go_with_the_last_receiver() {
+fn unread_messages_of_an_unbounded_channel_go_with_the_last_receiver() {
     everywhere(|| {
         let (tx, rx) = channel::unbounded::<(Arc<()>, Sender<()>)>();
         let (token, (inner_tx, inner_rx)) = (Arc::new(()), channel::unbounded());

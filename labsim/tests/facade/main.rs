@@ -18,6 +18,7 @@
 //! | `condvar.rs` | every wait, which threads are woken, and what the calls return |
 //! | `atomic.rs` | single words, and that each operation is a step |
 //! | `channel.rs` | messages, room, and ends that are gone |
+//! | `unread.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
 //! | `select.rs` | channels without room, timers, and one of several channels |
 //! | `thread.rs` | spawn, join, park, names |
 //! | `scope.rs` | threads that borrow |
@@ -42,6 +43,7 @@ mod select;
 mod thread;
 mod time;
 mod timer;
+mod unread;
 mod worlds;
 
 use std::any::Any;

@@ -92,8 +92,7 @@ impl Pulse {
             return;
         }
         let Some(id) = self.thread_id() else { return };
-        let usage = load.thread(id).map(|usage| Usage { cpu: usage.cpu.saturating_sub(self.cpu_before), ..*usage });
-        let usage = usage.as_ref();
+        let usage = load.thread(id);
         if usage.is_none() && cfg!(target_os = "linux") {
             return; // It has begun since the load was sampled.
         }

@@ -29,8 +29,6 @@ pub(super) const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 pub(in crate::sim) struct Pulse {
     id: u32,
     world: Arc<World>,
-    /// CPU time that its OS thread had used for earlier runs.
-    pub(super) cpu_before: Duration,
     pub(super) stall_limit: Duration,
     pub(super) memory_limit: u64,
     /// Published by the run at each step.
@@ -87,8 +85,6 @@ pub(in crate::sim) type Ended = mpsc::SyncSender<(Fate, Outcome<()>)>;
 /// The fate of a run's OS thread when its outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::sim) enum Fate {
-    /// It is as good as new, and waits for the next run.
-    Stays,
     /// It ends.
     Ends,
     /// It sleeps or spins for as long as the process lives.
@@ -130,13 +126,11 @@ impl Pulse {
         config: &Config,
         world: Arc<World>,
         thread: OsThread,
-        cpu_before: Duration,
         ended: Ended,
     ) -> Arc<Self> {
         let pulse = Arc::new(Self {
             id,
             world,
-            cpu_before,
             last_position: OnceLock::new(),
             stall_limit: config.stall_limit,
             memory_limit: config.memory_limit,

@@ -16,12 +16,12 @@ use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Core, Why};
 
 #[derive(Debug)]
-pub(super) struct Changing<S> {
+pub(super) struct Monitor<S> {
     state: parking_lot::Mutex<S>,
     changed: Condvar,
 }
 
-impl<S> Changing<S> {
+impl<S> Monitor<S> {
     pub(super) const fn new(state: S) -> Self {
         Self { state: parking_lot::Mutex::new(state), changed: Condvar::new() }
     }
@@ -84,5 +84,5 @@ impl<S> Changing<S> {
 }
 
 // No panic leaves these half changed.
-impl<S> RefUnwindSafe for Changing<S> {}
+impl<S> RefUnwindSafe for Monitor<S> {}
 impl RefUnwindSafe for Condvar {}

@@ -15,12 +15,12 @@ use crate::base::statics;
 /// A lock that simulated threads share with others would block an OS thread, and one that outlives its run carries
 /// state into the next. So a later use from elsewhere panics. Only a static passes from one run to the next.
 #[derive(Debug, Default)]
-pub(crate) struct Home {
+pub(crate) struct Owner {
     /// The simulation's id and the object's serial number in it; 0 at first.
     bound: AtomicU64,
 }
 
-impl Home {
+impl Owner {
     pub(crate) const fn new() -> Self {
         Self { bound: AtomicU64::new(0) }
     }
@@ -28,7 +28,7 @@ impl Home {
     /// True if `core` has used the object before.
     #[inline]
     pub(crate) fn is_in(&self, core: &Core) -> bool {
-        self.owner() == core.id
+        self.run_id() == core.id
     }
 
     /// The object's serial number in `core`, whose thread uses it at `place`.
@@ -46,23 +46,17 @@ impl Home {
         self.bound.load(Ordering::Relaxed) as u32
     }
 
-    /// True if a simulation was the last to use the object.
-    #[inline]
-    pub(crate) fn was_simulated(&self) -> bool {
-        self.owner() > OUTSIDE
-    }
-
     /// Claims the object for the threads outside of simulations.
     #[inline]
     #[track_caller]
     pub(crate) fn outside(&self) {
-        if self.owner() != OUTSIDE {
+        if self.run_id() != OUTSIDE {
             self.move_out(Location::caller());
         }
     }
 
     #[inline]
-    fn owner(&self) -> u32 {
+    fn run_id(&self) -> u32 {
         (self.bound.load(Ordering::Relaxed) >> 32) as u32
     }
 
@@ -76,12 +70,12 @@ impl Home {
 
     #[cold]
     fn move_out(&self, place: CallSite) {
-        let is_free = || statics::address_of(self).is_some() && lease::holder() != Some(self.owner());
-        self.bind(OUTSIDE, 0, self.owner() != 0 && is_free(), place);
+        let is_free = || statics::address_of(self).is_some() && lease::holder() != Some(self.run_id());
+        self.bind(OUTSIDE, 0, self.run_id() != 0 && is_free(), place);
     }
 
     fn bind(&self, id: u32, serial: u32, may_move: bool, place: CallSite) {
-        let owner = self.owner();
+        let owner = self.run_id();
         if owner != 0 && owner != id && !may_move {
             let owner = if owner == OUTSIDE { "OS threads" } else { "another simulation" };
             let here = if id == OUTSIDE { "OS threads" } else { "a simulation" };
@@ -102,5 +96,16 @@ impl Core {
             self.wait_for_another(|| lease::acquire(self.id));
         }
         !is_outer
+    }
+
+    /// Notes that this run has found the static at `address` reset, for the report of a later failure.
+    pub(crate) fn note_static_reset(&self, address: usize, place: CallSite) {
+        // The failure of a nested run may become a part of the outer run, which must not depend on earlier runs.
+        if self.outer.is_empty() && !self.stopping.get() {
+            let mut resets = self.world.static_resets.lock();
+            if resets.iter().all(|(known, _)| *known != address) {
+                resets.push((address, place));
+            }
+        }
     }
 }

@@ -1,0 +1,55 @@
+//! Makes a bounded channel of crossbeam drop its unread messages when its receiver goes, as std's `sync_channel` does.
+//!
+//! Crossbeam keeps them until the last sender is gone too. The receiver cannot simply take them out, since each message
+//! that it takes makes room for a sender that should fail. So each send passes a gate that the receiver closes first.
+//!
+//! Boundary: OS threads, and a channel with one receiver. A simulated channel has both behaviours by itself.
+
+use std::collections::VecDeque;
+
+use crossbeam_channel::{Receiver, SendTimeoutError, Sender, select_biased};
+use parking_lot::{Mutex, RwLock};
+
+use super::{drop_unread, mode_outside};
+use crate::base::mode::Mode;
+use crate::sync::Timeout;
+use crate::{dispatch, real};
+
+pub(super) struct Gate {
+    /// Nothing is sent: dropping this end closes the gate.
+    open: Mutex<Option<Sender<()>>>,
+    closed: Receiver<()>,
+    /// Each sender holds this lock for reading while it sends.
+    sending: RwLock<()>,
+}
+
+impl Gate {
+    pub(super) fn new() -> Self {
+        let (open, closed) = crossbeam_channel::bounded(0);
+        Self { open: Mutex::new(Some(open)), closed, sending: RwLock::new(()) }
+    }
+
+    /// Sends within `timeout`, unless the gate is closed first.
+    #[track_caller]
+    pub(super) fn send<T>(&self, tx: &Sender<T>, message: T, timeout: Timeout) -> Result<(), SendTimeoutError<T>> {
+        let waits_in_world = mode_outside() == Mode::Real && timeout != Timeout::Zero;
+        dispatch::check();
+        let cancelled = if waits_in_world { real::cancellation() } else { crossbeam_channel::never() };
+        let sending = self.sending.read();
+        let sent = select_biased! {
+            recv(self.closed) -> _ => Err(SendTimeoutError::Disconnected(message)),
+            send(tx, message) -> sent => sent.map_err(SendTimeoutError::from),
+            recv(cancelled) -> _ => { real::die(); Err(SendTimeoutError::Disconnected(message)) }
+            default(timeout.in_machine_time()) => Err(SendTimeoutError::Timeout(message)),
+        };
+        drop(sending); // A paused sender must not keep the receiver waiting.
+        if waits_in_world { real::stay(sent) } else { sent }
+    }
+
+    /// Makes every send fail from now on, and drops the messages that are in the channel.
+    pub(super) fn close<T>(&self, rx: &Receiver<T>) {
+        drop(self.open.lock().take());
+        drop(self.sending.write()); // Waits for the sends that have found the gate open.
+        drop_unread(VecDeque::from_iter(rx.try_iter()));
+    }
+}

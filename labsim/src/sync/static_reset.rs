@@ -1,0 +1,296 @@
+//! How statics are reset for each run, and when a run fails because a static cannot be reset.
+//!
+//! Each run begins with the static's *initial value*: the last value that was stored outside of a simulation. A run
+//! fails instead if that value cannot be copied, or if it is a pointer whose memory an earlier run may have freed.
+//!
+//! Boundary: values. `base/statics.rs` decides whether an object is a static, and `sim/lease.rs` which run may use it.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
+use std::panic::Location;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+
+use castaway::cast;
+use parking_lot::Mutex;
+
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::ids::CallSite;
+use crate::base::mode::{Mode, mode};
+use crate::base::statics;
+use crate::sim::{self, Core};
+
+const CANNOT_COPY: &str = "this lock is a static, and an earlier run has used its data, of a type that \
+    cannot be copied; write `static X: LazyLock<Mutex<..>> = LazyLock::new(|| Mutex::new(..))` with labsim's LazyLock, \
+    which makes a new one for each run";
+
+const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: it held a pointer before the runs, and an earlier \
+    run has replaced that pointer and may have freed its memory; leave the static null or empty outside of the runs, \
+    and allocate and store the pointer in the body, so that each run has its own";
+
+/// True if the run has failed because a static cannot be reset. No seed fails like that without an earlier run.
+pub(crate) fn is_refused_reset(failure: &Failure) -> bool {
+    [CANNOT_COPY, CANNOT_RESTORE_POINTER].contains(&failure.message.as_str())
+}
+
+/// What a run has done to a static before it uses the value.
+#[derive(Clone, Copy)]
+pub(super) enum Reset {
+    /// The static had its initial value already.
+    Unneeded,
+    /// The static at this address has its initial value again.
+    Done(usize),
+    /// The static cannot be reset, for this reason.
+    Refused(&'static str),
+}
+
+impl Reset {
+    /// Notes a reset for the report of a later failure, or fails the run if the reset was refused.
+    pub(super) fn report(self, core: &Core, place: CallSite) {
+        match self {
+            Self::Unneeded => {}
+            Self::Done(address) => core.note_static_reset(address, place),
+            Self::Refused(reason) => {
+                core.fail(FailureKind::OutsideWorld, reason.to_owned(), Some(place));
+                core.stop_here(place);
+            }
+        }
+    }
+}
+
+/// The initial data of the static locks that runs have used, by address: an [`InitialData`], or `()` if the data
+/// cannot be copied.
+static LOCKS: Mutex<BTreeMap<usize, Box<dyn Any + Send>>> = Mutex::new(BTreeMap::new());
+
+/// The static atomics that runs have used, by address.
+static WORDS: Mutex<BTreeMap<usize, History>> = Mutex::new(BTreeMap::new());
+
+/// A run has used a static lock or atomic. Until then, a store outside of a simulation needs no bookkeeping.
+static IS_IN_USE: AtomicBool = AtomicBool::new(false);
+
+/// Notes a store into a lock's data or an atomic. If the object is a static and the caller is outside of a simulation,
+/// the next run takes the object's value as the initial one, even if the store has not changed the value.
+#[inline]
+pub(super) fn note_store<T: ?Sized>(object: *const T) {
+    #[cold]
+    fn forget_initial_value(address: usize) {
+        LOCKS.lock().remove(&address);
+        WORDS.lock().entry(address).and_modify(|history| history.left = None);
+    }
+    if IS_IN_USE.load(Ordering::Relaxed)
+        && mode() != Mode::Simulated
+        && let Some(address) = statics::address_of(object)
+    {
+        forget_initial_value(address);
+    }
+}
+
+/// Passes on a lock's data for a mutable access, which counts as a store.
+#[inline]
+pub(crate) fn for_writing<T: ?Sized>(data: &mut T) -> &mut T {
+    // Data without a size may have the address of another static.
+    if size_of_val(data) > 0 {
+        note_store(data);
+    }
+    data
+}
+
+/// Resets a static lock's data to its initial value.
+///
+/// The constructor of a lock is `const` and takes any type, so it cannot keep a copy. Safe code can make the copy
+/// later only for the types that it names.
+#[cold]
+pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) -> Reset {
+    let Some(mut guard) = guard else { return Reset::Unneeded }; // The caller finds it locked too, and says so.
+    macro_rules! named {
+        ($($plain:ty)*) => { $(named!(@ $plain, Option<$plain>, Vec<$plain>);)* };
+        (@ $($type:ty),*) => {$(
+            if let Ok(data) = cast!(&mut *guard, &mut $type) {
+                return Resettable::reset(data);
+            }
+        )*};
+    }
+    named!(bool u8 u16 u32 u64 usize i8 i16 i32 i64 isize f64 String);
+    refuse_if_used(Some(guard))
+}
+
+/// For data that cannot be copied: only one run may use it, unless its size is zero.
+pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
+    fn was_used(address: usize) -> bool {
+        IS_IN_USE.store(true, Ordering::Relaxed);
+        LOCKS.lock().insert(address, Box::new(())).is_some()
+    }
+    let is_used = guard.is_some_and(|guard| size_of_val(&*guard) > 0 && was_used(std::ptr::from_ref(&*guard).addr()));
+    if is_used { Reset::Refused(CANNOT_COPY) } else { Reset::Unneeded }
+}
+
+/// The data that runs find in a static lock.
+struct InitialData<T> {
+    value: T,
+    /// The value contains a pointer, as an integer, to memory that a run may free.
+    has_pointer: bool,
+}
+
+/// Data that can be copied. The method is not generic, so that it is compiled here and not in each crate with a lock.
+trait Resettable {
+    fn reset(&mut self) -> Reset;
+}
+
+macro_rules! resettable {
+    ($($plain:ty)*, $as_integer:expr) => {$(
+        resettable!(@ $plain, $plain, std::slice::from_ref, $as_integer);
+        resettable!(@ Option<$plain>, $plain, Option::as_slice, $as_integer);
+        resettable!(@ Vec<$plain>, $plain, Vec::as_slice, $as_integer);
+    )*};
+    (@ $type:ty, $plain:ty, $items:path, $as_integer:expr) => {
+        impl Resettable for $type {
+            fn reset(&mut self) -> Reset {
+                const AS_INTEGER: fn(&$plain) -> Option<u64> = $as_integer;
+                restore(self, |data| $items(data).iter().filter_map(AS_INTEGER).collect())
+            }
+        }
+    };
+}
+resettable!(bool u8 u16 u32 i8 i16 i32 f64 String, |_| None);
+resettable!(u64 usize i64 isize, |integer| Some(*integer as _));
+
+/// `integers` lists the parts of the data that are wide enough to be an address.
+fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T) -> Vec<u64>) -> Reset {
+    IS_IN_USE.store(true, Ordering::Relaxed);
+    let (address, mut locks) = (std::ptr::from_ref(data).addr(), LOCKS.lock());
+    let entry = locks.entry(address).or_insert_with(|| {
+        Box::new(InitialData { value: data.clone(), has_pointer: statics::contains_allocated_address(&integers(data)) })
+    });
+    let Some(InitialData::<T> { value, has_pointer }) = entry.downcast_ref() else {
+        return Reset::Refused(CANNOT_COPY);
+    };
+    let is_changed = data != value;
+    if is_changed && *has_pointer {
+        return Reset::Refused(CANNOT_RESTORE_POINTER);
+    }
+    data.clone_from(value); // Equal values may still differ: 0.0 and -0.0 do.
+    if is_changed { Reset::Done(address) } else { Reset::Unneeded }
+}
+
+/// A state that each run has for itself if it lies in a static.
+///
+/// References into a static never end, so the states of earlier runs stay. They form a tree, in which the bits of a
+/// run's id lead to the state of that run. The root is the state of the threads outside of simulations.
+pub(super) struct PerRun<S> {
+    pub(super) state: S,
+    /// In the root: the id of the run that was the first to use the object, or [`sim::OUTSIDE`]; 0 before that.
+    first_user: AtomicU32,
+    children: [OnceLock<Box<Self>>; 2],
+}
+
+impl<S> PerRun<S> {
+    pub(super) const fn new(state: S) -> Self {
+        Self { state, first_user: AtomicU32::new(0), children: [OnceLock::new(), OnceLock::new()] }
+    }
+
+    /// The state of the calling thread's run.
+    #[track_caller]
+    pub(super) fn get(&self, make: fn() -> S) -> &S {
+        let place = Location::caller();
+        let address = if mode() == Mode::Simulated { statics::address_of(self) } else { None };
+        let Some(address) = address else {
+            self.first_user_or(sim::OUTSIDE);
+            return &self.state;
+        };
+        let (mut node, mut path) = (self, sim::with(|core| core.id));
+        if self.first_user_or(path) != path {
+            sim::with(|core| core.note_static_reset(address, place));
+        }
+        while path > 1 {
+            node = node.children[path as usize % 2].get_or_init(|| Box::new(Self::new(make())));
+            path /= 2;
+        }
+        &node.state
+    }
+
+    /// The first user of the object, which is `user` if there has been none.
+    fn first_user_or(&self, user: u32) -> u32 {
+        let claim = |first| (first == 0).then_some(user);
+        self.first_user.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim).err().unwrap_or(user)
+    }
+}
+
+/// One of std's atomics.
+pub(super) trait Word {
+    const IS_POINTER: bool;
+    fn bits(&self) -> u64;
+    fn set_bits(&self, bits: u64);
+    fn of_bits(bits: u64) -> Self;
+}
+
+/// Whether an operation on an atomic depends on the value that it finds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Operation {
+    Reads,
+    Overwrites,
+}
+
+/// What is known of an atomic in a static.
+#[derive(Default)]
+struct History {
+    /// Runs begin with this value.
+    initial: u64,
+    /// The initial value points to memory that a run may free.
+    is_allocated: bool,
+    /// Counts the changes of `initial`.
+    version: u64,
+    /// The atomic's value after the last operation of any run. `None` after a store outside of a simulation.
+    left: Option<u64>,
+}
+
+/// Applies `operation` to this run's copy of a static atomic.
+///
+/// The atomic itself follows, for the threads outside of simulations. An integer gets the operations of all runs, so
+/// that a test can count them. A pointer gets the value that was stored last, as only that is known to be valid.
+#[cold]
+pub(super) fn on_copy<W: Word, R>(
+    word: &W,
+    address: usize,
+    kind: Operation,
+    place: CallSite,
+    operation: impl Fn(&W) -> R,
+) -> R {
+    let (result, reset) = sim::with(|core| {
+        core.lease_statics(); // The atomic may be a spin lock around data that all runs share.
+        IS_IN_USE.store(true, Ordering::Relaxed);
+        let (mut words, mut copies, present) = (WORDS.lock(), core.statics.borrow_mut(), word.bits());
+        let history = words.entry(address).or_default();
+        if history.left != Some(present) {
+            let is_allocated = if W::IS_POINTER {
+                statics::may_be_freed(present as usize)
+            } else {
+                statics::contains_allocated_address(&[present])
+            };
+            *history = History { initial: present, is_allocated, version: history.version + 1, left: None };
+        }
+        let own = copies.get(&address).filter(|(version, _)| *version == history.version).map(|(_, bits)| *bits);
+        let bits = own.unwrap_or(history.initial);
+        let (bits, reset) = match kind {
+            Operation::Reads if history.is_allocated && bits == history.initial && bits != present => {
+                // A thread that is being unwound goes on after the failure, so it must get a valid value.
+                (present, Reset::Refused(CANNOT_RESTORE_POINTER))
+            }
+            Operation::Reads if own.is_none() && bits != present => (bits, Reset::Done(address)),
+            Operation::Reads | Operation::Overwrites => (bits, Reset::Unneeded),
+        };
+        let copy = W::of_bits(bits);
+        let result = operation(&copy);
+        copies.insert(address, (history.version, copy.bits()));
+        match reset {
+            Reset::Refused(_) if !core.must_not_switch() => {} // The thread stops, and its operation has no effect.
+            _ if !W::IS_POINTER && !history.is_allocated => _ = operation(word),
+            _ if kind == Operation::Overwrites || copy.bits() != bits => word.set_bits(copy.bits()),
+            _ => {}
+        }
+        history.left = Some(word.bits());
+        (result, reset)
+    });
+    sim::with(|core| reset.report(core, place));
+    result
+}

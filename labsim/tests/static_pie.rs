@@ -1,0 +1,13 @@
+//! A program with statics. `outside.rs` links it statically, and runs it.
+//!
+//! Boundary: one check, on Linux.
+
+/// The linker puts statics that begin as zeros into a section of their own.
+#[cfg(target_os = "linux")]
+#[test]
+fn statics_of_both_sections_are_reset() {
+    use labsim::sync::atomic::{AtomicU64, Ordering::SeqCst};
+    static ZERO: AtomicU64 = AtomicU64::new(0);
+    static ONE: AtomicU64 = AtomicU64::new(1);
+    labsim::Check::new().seeds(0..3).run(|| assert_eq!((ZERO.fetch_add(1, SeqCst), ONE.fetch_add(1, SeqCst)), (0, 1)));
+}
