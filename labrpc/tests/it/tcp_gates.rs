@@ -103,7 +103,7 @@ fn a_changed_introduction_is_judged_before_the_next_call() {
 }
 
 #[test]
-fn a_gate_learns_that_a_server_has_none() {
+fn a_caller_with_a_gate_may_call_a_server_without_one() {
     assert_eq!(call(&team(1, 0).1.end(serve(Host::default())), "inner"), Ok(0));
 }
 

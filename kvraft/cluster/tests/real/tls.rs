@@ -1,4 +1,4 @@
-//! Mutual TLS: `cargo test -p cluster --test real --features tls tls`.
+//! Mutual TLS: `cargo test -p labrpc -p cluster --features cluster/tls --lib --test real tls`.
 //!
 //! Boundary: certificates, right and wrong.
 
