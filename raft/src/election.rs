@@ -24,7 +24,7 @@ impl Raft {
     pub(crate) fn run_elections(self: &Arc<Self>) {
         while self.wait_for_election_deadline() {
             if self.extensions.pre_vote {
-                self.campaign_after_pre_vote();
+                self.campaign_after_pre_vote(); // Extension
             } else {
                 self.campaign(State::is_election_due);
             }
@@ -63,7 +63,7 @@ impl Raft {
             }
             if !state.may_campaign() {
                 state.reset_election_deadline();
-                return None;
+                return None; // §6
             }
             state.begin_election();
             Some((state.request_vote_args(), self.peer_ends(state)))
@@ -122,7 +122,7 @@ impl State {
     /// RequestVote RPC, receiver implementation (Figure 2).
     pub(crate) fn handle_request_vote(&mut self, args: &RequestVoteArgs) -> RequestVoteReply {
         if self.ignores(args.candidate) {
-            return RequestVoteReply { term: self.current_term, granted: false }; // Membership.6
+            return RequestVoteReply { term: self.current_term, granted: false }; // §6, Membership.6
         }
         self.observe_term(args.term); // AllServers.2
 
@@ -169,7 +169,7 @@ impl State {
         self.role = Role::Leader { progress: BTreeMap::new() };
         self.election_deadline = None;
         self.sync_progress();
-        self.advance_membership();
+        self.advance_membership(); // §6
     }
 }
 

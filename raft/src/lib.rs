@@ -10,7 +10,7 @@
 //! takes for granted: a reply counts only in the term and the role in which its request was sent. The rules of §6 are
 //! `Membership.1` to `.7`.
 //!
-//! A [`Raft`] is one server of a cluster. Give it an end for each server, a disk and a channel, and offer its
+//! A [`Raft`] is one server of a cluster. Give it a disk, a channel, and a `ClientEnd` to call each server, and offer its
 //! [`service`](Raft::service) to the other servers. Then [`start`](Raft::start) a command on the leader. If the command
 //! is committed, every server's channel gets it at the same index as an [`ApplyMsg`], by itself or in a snapshot. That
 //! holds whichever servers crash, and whatever the network loses. A command may also be lost, if its leader is deposed
@@ -49,8 +49,8 @@
 //! | the leader appends the command to its log | `start`, `append_command` | `replication.rs` |
 //! | that wakes the saver and the replicator | `with_state` | `peer.rs` |
 //! | the leader saves the entry | `run_saver` | `save.rs` |
-//! | meanwhile it sends the entry to each follower | `run_replicator`, `next_request`, `send` | `replication.rs` |
-//! | a follower checks the entry before it, stores it, saves, and replies | `answer_append_entries`, `handle_append_entries` | `replication.rs` |
+//! | meanwhile it sends the entry to each follower | `run_replicator`, `next_request`, `send` | `replication.rs`, `progress.rs` |
+//! | a follower checks prevLogIndex and prevLogTerm, appends, saves, and replies | `answer_append_entries`, `handle_append_entries` | `replication.rs` |
 //! | the reply moves the follower's match index | `on_reply`, `handle_append_reply` | `replication.rs` |
 //! | a majority has the entry, so it is committed | `advance_commit_by_majority` | `replication.rs` |
 //! | the leader's service receives the command | `run_applier` | `apply.rs` |
@@ -81,8 +81,8 @@
 //! | `extensions/` | what real machines need: pipelining, group commit, chunks, pre-vote and more |
 //! | `view.rs`, `publish.rs` | what a server shows to the tests at each unlock |
 //!
-//! The files for 2A to 2D call into these files. On a first reading you can skip every such call: with fixed members,
-//! `peers` are all other servers, and the extensions only decide when a request leaves or which sync a reply waits for.
+//! The files for 2A to 2D call into these files, at lines that are marked `// §6`, `// §8` or `// Extension`. On a first
+//! reading you can skip those lines. With fixed members, `peers` are all other servers.
 //!
 //! # What is left out
 //!

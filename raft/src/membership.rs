@@ -42,7 +42,7 @@ impl Members {
 pub(crate) enum SnapshotConfiguration {
     /// The configuration with which the cluster began.
     #[default]
-    First,
+    Initial,
     Changed(Configuration),
 }
 
@@ -81,7 +81,7 @@ impl State {
     /// Membership.7: a snapshot has the configuration as of its last entry, which is at `index`.
     pub(crate) fn configuration_at(&self, index: Index) -> SnapshotConfiguration {
         match self.members.history.at(index) {
-            configuration if *configuration == self.members.first => SnapshotConfiguration::First,
+            configuration if *configuration == self.members.first => SnapshotConfiguration::Initial,
             configuration => SnapshotConfiguration::Changed(configuration.clone()),
         }
     }
@@ -90,7 +90,7 @@ impl State {
     pub(crate) fn restore_configurations(&mut self, of_snapshot: SnapshotConfiguration) {
         let base = self.log.base().index;
         let configuration = match of_snapshot {
-            SnapshotConfiguration::First => self.members.first.clone(),
+            SnapshotConfiguration::Initial => self.members.first.clone(),
             SnapshotConfiguration::Changed(configuration) => configuration,
         };
         self.members.history = Configurations::new(base, configuration);

@@ -106,7 +106,11 @@ impl Raft {
         settings: Settings,
     ) -> Arc<Self> {
         let (tuning, stored) = (Tuning::from_environment(settings), PersistentState::load(&disk));
-        let state = State::new(me, Members::new(Configuration::first(&ends)), tuning, stored);
+        let mut state = State::new(me, Members::new(Configuration::first(&ends)), tuning, stored);
+        let extensions: Extensions = environment::get().unwrap_or_default();
+        if extensions.pre_vote {
+            state.assume_a_leader(); // Extension
+        }
         let apply = Arc::new(apply);
         let raft = Arc::new(Self {
             state: Mutex::observed(state, Publisher::observer()),
@@ -117,7 +121,7 @@ impl Raft {
             leadership_confirmed: Condvar::new(),
             disk,
             ends: Ends::new(ends),
-            extensions: environment::get().unwrap_or_default(),
+            extensions,
             chunks: Mutex::default(),
             backlog: Backlog::of(&apply),
         });
@@ -192,11 +196,14 @@ impl Raft {
         if state.is_saving_due() {
             self.something_to_save.notify_one();
         }
-        if state.is_leader() != was_leader || state.is_transferring_leadership() {
+        if state.is_leader() != was_leader {
             self.role_changed.notify_all();
             if state.read_round > 0 {
-                self.leadership_confirmed.notify_all();
+                self.leadership_confirmed.notify_all(); // §8
             }
+        }
+        if state.has_transfer_waiting() {
+            self.role_changed.notify_all(); // Extension
         }
         result
     }

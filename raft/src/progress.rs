@@ -23,7 +23,7 @@ pub(crate) struct Progress {
     /// When the follower's last reply came.
     pub(crate) heard_at: Instant,
 
-    // Parts 2A to 2D need none of the remaining fields.
+    // For `extensions/` and §8.
     /// Remembers the requests that are on their way, so that an entry is not sent again while a reply may still come.
     pub(crate) flow: Flow,
     pub(crate) loss_detector: LossDetector,
@@ -38,7 +38,7 @@ pub(crate) enum Due {
 }
 
 impl State {
-    /// Gives a leader one [`Progress`] for each of its peers, and none for any other server.
+    /// Brings a leader's map of [`Progress`] in line with its peers: upon election, and when the members change.
     ///
     /// A new leader knows nothing of its followers. It guesses that they have all of its entries, and their refusals
     /// correct the guess.
@@ -64,27 +64,54 @@ impl Progress {
         PeerProgress { server: *server, next: progress.next, matched: progress.matched }
     }
 
-    /// When the next request is due: as soon as entries can be sent, and with the next heartbeat at the latest. A
-    /// moment in the past means at once.
+    /// When the next request is due: as soon as entries can be sent, and with the next heartbeat at the latest. Any
+    /// moment in the past, such as `heard_at`, means at once.
     pub(crate) fn due_at(&self, leader: &State) -> Instant {
         if self.reads.is_waiting(leader.read_round) {
-            return self.heard_at;
+            return self.heard_at; // §8
         }
         self.entries_due_at(leader).map_or(self.heartbeat_due, |due| due.min(self.heartbeat_due))
+    }
+
+    /// When the follower is due more entries. None if it lacks no entry that is not on its way already.
+    fn entries_due_at(&self, leader: &State) -> Option<Instant> {
+        // Leaders.3: "If last log index ≥ nextIndex for a follower: send AppendEntries RPC".
+        if leader.log.last().index < self.first_unsent() {
+            return None;
+        }
+        // Extension: at once if nothing is on its way. Otherwise pipelining decides.
+        self.flow.ready_at(self.heard_at, leader.tuning.limits.window)
+    }
+
+    /// The follower's next index, or the index after the entries that are on their way.
+    pub(crate) fn first_unsent(&self) -> Index {
+        self.flow.last_in_flight().map_or(self.next, |last| last + 1)
+    }
+
+    /// What the follower gets, now that a request is due.
+    pub(crate) fn what_is_due(&mut self, leader: &State, now: Instant) -> Due {
+        if now >= self.heartbeat_due {
+            self.flow.stop_waiting(); // Entries without a reply may be lost, so they go again with the heartbeat.
+        }
+        if self.flow.is_sending_snapshot() || self.entries_due_at(leader).is_some_and(|due| due <= now) {
+            Due::EntriesFrom(self.first_unsent())
+        } else {
+            Due::Heartbeat
+        }
     }
 
     /// A request leaves for the follower.
     pub(crate) fn note_request(&mut self, request: &Request, leader: &State, now: Instant) {
         if matches!(request, Request::Chunk(_)) {
-            return; // A chunk of a snapshot does not restart the follower's election timer.
+            return; // Extension: a chunk of a snapshot does not restart the follower's election timer.
         }
         // Leaders.1: heartbeats are repeated during idle periods. A heartbeat also repeats the entries that have no
         // reply, so it is not put off while an earlier request is still on its way.
         if now >= self.heartbeat_due || self.flow.is_idle() {
             self.heartbeat_due = now + leader.tuning.timeouts.heartbeat;
         }
-        self.flow.note_request(request, self.next, leader.log.last().index, now);
-        self.reads.note_request(leader.read_round);
+        self.flow.note_request(request, self.next, leader.log.last().index, now); // Extension
+        self.reads.note_request(leader.read_round); // §8
     }
 
     /// The follower has all entries up to `stored`. Returns whether that is news.
@@ -94,7 +121,7 @@ impl Progress {
         }
         self.matched = stored;
         self.next = self.next.max(stored + 1);
-        self.flow.note_success(stored);
+        self.flow.note_success(stored); // Extension
         true
     }
 
@@ -103,11 +130,11 @@ impl Progress {
     pub(crate) fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
         // StaleReply: only the refusal of the present guess says that the guess is wrong.
         if refused + 1 != self.next || refused <= self.matched {
-            self.flow.note_gap(refused);
+            self.flow.note_gap(refused); // Extension
             return false;
         }
         self.next = retry_at.clamp(self.matched + 1, refused);
-        self.flow.forget_in_flight();
+        self.flow.forget_in_flight(); // Extension
         true
     }
 }

@@ -68,7 +68,7 @@ impl Raft {
                 self.send(&end, request, sent);
             }
             if self.extensions.check_quorum {
-                self.with_state(State::step_down_without_quorum);
+                self.with_state(State::step_down_without_quorum); // Extension
             }
         }
     }
@@ -105,7 +105,7 @@ impl Raft {
                 end.call_then(format_args!("append to {peer}"), "AppendEntries", args, move |args, reply| {
                     let Ok(reply) = reply else { return };
                     raft.on_reply(sent, |state| {
-                        state.detect_lost_entries(sent, args, &reply);
+                        state.detect_lost_entries(sent, args, &reply); // Extension
                         state.handle_append_reply(peer, args, &reply)
                     });
                 });
@@ -116,7 +116,7 @@ impl Raft {
                     raft.on_reply(sent, |state| state.handle_install_reply(peer, args, &reply));
                 });
             }
-            Request::Chunk(chunk) => raft.send_chunk(end, peer, chunk),
+            Request::Chunk(chunk) => raft.send_chunk(end, peer, chunk), // Extension
         }
     }
 
@@ -126,9 +126,9 @@ impl Raft {
             if handle(state) {
                 state.advance_commit_by_majority();
             }
-            state.note_reply(sent);
-            state.step_down_if_disk_hangs(sent.at);
-            state.count_read_reply(sent.to, sent.term, sent.read_round)
+            state.note_reply(sent); // Extension
+            state.step_down_if_disk_hangs(sent.at); // Extension
+            state.count_read_reply(sent.to, sent.term, sent.read_round) // §8
         });
         if concerns_reads {
             self.leadership_confirmed.notify_all();
@@ -148,8 +148,11 @@ impl State {
         if self.killed {
             return Err(StartError::Killed);
         }
-        if !self.is_leader() || self.is_transferring_leadership() || !self.may_append(&command) {
+        if !self.is_leader() {
             return Err(StartError::NotLeader);
+        }
+        if self.is_transferring_leadership() || !self.may_append(&command) {
+            return Err(StartError::NotLeader); // Extension, §6
         }
         Ok(self.append_own(command))
     }
@@ -158,7 +161,7 @@ impl State {
     pub(crate) fn append_own(&mut self, command: Bytes) -> EntryId {
         let id = self.log.append(Entry { term: self.current_term, command });
         self.unsaved.note_log(id.index);
-        self.read_configurations(id.index);
+        self.read_configurations(id.index); // §6
         id
     }
 
@@ -176,6 +179,7 @@ impl State {
     /// The request that is due to `peer` now, if any. It counts as sent.
     pub(crate) fn next_request(&mut self, peer: ServerId, now: Instant) -> Option<Request> {
         let Role::Leader { progress } = &self.role else { return None };
+        // A copy, which is written back below: making the request borrows the whole state.
         let mut progress = progress.get(&peer).filter(|progress| progress.due_at(self) <= now)?.clone();
         let request = match progress.what_is_due(self, now) {
             // Leaders.1: a heartbeat is an AppendEntries without entries.
@@ -193,7 +197,8 @@ impl State {
         Some(request)
     }
 
-    /// An AppendEntries with `entries`, which begin at index `first`.
+    /// An AppendEntries with `entries`, which begin at index `first`. If the entry before a heartbeat's `first` is in
+    /// the snapshot, the heartbeat names the snapshot's last entry.
     fn append_request(&self, first: Index, entries: &[Entry]) -> Request {
         Request::Append(AppendEntriesArgs {
             term: self.current_term,
@@ -225,7 +230,7 @@ impl State {
         if let Some(first) = self.log.merge(args.prev.index, &args.entries) {
             assert!(first > self.commit_index, "{} replaces entry {first}, which is committed", self.me);
             self.unsaved.note_log(first);
-            self.read_configurations(first);
+            self.read_configurations(first); // §6
         }
 
         // AppendEntries.5: commit no further than the last entry of this request. Later entries in this log may be
@@ -284,7 +289,7 @@ impl State {
         if self.log.term_at(by_majority) == Some(self.current_term) {
             self.advance_commit(by_majority);
         }
-        self.advance_membership();
+        self.advance_membership(); // §6
     }
 
     /// The last entry of this leader's log that is known to be on the disk of `server`. The leader's own copy counts

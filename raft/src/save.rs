@@ -10,6 +10,7 @@ use labsim::channel;
 use crate::extensions::AfterSync;
 use crate::message::EntryId;
 use crate::peer::Raft;
+use crate::persist::Unsaved;
 use crate::state::State;
 
 impl Raft {
@@ -23,11 +24,21 @@ impl Raft {
         body: impl FnOnce(&mut State) -> T,
         then: impl FnOnce(T) + Send + 'static,
     ) {
-        let already_saved = self.with_state(|state| {
+        let run_now = self.with_state(|state| {
             let result = body(state);
-            state.defer_until_synced(&self.disk, move || then(result))
+            let then = move || then(result);
+            if state.group_commit.is_closed() {
+                // The saver has ended. A server that was killed still replies, so this thread saves.
+                state.write_unsaved(&self.disk);
+                self.disk.sync();
+            } else if state.unsaved != Unsaved::default() || !state.group_commit.is_idle() {
+                // Some state is not written yet, or not synced yet. The saver runs `then` after its sync.
+                state.group_commit.push(Box::new(then));
+                return None;
+            }
+            Some(then)
         });
-        if let Some(then) = already_saved {
+        if let Some(then) = run_now {
             then();
         }
     }
@@ -46,7 +57,7 @@ impl Raft {
         while let Some((last, mut callbacks)) = self.wait_and_write() {
             self.disk.sync();
             self.with_state(|state| {
-                state.end_sync(&mut callbacks);
+                state.end_sync(&mut callbacks); // Extension: further replies may share this sync.
                 // A leader's own copy of these entries counts from now on.
                 state.last_saved = last;
                 state.advance_commit_by_majority();

@@ -49,7 +49,7 @@ impl Raft {
     /// If the entry at `index` was not sent to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         if self.with_state(|state| state.skips_snapshot(index)) {
-            return;
+            return; // Extension
         }
         let snapshot = self.stage(data);
         self.persist(|state| state.take_snapshot(index, snapshot));
@@ -78,10 +78,10 @@ impl Raft {
     ) {
         match SnapshotData::of(&args) {
             SnapshotData::Inline(data) => self.persist_then(
-                |state| state.handle_install_snapshot(&args, data.into(), SnapshotConfiguration::First),
+                |state| state.handle_install_snapshot(&args, data.into(), SnapshotConfiguration::Initial),
                 |reply| responder.send(reply),
             ),
-            SnapshotData::SentInChunks => self.install_from_chunks(args, responder),
+            SnapshotData::SentInChunks => self.install_from_chunks(args, responder), // Extension
         }
     }
 }
@@ -98,11 +98,12 @@ impl State {
         Some(self.replace_prefix(last_included, snapshot))
     }
 
-    /// The request for a follower that needs the snapshot: an InstallSnapshot, or the next chunk of a large snapshot.
+    /// The InstallSnapshot for a follower that needs the snapshot (Figure 13).
     pub(crate) fn snapshot_request(&self, progress: &mut Progress, now: Instant) -> Request {
         let (last_included, data) = (self.log.base(), self.snapshot.data.clone());
         let args = InstallSnapshotArgs { term: self.current_term, leader: self.me, last_included, data };
-        self.whole_or_in_chunks(args, progress, now)
+        // Extension: a large snapshot goes in chunks.
+        self.chunk_request(&args, progress, now).unwrap_or(Request::Install(args))
     }
 
     /// InstallSnapshot RPC, receiver implementation (Figure 13).
@@ -124,10 +125,10 @@ impl State {
         // must not go back in time.
         if args.last_included.index > self.commit_index {
             self.replace_prefix(args.last_included, snapshot);
-            self.restore_configurations(configuration); // Membership.7
+            self.restore_configurations(configuration); // §6, Membership.7
             // InstallSnapshot.8: the applier sees that it is behind the log's base, and sends the snapshot to the
             // service, in order with the commands. Figure 13 skips this step if the log has the snapshot's last entry,
-            // since the service could apply the entries instead. Here they are dropped, so the step is never skipped.
+            // since the service could apply the entries instead. This log drops them, so the service always gets the snapshot.
             self.advance_commit(args.last_included.index);
         }
         InstallSnapshotReply { term: self.current_term }
@@ -187,7 +188,7 @@ mod tests {
             let before = state.election_deadline;
             assert_eq!(
                 state
-                    .handle_install_snapshot(&install(term, last), Bytes::new().into(), SnapshotConfiguration::First)
+                    .handle_install_snapshot(&install(term, last), Bytes::new().into(), SnapshotConfiguration::Initial)
                     .term,
                 3
             );
@@ -239,7 +240,7 @@ mod tests {
     #[test]
     fn a_snapshot_of_a_higher_term_deposes_2d() {
         let mut leader = leader_of(3, &[1]);
-        leader.handle_install_snapshot(&install(9, (1, 1)), Bytes::new().into(), SnapshotConfiguration::First);
+        leader.handle_install_snapshot(&install(9, (1, 1)), Bytes::new().into(), SnapshotConfiguration::Initial);
         assert_eq!((leader.is_leader(), leader.current_term), (false, 9));
         let mut leader = leader_of(3, &[1]);
         let asked = install(leader.current_term, (1, 1));

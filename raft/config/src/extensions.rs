@@ -24,6 +24,6 @@ impl Extensions {
 
 /// The name of the RPC that asks a leader to hand its leadership to a follower (§3.10 of the thesis).
 ///
-/// Its argument is `()`, and its reply is a `bool`. The reply is true as soon as the server does not lead, and false
-/// if the server still leads after an election timeout. A Raft need not offer this RPC.
+/// Its argument is `()`, and its reply is a `bool`. The reply comes when another server leads, or after an election
+/// timeout, and is true if the server does not lead then. A Raft need not offer this RPC.
 pub const TRANSFER_LEADERSHIP: &str = "TransferLeadership";

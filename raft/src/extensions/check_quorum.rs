@@ -3,6 +3,8 @@
 //! A leader without a majority can commit nothing. If it went on leading, clients would wait for it and fill its log.
 //! With pre-vote it could also stop the whole cluster: followers that still hear it elect no other leader.
 //!
+//! A follower replies only after its sync, so a majority of disks that stall for that long depose the leader too.
+//!
 //! Boundary: one decision, which is made whenever the replicator has sent, so at least once in each heartbeat interval.
 
 use labsim::note;

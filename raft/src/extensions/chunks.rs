@@ -51,8 +51,8 @@ pub(super) enum ChunkReply {
 
 /// Where the bytes of the snapshot are that an InstallSnapshot installs.
 ///
-/// The labs fix the fields of [`InstallSnapshotArgs`], so `data` has to encode this choice. Only the two conversions
-/// below know the encoding.
+/// The labs fix the fields of [`InstallSnapshotArgs`], so `data` has to encode this choice. Only `of` and `SENT_IN_CHUNKS`
+/// know the encoding.
 pub(crate) enum SnapshotData {
     /// In the request itself. An inline snapshot is never empty.
     Inline(Bytes),
@@ -61,15 +61,10 @@ pub(crate) enum SnapshotData {
 }
 
 impl SnapshotData {
-    pub(crate) fn of(args: &InstallSnapshotArgs) -> Self {
-        if args.data.is_empty() { Self::SentInChunks } else { Self::Inline(args.data.clone()) }
-    }
+    const SENT_IN_CHUNKS: Bytes = Bytes::new();
 
-    fn into_field(self) -> Bytes {
-        match self {
-            Self::Inline(data) => data,
-            Self::SentInChunks => Bytes::new(),
-        }
+    pub(crate) fn of(args: &InstallSnapshotArgs) -> Self {
+        if args.data == Self::SENT_IN_CHUNKS { Self::SentInChunks } else { Self::Inline(args.data.clone()) }
     }
 }
 
@@ -88,16 +83,18 @@ pub(super) struct SnapshotSender {
 }
 
 impl State {
-    /// The next request that brings the leader's `snapshot` to a follower. While a part of the snapshot is on its way,
-    /// the request is a heartbeat, which asks whether the snapshot is installed.
-    pub(crate) fn whole_or_in_chunks(
+    /// The request that a follower gets in place of the leader's whole `snapshot`. None if `snapshot` itself is to be
+    /// sent now. While a part of a snapshot is on its way, the request is a heartbeat, which asks whether that snapshot
+    /// is installed.
+    pub(crate) fn chunk_request(
         &self,
-        snapshot: InstallSnapshotArgs,
+        snapshot: &InstallSnapshotArgs,
         progress: &mut Progress,
         now: Instant,
-    ) -> Request {
+    ) -> Option<Request> {
         let chunk_bytes = self.tuning.limits.piece_bytes;
         let configuration = self.configuration_at(snapshot.last_included.index);
+        let snapshot = snapshot.clone();
         let newest = SnapshotSender { snapshot, configuration, offset: 0, is_complete: false, sent_at: None };
         progress.flow.forget_in_flight();
         let mut sender = match std::mem::take(&mut progress.flow.mode) {
@@ -111,7 +108,7 @@ impl State {
         } else {
             let InstallSnapshotArgs { term, leader, last_included: prev, .. } = sender.snapshot;
             let leader_commit = self.commit_index;
-            Request::Append(AppendEntriesArgs { term, leader, prev, entries: Vec::new(), leader_commit })
+            Some(Request::Append(AppendEntriesArgs { term, leader, prev, entries: Vec::new(), leader_commit }))
         };
         progress.flow.mode = Mode::Snapshot(sender);
         request
@@ -130,7 +127,7 @@ impl SnapshotSender {
 
     /// True if the snapshot fits in one InstallSnapshot of `bytes_max`, and needs no configuration.
     fn fits_inline(&self, bytes_max: usize) -> bool {
-        self.configuration == SnapshotConfiguration::First && (1..=bytes_max).contains(&self.snapshot.data.len())
+        self.configuration == SnapshotConfiguration::Initial && (1..=bytes_max).contains(&self.snapshot.data.len())
     }
 
     /// Changes to the leader's newest snapshot if no progress is lost by that. An old snapshot is not kept in memory
@@ -144,24 +141,22 @@ impl SnapshotSender {
         }
     }
 
-    /// The next request, which counts as sent.
-    fn next_request(&mut self, chunk_bytes: usize, now: Instant) -> Request {
+    /// The next request, which counts as sent. None if the snapshot needs no chunks.
+    fn next_request(&mut self, chunk_bytes: usize, now: Instant) -> Option<Request> {
         self.sent_at = Some(now);
-        let InstallSnapshotArgs { term, leader, last_included, ref data } = self.snapshot;
-        let install = |data: SnapshotData| {
-            Request::Install(InstallSnapshotArgs { term, leader, last_included, data: data.into_field() })
-        };
         if self.fits_inline(chunk_bytes) {
-            return install(SnapshotData::Inline(data.clone()));
+            return None;
         }
+        let InstallSnapshotArgs { term, leader, last_included, ref data } = self.snapshot;
         // If this request gets no reply, a chunk without bytes asks whether the follower still has all chunks.
         if std::mem::take(&mut self.is_complete) {
-            return install(SnapshotData::SentInChunks);
+            let data = SnapshotData::SENT_IN_CHUNKS;
+            return Some(Request::Install(InstallSnapshotArgs { term, leader, last_included, data }));
         }
         let (offset, end) = (self.offset, data.len().min(self.offset.saturating_add(chunk_bytes)));
         let (configuration, done) = (self.configuration.clone(), end == data.len());
         let data = data.slice(offset..end);
-        Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done })
+        Some(Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done }))
     }
 
     /// The follower has replied to a request that left at `sent_at`. An earlier request without a reply is lost.

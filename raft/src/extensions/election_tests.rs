@@ -9,7 +9,9 @@ use labsim::{Config, elapsed, environment, links, simulate, thread};
 use raft_config::{Extensions, TRANSFER_LEADERSHIP};
 
 use super::traffic_tests::{Server, start};
-use crate::{ELECTION_TIMEOUT, HEARTBEAT_INTERVAL, StartError, Term};
+use crate::{
+    ELECTION_TIMEOUT, EntryId, HEARTBEAT_INTERVAL, RequestVoteArgs, RequestVoteReply, ServerId, StartError, Term,
+};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The time that a message takes.
@@ -91,6 +93,22 @@ fn a_follower_that_reaches_only_the_other_follower_causes_no_election() {
 }
 
 #[test]
+fn a_restarted_server_grants_no_pre_vote_before_it_could_have_heard_the_leader() {
+    in_clusters(Extensions::real_cluster(), |network, [leader, asking, restarted]| {
+        set_links(restarted, &[leader], false);
+        restarted.node.crash();
+        restarted.node.restart();
+        let _running = start(network, restarted.node);
+        let args = RequestVoteArgs { term: 99, candidate: ServerId(0), last: EntryId { term: 98, index: 9 } };
+        let end = network.end(asking.node, restarted.node);
+        let grants = || end.call::<_, RequestVoteReply>("PreVote", &args).expect("the link is up").granted;
+        assert!(!grants());
+        thread::sleep(ELECTION_TIMEOUT.start);
+        assert!(grants());
+    });
+}
+
+#[test]
 fn a_server_that_calls_but_takes_no_calls_causes_no_election() {
     only_deposes_without_extensions(|network, [leader, deaf, _]| {
         let before = leader.raft.status();
@@ -131,6 +149,9 @@ fn a_pre_candidate_learns_the_higher_term_of_a_voter() {
 fn a_transfer_takes_less_than_a_heartbeat_and_loses_no_command() {
     in_clusters(Extensions::real_cluster(), |network, [leader, a, b]| {
         let (term, raft) = (leader.raft.status().0, leader.raft.clone());
+        // One follower is far away and the leader's disk is slow, so a successor has the last entry before it commits.
+        links::change(leader.node, b.node, |link| link.delay = 8 * DELAY..9 * DELAY);
+        leader.node.disk().set_sync_delay(8 * DELAY..9 * DELAY);
         let client = leader.node.spawn("client", move || {
             let start = |_| raft.start("more".into()).inspect(|_| thread::sleep(DELAY / 4)).ok();
             (0..).map_while(start).last().expect("the first command is taken")
@@ -167,6 +188,19 @@ fn a_transfer_chooses_a_follower_that_is_alive_and_lets_it_catch_up() {
         let (term, _) = leader.raft.status();
         assert!(transfer(network, leader));
         assert_eq!(wait_for_leader(&[behind]).1, term + 1);
+    });
+}
+
+/// The successor needs the old leader's vote, which a slow disk holds up.
+#[test]
+fn the_old_leader_has_voted_when_a_transfer_returns() {
+    in_clusters(Extensions::real_cluster(), |network, [leader, dead, alive]| {
+        let (term, sync) = (leader.raft.status().0, 25 * DELAY);
+        [leader, alive].iter().for_each(|server| server.node.disk().set_sync_delay(sync..sync + DELAY));
+        dead.node.crash();
+        assert!(transfer(network, leader));
+        leader.node.crash();
+        assert_eq!(alive.raft.status(), (term + 1, true));
     });
 }
 

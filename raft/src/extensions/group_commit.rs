@@ -5,7 +5,6 @@
 //!
 //! Boundary: which sync a callback waits for. The saver's loop is in `save.rs`.
 
-use labsim::disk::Disk;
 use labsim::time::Instant;
 
 use crate::persist::Unsaved;
@@ -36,6 +35,14 @@ impl GroupCommit {
         self.saver == SaverStatus::Idle
     }
 
+    pub(crate) fn is_closed(&self) -> bool {
+        self.saver == SaverStatus::Ended
+    }
+
+    pub(crate) fn push(&mut self, callback: AfterSync) {
+        self.callbacks.push(callback);
+    }
+
     pub(crate) fn has_callbacks(&self) -> bool {
         !self.callbacks.is_empty()
     }
@@ -62,24 +69,6 @@ impl GroupCommit {
 }
 
 impl State {
-    /// Has the saver call `then` when the present state is on disk. If that state is on disk already, returns `then`
-    /// instead, for the caller to run with the lock released.
-    pub(crate) fn defer_until_synced<F: FnOnce() + Send + 'static>(&mut self, disk: &Disk, then: F) -> Option<F> {
-        match self.group_commit.saver {
-            SaverStatus::Idle if self.unsaved == Unsaved::default() => Some(then),
-            SaverStatus::Idle | SaverStatus::Syncing { .. } => {
-                self.group_commit.callbacks.push(Box::new(then));
-                None
-            }
-            // A server that was killed still replies.
-            SaverStatus::Ended => {
-                self.write_unsaved(disk);
-                disk.sync();
-                Some(then)
-            }
-        }
-    }
-
     /// The saver's sync is done. If nothing has changed during the sync, the callbacks that came meanwhile need no
     /// further sync, and are added to `callbacks`.
     pub(crate) fn end_sync(&mut self, callbacks: &mut Vec<AfterSync>) {

@@ -3,11 +3,11 @@
 //!
 //! The leader takes no more commands, waits until a follower has its whole log, and sends that follower a TimeoutNow.
 //! The follower begins an election at once, without a pre-vote, and its RequestVote deposes the leader. If that has not
-//! happened within the shortest election timeout, the leader takes commands again.
+//! happened within the shortest election timeout, the leader takes commands again. A TimeoutNow that arrives even later
+//! costs one election.
 //!
 //! Boundary: who begins an election, and when. The election itself is the paper's.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labsim::note;
@@ -24,26 +24,26 @@ pub(super) const TIMEOUT_NOW: &str = "TimeoutNow";
 #[derive(Clone, Copy)]
 pub(crate) struct LeadershipTransfer {
     term: Term,
+    begun_at: Instant,
     deadline: Instant,
     /// A follower that has replied in this round of reads was alive after the transfer began.
     read_round: u64,
 }
 
 impl Raft {
-    /// Hands the leadership to a follower. Returns true as soon as this server does not lead, and false if it still
-    /// leads at the deadline.
+    /// Hands the leadership to a follower. Waits until the successor leads, or until the deadline, and returns true
+    /// if this server does not lead then.
+    ///
+    /// Only one follower is asked: two successors would split the vote.
     pub(super) fn transfer_leadership(&self) -> bool {
         let Some(transfer) = self.with_state(State::begin_leadership_transfer) else { return !self.status().1 };
-        let mut asked = BTreeSet::new();
+        let still_leads = |state: &State| state.leads(transfer.term) && !state.killed;
         let mut state = self.lock();
-        while state.leads(transfer.term) && state.is_transferring_leadership() && !state.killed {
-            let Some(successor) = state.choose_successor(transfer, &asked) else {
-                self.role_changed.wait_until(&mut state, transfer.deadline);
-                continue;
-            };
+        let is_waiting = |state: &mut State| still_leads(state) && state.choose_successor(transfer).is_none();
+        self.role_changed.wait_while_until(&mut state, is_waiting, transfer.deadline);
+        if let Some(successor) = state.choose_successor(transfer).filter(|_| still_leads(&state)) {
             note!("election", "{} hands term {} over to {successor}", state.me, transfer.term);
-            asked.insert(successor);
-            let (end, heartbeat) = (self.end(&state, successor), state.tuning.timeouts.heartbeat);
+            let end = self.end(&state, successor);
             drop(state); // No call leaves while the lock is held.
             end.call_then(
                 format_args!("hand over to {successor}"),
@@ -51,10 +51,10 @@ impl Raft {
                 transfer.term,
                 |_, _: Result<(), _>| (),
             );
-            // If the call is lost or the successor fails, another follower is asked after a heartbeat interval.
             state = self.lock();
-            let retry_at = transfer.deadline.min(Instant::now() + heartbeat);
-            self.role_changed.wait_while_until(&mut state, |state| state.leads(transfer.term), retry_at);
+            // To be deposed is not enough: the successor may still need this server's vote.
+            let is_waiting = |state: &mut State| !state.killed && state.leader_heard_at < Some(transfer.begun_at);
+            self.role_changed.wait_while_until(&mut state, is_waiting, transfer.deadline);
         }
         !state.is_leader()
     }
@@ -68,7 +68,12 @@ impl Raft {
 impl State {
     /// True while this leader takes no commands, since a follower has to catch up with its log.
     pub(crate) fn is_transferring_leadership(&self) -> bool {
-        self.leadership_transfer.is_some_and(|transfer| self.leads(transfer.term) && Instant::now() < transfer.deadline)
+        self.leadership_transfer.is_some_and(|transfer| self.leads(transfer.term)) && self.has_transfer_waiting()
+    }
+
+    /// True while a thread may wait in `transfer_leadership`, which has to see every change of the state.
+    pub(crate) fn has_transfer_waiting(&self) -> bool {
+        self.leadership_transfer.is_some_and(|transfer| Instant::now() < transfer.deadline)
     }
 
     /// Begins a transfer, or joins the transfer that is under way. None if there is no leadership or no successor.
@@ -78,9 +83,10 @@ impl State {
         }
         if !self.is_transferring_leadership() {
             self.read_round += 1; // Every follower gets a request at once.
-            let deadline = Instant::now() + self.tuning.timeouts.election.start;
+            let begun_at = Instant::now();
+            let deadline = begun_at + self.tuning.timeouts.election.start;
             self.leadership_transfer =
-                Some(LeadershipTransfer { term: self.current_term, deadline, read_round: self.read_round });
+                Some(LeadershipTransfer { term: self.current_term, begun_at, deadline, read_round: self.read_round });
         }
         self.leadership_transfer
     }
@@ -91,10 +97,10 @@ impl State {
         configuration.is_voter(peer.0) && configuration.old_and_new().1.contains_key(&peer.0)
     }
 
-    /// A follower that is alive, has the whole log, and was not `asked` yet.
+    /// A follower that is alive and has the whole log.
     ///
     /// The leader first waits until its own entries are committed, so that its service can reply to their clients.
-    fn choose_successor(&self, transfer: LeadershipTransfer, asked: &BTreeSet<ServerId>) -> Option<ServerId> {
+    fn choose_successor(&self, transfer: LeadershipTransfer) -> Option<ServerId> {
         let (Role::Leader { progress }, last) = (&self.role, self.log.last()) else { return None };
         if last.term == self.current_term && self.commit_index < last.index {
             return None;
@@ -102,6 +108,6 @@ impl State {
         let ready = progress
             .iter()
             .filter(|(_, progress)| progress.matched == last.index && progress.reads.has_replied(transfer.read_round));
-        ready.map(|(peer, _)| *peer).find(|peer| self.may_succeed(*peer) && !asked.contains(peer))
+        ready.map(|(peer, _)| *peer).find(|peer| self.may_succeed(*peer))
     }
 }

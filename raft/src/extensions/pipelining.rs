@@ -15,7 +15,6 @@ use labsim::time::{Duration, Instant};
 
 use super::chunks::SnapshotSender;
 use crate::message::Index;
-use crate::progress::{Due, Progress};
 use crate::replication::{Request, RequestInfo};
 use crate::state::State;
 
@@ -61,42 +60,6 @@ struct Batch {
     is_pipelined: bool,
 }
 
-impl Progress {
-    /// When the follower may be sent more of the leader's log. None if nothing is left to send, or if a reply has to
-    /// come first.
-    pub(crate) fn entries_due_at(&self, leader: &State) -> Option<Instant> {
-        let (Flow { mode, in_flight, round_trip }, window) = (&self.flow, leader.tuning.limits.window);
-        match (mode, in_flight.back()) {
-            (Mode::Snapshot(sender), _) => sender.is_due().then_some(self.heard_at),
-            _ if self.first_unsent() > leader.log.last().index => None,
-            (_, None) => Some(self.heard_at),
-            (Mode::Streaming, Some(newest)) if in_flight.len() < window => {
-                let gap = if newest.is_full { Duration::ZERO } else { GAP_MIN.max(*round_trip / window as u32) };
-                Some(newest.sent_at + gap)
-            }
-            (Mode::Streaming | Mode::Probing, Some(_)) => None,
-        }
-    }
-
-    /// What the follower gets, now that a request is due. A heartbeat repeats the entries that have no reply.
-    pub(crate) fn what_is_due(&mut self, leader: &State, now: Instant) -> Due {
-        if now >= self.heartbeat_due && self.flow.bytes_in_flight() <= RESENT_BYTES_MAX {
-            self.flow.forget_in_flight();
-        }
-        let needs_snapshot = matches!(self.flow.mode, Mode::Snapshot(_));
-        if needs_snapshot || self.entries_due_at(leader).is_some_and(|due| due <= now) {
-            Due::EntriesFrom(self.first_unsent())
-        } else {
-            Due::Heartbeat
-        }
-    }
-
-    /// The first entry that the follower lacks and that is not on its way.
-    pub(super) fn first_unsent(&self) -> Index {
-        self.flow.in_flight.back().map_or(self.next, |newest| newest.last + 1)
-    }
-}
-
 impl State {
     /// A follower has replied, and the reply is handled. Notes the time, and draws conclusions about earlier requests.
     pub(crate) fn note_reply(&mut self, sent: RequestInfo) {
@@ -123,8 +86,34 @@ impl Flow {
         self.in_flight.is_empty()
     }
 
-    fn bytes_in_flight(&self) -> usize {
-        self.in_flight.iter().map(|batch| batch.bytes).sum()
+    pub(crate) fn is_sending_snapshot(&self) -> bool {
+        matches!(self.mode, Mode::Snapshot(_))
+    }
+
+    /// The last entry that is on its way, if any.
+    pub(crate) fn last_in_flight(&self) -> Option<Index> {
+        self.in_flight.back().map(|newest| newest.last)
+    }
+
+    /// When the next batch or the next part of a snapshot may leave. None if a reply has to come first. `at_once` is a
+    /// moment in the past.
+    pub(crate) fn ready_at(&self, at_once: Instant, window: usize) -> Option<Instant> {
+        match (&self.mode, self.in_flight.back()) {
+            (Mode::Snapshot(sender), _) => sender.is_due().then_some(at_once),
+            (_, None) => Some(at_once),
+            (Mode::Streaming, Some(newest)) if self.in_flight.len() < window => {
+                let gap = if newest.is_full { Duration::ZERO } else { GAP_MIN.max(self.round_trip / window as u32) };
+                Some(newest.sent_at + gap)
+            }
+            (Mode::Streaming | Mode::Probing, Some(_)) => None,
+        }
+    }
+
+    /// A heartbeat is due. The batches without a reply are taken for lost, unless they are too large to repeat.
+    pub(crate) fn stop_waiting(&mut self) {
+        if self.in_flight.iter().map(|batch| batch.bytes).sum::<usize>() <= RESENT_BYTES_MAX {
+            self.forget_in_flight();
+        }
     }
 
     /// A request leaves for a follower whose next index is `next`. The leader's log ends at `log_end`.

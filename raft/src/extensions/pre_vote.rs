@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labsim::channel;
+use labsim::time::Instant;
 
 use crate::message::{RequestVoteArgs, RequestVoteReply};
 use crate::peer::Raft;
@@ -66,6 +67,12 @@ impl Raft {
 }
 
 impl State {
+    /// A server that restarts may have heard a leader a moment ago, so it waits for an election timeout before it grants
+    /// a pre-vote.
+    pub(crate) fn assume_a_leader(&mut self) {
+        self.leader_heard_at = Some(Instant::now());
+    }
+
     fn handle_pre_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         let granted = args.term > self.current_term && args.last >= self.log.last() && !self.has_working_leader();
         RequestVoteReply { term: self.current_term, granted }
