@@ -53,6 +53,7 @@ fn hostile(arguments: &[&str]) -> Command {
         fs::write(root.join(package).join("Cargo.toml"), "").expect("the file can be written");
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
+    command.env_remove("CARGO_TARGET_DIR");
     command.args(arguments).arg("--verbose").current_dir(root).stdin(Stdio::null());
     command.env("RUST_BACKTRACE", "0").env("LAB_STRICT", "1");
     command

@@ -159,6 +159,7 @@ fn run(names: &[&str]) -> Ended {
 fn run_with(names: &[&str], variables: &[(&str, &str)]) -> Ended {
     let begun = Instant::now();
     let mut command = Command::new(std::env::current_exe().expect("a process has a program"));
+    command.env_remove("CARGO_TARGET_DIR");
     command.args(names).arg("--exact").env(ASKED, "1").env("LAB_SEEDS", "1").env("RUST_BACKTRACE", "0");
     command.env("LAB_STRICT", "1").env("LAB_VERBOSE", "1").envs(variables.iter().copied());
     // A terminal at which nobody types: the pipe stays open.

@@ -52,6 +52,7 @@ impl Student {
 
     fn command(&self, words: &str) -> Command {
         let mut command = Command::new(&self.program);
+        command.env_remove("CARGO_TARGET_DIR");
         command.args(words.split(' ')).current_dir(&self.folder).env_remove("CARGO_MANIFEST_DIR");
         command
     }

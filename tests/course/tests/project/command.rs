@@ -23,6 +23,7 @@ pub(crate) fn own_workspace() -> PathBuf {
 
 fn lab_in(workspace: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
+    command.env_remove("CARGO_TARGET_DIR");
     command.args(arguments).current_dir(workspace).output().expect("the lab command starts")
 }
 

@@ -28,6 +28,7 @@ fn workspace(handout: u32) -> PathBuf {
 #[track_caller]
 fn lab(words: &str, code: i32, parts: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
+    command.env_remove("CARGO_TARGET_DIR");
     command.args(words.split(' ')).current_dir(own_workspace()).env_remove("LAB_STRICT").stdin(Stdio::null());
     let output = command.output().unwrap();
     let text = stderr(&output) + &stdout(&output);

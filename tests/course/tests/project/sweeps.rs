@@ -23,6 +23,7 @@ fn fresh() -> PathBuf {
 
 fn command(root: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
+    command.env_remove("CARGO_TARGET_DIR");
     command
         .args(["run", "--verbose"])
         .args(arguments)
@@ -38,6 +39,7 @@ fn run(root: &Path, arguments: &[&str]) -> Output {
 
 fn report(root: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
+    command.env_remove("CARGO_TARGET_DIR");
     command.args(["report", "--verbose"]).args(arguments).current_dir(root).output().expect("the command starts")
 }
 
@@ -151,6 +153,7 @@ fn a_sweep_is_interrupted_when_it_has_just_begun() {
         let mut command = command(&root, &sweep(&PROGRAMS[..1], "1000"));
         let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the command starts");
         let mut watch = Command::new("sh");
+        watch.env_remove("CARGO_TARGET_DIR");
         let watched = watch.args(["-c", WATCH, "sh"]).arg(record(&root, number)).arg(child.id().to_string()).status();
         assert!(watched.expect("there is a shell").success());
         let output = child.wait_with_output().expect("it ends");
@@ -318,6 +321,7 @@ fn a_sweep_ends_with_the_program_that_it_began_with() {
     let program = root.join("program");
     fs::copy(env!("CARGO_BIN_EXE_hostile"), &program).expect("there is room");
     let mut command = Command::new(&program);
+    command.env_remove("CARGO_TARGET_DIR");
     command.args(["run", "exit_endings", "--seeds", "30", "--json"]).current_dir(&root).stdin(Stdio::null());
     let mut child = command.stdout(Stdio::piped()).spawn().expect("the command starts");
     let mut lines = BufReader::new(child.stdout.take().expect("it was asked for")).lines().map_while(Result::ok);
