@@ -29,8 +29,9 @@ pub(crate) const COPIED: [&str; 12] = [
     "tests",
 ];
 /// Those among them that have parts of the solution, or that test the repository itself.
-const LEFT_OUT: [&str; 13] = [
+const LEFT_OUT: [&str; 14] = [
     "kvraft/cluster/tests",
+    "kvraft/tests/limits.rs",
     "kvraft/tests/reads.rs",
     "labrpc/tests",
     "labsim/tests",
