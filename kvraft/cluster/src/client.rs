@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
-use kvraft::{Clerk, ClerkError};
+use kvraft::{Clerk, ClerkError, Why};
 use labrpc::ClientEnd;
 use labrpc::tcp::Trouble;
 use parking_lot::Mutex;
@@ -170,6 +170,14 @@ impl Client {
             bytes <= BYTES_MAX,
             "key and value have {bytes} bytes, and the limit is 4 MiB; append the value in parts"
         );
+        match self.call_once(key, call)? {
+            // The service has forgotten this idle client. The call was not executed, and a new clerk has a new session.
+            Err(ClerkError::NotExecuted(Why::SessionExpired)) => self.call_once(key, call),
+            result => Ok(result),
+        }
+    }
+
+    fn call_once(&mut self, key: &str, call: Call<'_>) -> Result<Result<Option<String>, ClerkError>> {
         let (number, mut clerk) = match self.clerk.take() {
             Some(clerk) => clerk,
             None => (rand::random_range(0..1 << 40), Clerk::new(self.ends()?).with_patience(self.shared.timeout)),

@@ -16,6 +16,7 @@ mod machines;
 mod proxy;
 mod reach;
 mod scrapes;
+mod sessions;
 mod tls;
 mod uses;
 mod values;
