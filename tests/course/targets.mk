@@ -1,10 +1,11 @@
-.PHONY: thorough cluster smaller bugs habits hashes pictures bench package
+.PHONY: thorough cluster tls smaller bugs habits hashes pictures bench package
 
 help: help-course
 .PHONY: help-course
 help-course:
 	@echo "make thorough what takes longer: unit tests of the framework, hostile programs, the project itself"
 	@echo "make cluster  real processes, which are killed, stopped and cut off; CLUSTER_ROUNDS=100 for more"
+	@echo "make tls      the cluster with the feature tls, which no other command compiles"
 	@echo "make smaller  the commands that shrink, save and compare runs, on a copy with a known bug"
 	@echo "make bugs     known bugs in a copy of the solution, and what finds them"
 	@echo "make habits   harmless habits of students, and what they cost; cargo lab habits has more seeds"
@@ -28,6 +29,10 @@ $(UNITS:%=unit-%):
 
 cluster:
 	cargo test --package cluster --test real
+
+tls:
+	cargo test --package labrpc --package cluster --features cluster/tls --lib --test real tls
+	cargo clippy --package labrpc --package cluster --features cluster/tls --all-targets -- -D warnings
 
 smaller:
 	cargo test --workspace --test smaller
