@@ -12,7 +12,7 @@
 //!
 //! Boundary: judges connections. Knows Raft's methods only by the names that Raft offers.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -36,6 +36,8 @@ pub(crate) struct ServerGate {
     /// The term that this server leads, and how often that has changed.
     leads: Mutex<Option<u64>>,
     leads_changes: AtomicU64,
+    /// This server's Raft is past term 0.
+    has_term: AtomicBool,
     heard: Arc<Mutex<Option<Heard>>>,
     /// A leader is followed for this long after its last call.
     election_timeout: Duration,
@@ -60,6 +62,7 @@ impl ServerGate {
             raft_methods: OnceLock::new(),
             leads: Mutex::default(),
             leads_changes: AtomicU64::default(),
+            has_term: AtomicBool::default(),
             heard: Arc::default(),
             election_timeout,
             verdict: OnceLock::new(),
@@ -71,8 +74,10 @@ impl ServerGate {
         self.raft_methods.get_or_init(|| raft.names().collect());
     }
 
-    /// Tells the peers, with the next call to each, whether this server leads.
-    pub(crate) fn set_leads(&self, term: Option<u64>) {
+    /// Takes note of Raft's status, and tells the peers, with the next call to each, whether this server leads.
+    pub(crate) fn set_status(&self, (term, is_leader): (u64, bool)) {
+        self.has_term.store(term > 0, Ordering::SeqCst);
+        let term = is_leader.then_some(term);
         if std::mem::replace(&mut *self.leads.lock(), term) != term {
             self.leads_changes.fetch_add(1, Ordering::SeqCst);
         }
@@ -93,11 +98,12 @@ impl ServerGate {
 
     /// Takes note if a peer knows another folder of this server.
     ///
-    /// This server then ends, unless a majority has accepted its folder. In that case there are two clusters, and only
-    /// the operator knows which of them is meant: both go on, apart.
+    /// This server then ends, unless a majority of the first servers has accepted its folder and an election has
+    /// begun. In that case there are two clusters, and only the operator knows which of them is meant: both go on, apart.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let (id, own) = (self.id, self.stored.get().cluster());
-        if own.first == other.first && own.disputed(other).contains(&id) && !own.is_formed() {
+        let is_established = own.is_formed() && self.has_term.load(Ordering::SeqCst);
+        if own.first == other.first && own.disputed(other).contains(&id) && !is_established {
             let _ = self.verdict.set(format!(
                 "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is \
                  lost: {REPLACE}"

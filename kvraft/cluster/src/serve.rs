@@ -107,6 +107,7 @@ impl Serve {
         let removal = Removal::listen(identity.id);
         let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
         metrics.watch(Arc::clone(server.raft()), first);
+        gate.set_status(server.raft().status());
         gate.protect(&server.raft().service());
         let port = bind()?.named(identity.name_of(identity.id)).on(host.clone()).limited(limits);
         let bound = port.address();
@@ -123,8 +124,7 @@ impl Serve {
         loop {
             gate.check().map_err(Error::msg)?;
             contact::pin(&stored.get().cluster());
-            let (term, is_leader) = server.raft().status();
-            gate.set_leads(is_leader.then_some(term));
+            gate.set_status(server.raft().status());
             std::thread::sleep(POLL);
         }
     }

@@ -215,3 +215,25 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     Lone::start(folder.path(), &["--id=0", "--cluster", &list]).wait_for("a server of an earlier release, upgrade it");
     serving.stop();
 }
+
+/// The first server alone is a majority of the first servers, and its long timeout leaves the others time to call.
+#[test]
+fn the_emptied_founder_of_a_grown_cluster_ends() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports());
+    let [first, second, third] = [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
+    let (cluster, data) = (format!("--cluster={first}"), folder.path().join("founder"));
+    let founder = Lone::start(&data, &["--id=0", &cluster]);
+    run(&["put", "x", "old", "--timeout=60", &cluster], "").unwrap();
+    let _added = [&second, &third].map(|address| {
+        let server = Lone::start(&folder.path().join(address), &["--join", address, &cluster]);
+        run(&["member", "add", address, &cluster], "").unwrap();
+        server
+    });
+    drop(founder);
+    fs::remove_dir_all(&data).unwrap();
+
+    let mut emptied = Lone::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
+    emptied.wait_for("knows an S0 with another folder");
+    assert_eq!(emptied.end_by(&[]), Some(1));
+    assert_eq!(run(&["get", "x", "--timeout=60", "--cluster", &second], "").unwrap(), "old\n");
+}
