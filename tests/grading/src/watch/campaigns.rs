@@ -332,7 +332,7 @@ mod tests {
             match *step {
                 Starts(millis) => watcher.begin_life(&known, ServerId(0), Duration::from_millis(millis)),
                 Leads => state(&mut watcher).reasons.clear(),
-                Event::TimeoutNow => watcher.timeout_now(ServerId(0)),
+                Event::TimeoutNow => super::Watcher::timeout_now(&mut watcher, ServerId(0)),
                 Begins(millis, term) => {
                     let args = asks(term, ServerId(0));
                     watcher.hear(&known, &at(millis, wire(0, 1, true, Said::RequestVote(&args))))?;
