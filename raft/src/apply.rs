@@ -16,7 +16,7 @@ impl Raft {
     pub(crate) fn run_applier(&self, apply: &Sender<ApplyMsg>) {
         while let Some(messages) = self.wait_for_commits() {
             for message in messages {
-                self.backlog.note_sending(message.index()); // Extension
+                self.backlog.note_sending(message.index()); // Extension: only counts, and never waits.
                 // Without the lock: the service may call `start` before it receives.
                 if apply.send(message).is_err() {
                     return;

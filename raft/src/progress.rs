@@ -79,7 +79,7 @@ impl Progress {
         if leader.log.last().index < self.first_unsent() {
             return None;
         }
-        // Extension: at once if nothing is on its way. Otherwise pipelining decides.
+        // Extension: `heard_at`, so at once, if nothing is on its way. Otherwise a little later, or None until a reply.
         self.flow.ready_at(self.heard_at, leader.tuning.limits.window)
     }
 
@@ -130,11 +130,11 @@ impl Progress {
     pub(crate) fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
         // StaleReply: only the refusal of the present guess says that the guess is wrong.
         if refused + 1 != self.next || refused <= self.matched {
-            self.flow.note_gap(refused); // Extension
+            self.flow.note_gap(refused); // Extension: entries that overtook earlier entries are sent again.
             return false;
         }
         self.next = retry_at.clamp(self.matched + 1, refused);
-        self.flow.forget_in_flight(); // Extension
+        self.flow.forget_in_flight(); // Extension: sending begins again at `next`.
         true
     }
 }

@@ -105,7 +105,7 @@ impl Raft {
                 end.call_then(format_args!("append to {peer}"), "AppendEntries", args, move |args, reply| {
                     let Ok(reply) = reply else { return };
                     raft.on_reply(sent, |state| {
-                        state.detect_lost_entries(sent, args, &reply); // Extension
+                        state.detect_lost_entries(sent, args, &reply); // Extension: acts only after a damaged disk.
                         state.handle_append_reply(peer, args, &reply)
                     });
                 });
@@ -126,7 +126,7 @@ impl Raft {
             if handle(state) {
                 state.advance_commit_by_majority();
             }
-            state.note_reply(sent); // Extension
+            state.note_reply(sent); // Extension: sets `heard_at`, and paces later requests.
             state.step_down_if_disk_hangs(sent.at); // Extension
             state.count_read_reply(sent.to, sent.term, sent.read_round) // §8
         });

@@ -3,6 +3,9 @@
 //! One thread, the saver, writes the changes under the lock and syncs them with the lock released. A reply waits until
 //! the sync is done. A leader sends its new entries while it saves them, and counts its own copy afterwards.
 //!
+//! `state.group_commit` is the queue of the replies that wait, and the saver's status: idle between two syncs, and closed
+//! once the saver has ended.
+//!
 //! Boundary: the order of saving and sending. The files are in `persist.rs`.
 
 use labsim::channel;
@@ -57,7 +60,8 @@ impl Raft {
         while let Some((last, mut callbacks)) = self.wait_and_write() {
             self.disk.sync();
             self.with_state(|state| {
-                state.end_sync(&mut callbacks); // Extension: further replies may share this sync.
+                // The saver is idle again. If no state has changed during the sync, newer replies leave with it too.
+                state.end_sync(&mut callbacks);
                 // A leader's own copy of these entries counts from now on.
                 state.last_saved = last;
                 state.advance_commit_by_majority();

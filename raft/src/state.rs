@@ -68,6 +68,8 @@ pub(crate) struct State {
     pub(crate) log_file: LogFile,
     /// The log's last entry as of the last sync since the server started.
     pub(crate) last_saved: EntryId,
+    /// The replies that wait for a sync, and whether a sync is under way.
+    pub(crate) group_commit: GroupCommit,
     pub(crate) killed: bool,
 
     // Parts 2A to 2D need none of the remaining fields.
@@ -75,7 +77,6 @@ pub(crate) struct State {
     pub(crate) members: Members,
     /// How many reads have asked whether this server still leads (§8).
     pub(crate) read_round: u64,
-    pub(crate) group_commit: GroupCommit,
     pub(crate) skipped_snapshots: SkippedSnapshots,
     pub(crate) leadership_transfer: Option<LeadershipTransfer>,
 }

@@ -45,7 +45,7 @@ pub(crate) struct SnapshotChunk {
 pub(super) enum ChunkReply {
     /// The follower collects a newer snapshot.
     Outdated,
-    /// The follower has so many bytes of the snapshot.
+    /// The number of bytes of the snapshot that the follower has.
     Received(usize),
 }
 
