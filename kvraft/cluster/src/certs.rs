@@ -114,6 +114,16 @@ mod folder {
             (authority, certificate)
         };
         let until = SystemTime::now() + *days * Duration::from_secs(24 * 60 * 60);
+        let trial = authority.issue(Role::Server, until)?;
+        Tls::new(&certificate, &trial.certificate, &trial.key)
+            .and_then(|tls| tls.check_for_server())
+            .ok()
+            .with_context(|| {
+                format!(
+                    "`certs` has not made ca.pem and ca.key in {shown} together, so nothing was written; issue the \
+                 certificate with the tool that made them, or name a new folder"
+                )
+            })?;
         for (folder, role) in wanted {
             let (made, path) = (authority.issue(role, until)?, folder.join(stem(role)));
             files.extend([(path.with_extension("pem"), made.certificate), (path.with_extension("key"), made.key)]);

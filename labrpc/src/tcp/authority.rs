@@ -55,7 +55,7 @@ impl Authority {
         KeyPair::from_pem(key).map(Self).map_err(io::Error::other)
     }
 
-    /// Its private key in PEM. Whoever has it can make any certificate.
+    /// The private key in PEM. Keep it secret: it can sign any certificate.
     pub fn key(&self) -> String {
         self.0.serialize_pem()
     }
@@ -106,5 +106,27 @@ impl Authority {
 impl std::fmt::Debug for Credentials {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Credentials").field("certificate", &self.certificate).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tcp::Tls;
+
+    #[test]
+    fn the_tls_check_of_a_server_names_what_its_certificate_lacks() {
+        use ExtendedKeyUsagePurpose::{ClientAuth, ServerAuth};
+        let authority = Authority::new().unwrap();
+        let check = |name: &str, purposes: &[ExtendedKeyUsagePurpose]| {
+            let (mut params, key) = (CertificateParams::new([name.to_owned()]).unwrap(), KeyPair::generate().unwrap());
+            params.extended_key_usages = purposes.to_vec();
+            let certificate = params.signed_by(&key, &Issuer::new(authority.params(), &authority.0)).unwrap();
+            let tls = Tls::new(&authority.certificate().unwrap(), &certificate.pem(), &key.serialize_pem()).unwrap();
+            tls.check_for_server().map_err(|error| error.to_string())
+        };
+        assert_eq!(check(SERVER_NAME, &[ServerAuth, ClientAuth]), Ok(()));
+        assert!(check(SERVER_NAME, &[ServerAuth]).unwrap_err().contains("client authentication"));
+        assert!(check("example.invalid", &[ServerAuth, ClientAuth]).unwrap_err().contains(SERVER_NAME));
     }
 }

@@ -18,6 +18,7 @@ use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{
     AlertDescription, CertificateError, ClientConfig, ClientConnection, Connection, Error, RootCertStore, ServerConfig,
@@ -37,6 +38,7 @@ pub struct Tls {
     calling: Arc<ClientConfig>,
     serving: Arc<ServerConfig>,
     verifier: Arc<WebPkiServerVerifier>,
+    caller_verifier: Arc<dyn ClientCertVerifier>,
     chain: Vec<CertificateDer<'static>>,
 }
 
@@ -81,26 +83,33 @@ impl Tls {
             .with_client_auth_cert(chain.clone(), key.clone_key())
             .map_err(unusable)?;
         let callers = WebPkiClientVerifier::builder_with_provider(roots, Arc::clone(&provider));
+        let caller_verifier = callers.build().map_err(io::Error::other)?;
         let mut serving = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(unusable)?
-            .with_client_cert_verifier(callers.build().map_err(io::Error::other)?)
+            .with_client_cert_verifier(Arc::clone(&caller_verifier))
             .with_single_cert(chain.clone(), key)
             .map_err(unusable)?;
         // A resumed session would outlive its certificate.
         (calling.resumption, serving.send_tls13_tickets) = (Resumption::disabled(), 0);
-        Ok(Self { calling: Arc::new(calling), serving: Arc::new(serving), verifier, chain })
+        Ok(Self { calling: Arc::new(calling), serving: Arc::new(serving), verifier, caller_verifier, chain })
     }
 
-    /// Checks the own certificate as callers will check it if this process serves.
+    /// Checks the own certificate as other processes will check it if this process serves, and calls other servers.
     ///
     /// # Errors
     ///
-    /// Why callers would refuse the certificate.
+    /// Why they would refuse the certificate.
     pub fn check_for_server(&self) -> io::Result<()> {
         let (own, others) = (&self.chain[0], &self.chain[1..]);
         let checked = self.verifier.verify_server_cert(own, others, &server_name(), &[], UnixTime::now());
-        checked.map(drop).map_err(|error| explain(&error, "caller", "server"))
+        checked.map_err(|error| explain(&error, "caller", "server"))?;
+        match self.caller_verifier.verify_client_cert(own, others, UnixTime::now()) {
+            Ok(_) => Ok(()),
+            Err(_) => {
+                Err(refusal("the server's certificate must also allow client authentication, to call other servers"))
+            }
+        }
     }
 
     /// The caller's side of the handshake. If the server refuses the caller's certificate, the first read fails.
@@ -171,6 +180,9 @@ fn explain(error: &Error, own: &str, other: &str) -> io::Error {
         Error::AlertReceived(Alert::CertificateExpired) => (own, OUT_OF_DATE),
         Error::InvalidCertificate(Fault::UnknownIssuer | Fault::BadSignature) => (other, FOREIGN),
         Error::AlertReceived(Alert::UnknownCA | Alert::DecryptError) => (own, FOREIGN),
+        Error::InvalidCertificate(Fault::NotValidForName | Fault::NotValidForNameContext { .. }) => {
+            return refusal(format!("the {other}'s certificate lacks the DNS name {SERVER_NAME}"));
+        }
         Error::InvalidCertificate(_) => (other, MISUSED),
         Error::AlertReceived(Alert::BadCertificate | Alert::UnsupportedCertificate | Alert::CertificateUnknown) => {
             (own, MISUSED)

@@ -55,6 +55,15 @@ mod built {
     }
 
     #[test]
+    fn an_authority_whose_key_does_not_fit_issues_nothing() {
+        let (_folder, path) = certificates();
+        run(&["certs", &path("theirs")], "").unwrap();
+        fs::copy(path("theirs/ca.key"), path("ours/ca.key")).unwrap();
+        has(&run(&["certs", &path("ours"), "--client", &path("new")], "").unwrap_err(), "nothing was written");
+        assert!(!Path::new(&path("new")).exists());
+    }
+
+    #[test]
     fn a_cluster_works_and_changes_its_members() {
         let ((_folder, path), port) = (certificates(), ports().to_string());
         let script = "load --clients=4 --calls=8 --value-bytes=1000000\nload --clients=4 --calls=8 --gets=100\n\
