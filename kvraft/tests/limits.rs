@@ -66,7 +66,7 @@ impl Client {
         self.node.spawn("client", move || body(self.clerk))
     }
 
-    /// Begins to append so many bytes to the key `k`.
+    /// Begins to append a value of this size to the key `k`.
     fn append(self, bytes: usize) -> JoinHandle<()> {
         self.spawn(move |mut clerk| clerk.append("k", "x".repeat(bytes)).unwrap())
     }

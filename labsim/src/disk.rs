@@ -92,6 +92,15 @@ pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>
     directory::read_files(folder.as_ref())
 }
 
+/// The [id](Disk::id) of the disk in a folder. Like [`read_folder`], this takes no lock and changes nothing.
+///
+/// # Errors
+///
+/// See [`OpenError`].
+pub fn read_folder_id(folder: impl AsRef<Path>) -> Result<u32, OpenError> {
+    directory::read_id(folder.as_ref())
+}
+
 /// A node's disk, as one of its lives sees it. Clones are the same disk.
 ///
 /// ```

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use kvraft::Clerk;
 
 use crate::archive::{self, Files};
 use crate::identity::Identity;
-use crate::survey::{ANSWER_TIME, Survey};
+use crate::survey::{self, ANSWER_TIME, Survey};
 use crate::{contact, replay, say};
 
 const POLL: Duration = Duration::from_millis(200);
@@ -30,12 +30,13 @@ pub(crate) struct Backup {
 }
 
 impl Backup {
-    /// Each of its two steps is tried again for as long as `patience`.
+    /// Each step is tried again for as long as `patience`.
     pub(crate) fn run(self, patience: Duration) -> Result<()> {
         let shown = self.file.display();
         ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");
         let identity = Identity::read(&self.dir)?;
         contact::pin(&identity.cluster());
+        retry(patience, || reach(&identity)).context("no backup was made")?;
         let needed = retry(patience, || committed(&identity)).context(
             "no backup was made, since the cluster cannot confirm one. If it is lost, `restore` takes a server's folder",
         )?;
@@ -49,7 +50,7 @@ impl Backup {
     }
 
     fn copy(&self, identity: &Identity, needed: (u64, u64)) -> Result<Arc<Files>> {
-        let files = Arc::new(labsim::disk::read_folder(&self.dir)?);
+        let files = Arc::new(identity.read_data(&self.dir)?);
         ensure!(
             replay::inspect(&files, &identity.first)?.last >= Some(needed),
             "{} lacks writes that the cluster has acknowledged; try again, or use the folder of another server",
@@ -66,6 +67,16 @@ impl Backup {
         file.as_file().sync_all()?;
         file.persist_noclobber(&self.file)?;
         sync_folder(&folder)
+    }
+}
+
+/// Fails unless the server of the folder answers this client.
+fn reach(identity: &Identity) -> Result<()> {
+    let Identity { id, address, .. } = identity;
+    match survey::probe(&[identity.named_address()]).pop() {
+        Some(Ok(_)) => Ok(()),
+        Some(Err(Some(why))) => bail!("cannot call S{id} at {address}: {why}"),
+        _ => bail!("S{id} does not answer at {address}; start it, or give the folder of a server that runs"),
     }
 }
 

@@ -42,8 +42,11 @@ impl ClusterId {
             let (own, other) = (self.first.join(","), other.first.join(","));
             return Some(format!("they began with other lists in --cluster, {own} and {other}"));
         }
-        let id = *self.disputed(other).first()?;
-        Some(format!("they know different folders of S{id}, which was emptied or begun anew"))
+        // A restored cluster may have no server of that number, so the address names it.
+        let address = &self.first[*self.disputed(other).first()? as usize];
+        Some(format!(
+            "they know different folders of the server at {address}, which was emptied, restored or begun anew"
+        ))
     }
 
     /// Learns the tokens that another process of the same cluster knows. Returns true if a token was new.

@@ -15,6 +15,7 @@ use labsim::disk::{Disk, OpenError};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use crate::archive::Files;
 use crate::cluster_id::ClusterId;
 
 const FOLDER: &str = "identity";
@@ -53,6 +54,16 @@ impl Identity {
     pub(crate) fn read(folder: &Path) -> Result<Self> {
         ensure!(folder.join(FOLDER).exists(), "{} is no folder of a server", folder.display());
         Self::parse(&labsim::disk::read_folder(folder.join(FOLDER))?.remove(FILE).unwrap_or_default(), folder)
+    }
+
+    /// Reads the files of a server's disk, also while that server runs. Fails if they are the files of another server.
+    pub(crate) fn read_data(&self, folder: &Path) -> Result<Files> {
+        ensure!(
+            self.tokens.get(&self.id) == Some(&labsim::disk::read_folder_id(folder)?),
+            "{} has the journal of another server; use the folder of a server that is intact",
+            folder.display()
+        );
+        Ok(labsim::disk::read_folder(folder)?)
     }
 
     fn parse(file: &[u8], folder: &Path) -> Result<Self> {

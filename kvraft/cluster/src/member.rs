@@ -71,8 +71,12 @@ impl Member {
         let members = survey.configuration().members().map(|(_, address)| address.to_owned());
         let members = change.make(&Vec::from_iter(change.1.iter().cloned().chain(members)))?;
         let names: Vec<String> = members.keys().map(|id| format!("S{id}")).collect();
-        let done = if change.1.is_some() { "added" } else { "removed" };
-        say(format!("S{} is {done}; the members are {}", change.0, names.join(", ")))
+        let done = match change {
+            Change(_, Some(_)) => "is added",
+            Change(id, None) if survey.configuration().is_member(id) => "is removed",
+            Change(_, None) => "was no member",
+        };
+        say(format!("S{} {done}; the members are {}", change.0, names.join(", ")))
     }
 }
 

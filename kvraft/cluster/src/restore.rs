@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use labsim::disk::{self, Disk};
+use labsim::disk::Disk;
 use raft_config::{Configuration, Servers};
 
 use crate::archive::{self, Files};
@@ -55,20 +55,27 @@ impl Restore {
         Ok(())
     }
 
-    fn read(&self) -> Result<Files> {
+    fn read(&self) -> Result<Arc<Files>> {
         if !self.source.is_dir() {
-            return archive::read(&fs::read(&self.source)?);
+            return archive::read(&fs::read(&self.source)?).map(Arc::new);
         }
-        Identity::read(&self.source)?;
-        Ok(disk::read_folder(&self.source)?)
+        let identity = Identity::read(&self.source)?;
+        let files = Arc::new(identity.read_data(&self.source)?);
+        // Without a view, only the files can tell.
+        let last = replay::inspect(&files, &identity.first)?.last;
+        ensure!(
+            last.map_or(!files.is_empty(), |(_, index)| index > 0),
+            "this server has never taken an entry; use the folder of a server that was a member"
+        );
+        Ok(files)
     }
 }
 
 /// Makes a folder in `folder` for the server at each address.
-fn make_servers(files: Files, addresses: &[String], folder: &Path) -> Result<Vec<Identity>> {
+fn make_servers(files: Arc<Files>, addresses: &[String], folder: &Path) -> Result<Vec<Identity>> {
     let places: Vec<_> = (0..addresses.len()).map(|place| folder.join(place.to_string())).collect();
     let disks = places.iter().map(Disk::open).collect::<Result<Vec<_>, _>>()?;
-    let (files, servers) = adopt(Arc::new(files), addresses, &Vec::from_iter(disks.iter().map(Disk::id)))?;
+    let (files, servers) = adopt(files, addresses, &Vec::from_iter(disks.iter().map(Disk::id)))?;
     for ((disk, place), identity) in disks.into_iter().zip(places).zip(&servers) {
         files.iter().for_each(|(name, bytes)| disk.replace_staged(name, disk.stage(&[bytes])));
         disk.sync();

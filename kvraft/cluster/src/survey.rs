@@ -115,7 +115,11 @@ impl Survey {
             let chosen = chosen.get_or_insert_with(|| cluster.clone());
             if let Some(why) = chosen.difference(&cluster) {
                 if !is_pinned && named.contains(&address) && (cluster.is_formed() || cluster.first != chosen.first) {
-                    bail!("{} and {address} are of different clusters: {why}", survey.answers[0].identity.address);
+                    bail!(
+                        "{} and {address} are of different clusters: {why}. Name the servers of one cluster in \
+                         --cluster; kvraft/cluster/docs/identity.md says how to end the other",
+                        survey.answers[0].identity.address
+                    );
                 }
                 survey.refusals.insert(address, format!("it and the others are of different clusters: {why}"));
             // Each may be asked twice: by its port, and by its name.

@@ -85,12 +85,18 @@ impl Up {
         let mut client = Client::new(options)?;
         let (plan, lock) = self.plan().with_context(|| format!("cannot use {}", self.dir.display()))?;
         let mut local = Local { up: self, plan, tls, servers: BTreeMap::new(), _lock: lock };
+        // Process 1 of a container gets no signal that it does not handle. The shell may be waiting for a line, so it
+        // ends at once, and its servers end cleanly when their standard input is closed.
+        let (signal_tx, signal_rx) = mpsc::channel();
+        let (signalled, has_shell) = (signal_tx.clone(), !local.up.no_shell);
+        shutdown::on_signal(move |signal| match signal {
+            "SIGTERM" if has_shell => std::process::exit(143),
+            _ if has_shell => std::process::exit(130),
+            _ => _ = signalled.send(()),
+        })?;
         local.start_all()?;
         client.move_to(local.addresses());
-        if local.up.no_shell {
-            let (signal_tx, signal_rx) = mpsc::channel();
-            let signalled = signal_tx.clone();
-            shutdown::on_signal(move |_| _ = signalled.send(()))?;
+        if !has_shell {
             while signal_rx.recv_timeout(10 * POLL).is_err() {
                 local.report_ended();
             }

@@ -264,6 +264,10 @@ fn read_journal(folder: &Path) -> Result<(Files, Vec<u8>, End), OpenError> {
     }
 }
 
+pub(super) fn read_id(folder: &Path) -> Result<u32, OpenError> {
+    Ok(read_journal(folder)?.2.salt)
+}
+
 /// The contents of all files, without a lock and without any write.
 pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
     let read = |content| match content {

@@ -12,7 +12,7 @@ use crate::{note, watch};
 /// The shortest and the longest pause between two tries.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// A new file that does not fit is tried so seldom that it wastes about so many bytes in a second.
+/// The bytes that may be written in vain in a second, by further tries of a new file that does not fit.
 const WASTE_BYTES: f64 = (1 << 20) as f64;
 
 /// A step that may have to wait.
@@ -20,9 +20,9 @@ const WASTE_BYTES: f64 = (1 << 20) as f64;
 pub(super) enum Step {
     /// A write for which all syncs wait.
     Sync,
-    /// The same, of a new journal with so many bytes.
+    /// The write of a new journal of this size, for which all syncs wait too.
     Compaction(usize),
-    /// The write of a blob with so many bytes.
+    /// The write of a blob of this size.
     Stage(usize),
     /// The read of a blob.
     Read,

@@ -203,6 +203,7 @@ fn a_folder_is_read_while_it_is_open() {
     disk.append("log", b" and not synced");
     let synced = [("log".to_owned(), b"synced".to_vec()), ("snapshot".to_owned(), vec![1; LARGE])];
     assert!(disk::read_folder(&folder).unwrap() == synced.into());
+    assert_eq!(disk::read_folder_id(&folder).unwrap(), disk.id());
     fs::write(blobs(folder.path()).remove(0), vec![2; LARGE]).unwrap();
     assert!(matches!(disk::read_folder(&folder), Err(OpenError::Damaged { .. })));
 }

@@ -91,7 +91,32 @@ fn the_folder_of_one_survivor_becomes_a_new_cluster_also_after_changes_of_member
     assert_eq!(ask("get key", &cluster), "survives\n");
     has(&eventually("a removal", || run(&["member", "remove", "S6", &cluster], "").ok()), "the members are S4, S5\n");
     assert_eq!(servers[2].end_by(&[]), Some(0));
+    has(&ask("member remove S0", &cluster), "S0 was no member");
     assert_eq!(ask("get load/00000000", &cluster).len(), 100_001);
+}
+
+#[test]
+fn a_folder_with_a_foreign_journal_or_without_entries_is_refused() {
+    let (folder, cluster, other) = (tempfile::tempdir().unwrap(), new_addresses(1), new_addresses(1));
+    let [data, foreign, joined, file, new] =
+        ["data", "foreign", "joined", "backup", "new"].map(|name| folder.path().join(name));
+    let refusal = |source: &Path| run(&["restore", text(source), "--dir", text(&new), &cluster], "").unwrap_err();
+    let backup_refusal =
+        |source: &Path| run(&["backup", text(&file), "--dir", text(source), "--timeout=1"], "").unwrap_err();
+    let _server = Lone::start(&data, &["--id=0", &cluster]);
+    ask("put key own", &cluster);
+
+    drop(Lone::start(&joined, &["--join", &format!("127.0.0.1:{}", ports()), &cluster]));
+    has(&refusal(&joined), "has never taken an entry");
+    has(&backup_refusal(&joined), "S1 does not answer");
+
+    let foreign_server = Lone::start(&foreign, &["--id=0", &other]);
+    (0..9).for_each(|_| _ = ask("put key foreign", &other));
+    drop(foreign_server);
+    fs::rename(foreign.join("journal"), data.join("journal")).unwrap();
+    has(&refusal(&data), "has the journal of another server");
+    eventually("a refusal", || backup_refusal(&data).contains("has the journal of another server").then_some(()));
+    assert!(!file.exists() && !new.exists());
 }
 
 #[test]

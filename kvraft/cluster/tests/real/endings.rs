@@ -3,11 +3,12 @@
 //! Boundary: exit codes and last words.
 
 use std::os::unix::fs::PermissionsExt;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use crate::lone::Lone;
 use crate::machines::Machines;
-use crate::{eventually, has, ports, run};
+use crate::{PROGRAM, eventually, has, ports, run};
 
 #[test]
 fn a_signal_ends_a_server_cleanly_at_any_moment_and_a_second_signal_at_once() {
@@ -36,6 +37,18 @@ fn up_ends_its_servers_cleanly_and_keeps_its_files_private() {
     has(&log("S1.log"), "standard input is closed: this server ends");
     let mode = |name: &str| data.join(name).metadata().unwrap().permissions().mode() & 0o777;
     assert_eq!(["", "up.json", "S0.log"].map(mode), [0o700, 0o600, 0o600]);
+}
+
+#[test]
+fn up_handles_sigterm_while_its_shell_waits() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
+    let mut up = Command::new(PROGRAM);
+    up.args(["up", "--servers=1", "--port", &port, "--dir"]).arg(folder.path().join("data"));
+    let mut up = Lone::watch(up.stdout(Stdio::null()));
+    let log = || std::fs::read_to_string(folder.path().join("data/S0.log")).unwrap_or_default();
+    eventually("a leader", || log().contains("leads term").then_some(()));
+    assert_eq!(up.end_by(&["TERM"]), Some(143));
+    eventually("a clean end", || log().contains("this server ends").then_some(()));
 }
 
 #[test]

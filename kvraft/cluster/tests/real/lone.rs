@@ -20,8 +20,13 @@ impl Lone {
     pub(crate) fn spawn(folder: &Path, limit: &str, flags: &[&str]) -> Self {
         let mut serve = Command::new("sh");
         serve.args(["-c", &format!("ulimit {limit} && exec \"$@\""), "sh", PROGRAM, "serve", "--attached"]);
-        serve.args(flags).arg("--dir").arg(folder).stdin(Stdio::piped()).stderr(Stdio::piped());
-        let (mut process, log) = (serve.spawn().unwrap(), Arc::new(Mutex::new(String::new())));
+        Self::watch(serve.args(flags).arg("--dir").arg(folder))
+    }
+
+    /// Runs a command, keeps its standard input open, and collects its standard error.
+    pub(crate) fn watch(command: &mut Command) -> Self {
+        let mut process = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let log = Arc::new(Mutex::new(String::new()));
         let (lines, written) = (BufReader::new(process.stderr.take().unwrap()).lines(), Arc::clone(&log));
         std::thread::spawn(move || {
             lines.map_while(Result::ok).for_each(|line| *written.lock().unwrap() += &(line + "\n"))
