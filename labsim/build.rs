@@ -4,8 +4,6 @@
 //! Most crates of the workspace share this script, and `tests` gets the lists of the others through their `links`
 //! keys. It runs when cargo finds its crate changed, as the compiler does. So a list says what was compiled, also
 //! where cargo misses a change and reuses an old build of one crate for a new one of another.
-//!
-//! Boundary: names, digests and a time. It generates no code, and no run depends on it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -23,7 +21,7 @@ const OTHERS: [&str; 5] = ["labsim", "raft", "kvraft", "tests/grading", "tests/r
 /// Packages without this script, each with one that uses it and lists it.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
     ("tests/grading", &["labrpc", "raft/config", "tests/linear", "tests/raft-interface"]),
-    ("tests/runner", &["tests/page"]),
+    ("tests/runner", &["tests/page", "tests/story"]),
 ];
 
 fn main() {

@@ -1,7 +1,5 @@
 //! The client: it finds the leader, retries until it has a result, and numbers its writes so that none is executed
 //! twice (§8).
-//!
-//! Boundary: makes one call at a time. Knows the messages, and nothing of how a server works.
 
 use std::fmt;
 

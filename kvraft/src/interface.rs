@@ -1,7 +1,5 @@
 //! The interface besides [`Clerk`](crate::Clerk) and [`KvServer`](crate::KvServer): settings and
 //! errors.
-//!
-//! Boundary: types. Their names and fields are fixed, since tests use them.
 
 use std::fmt;
 

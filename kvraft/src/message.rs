@@ -1,6 +1,6 @@
 //! The requests and replies between clerks and servers, and the commands in the log.
 //!
-//! Boundary: plain data. What a command does is in `store.rs`.
+//! What a command does is in `store.rs`.
 
 use std::fmt;
 

@@ -12,8 +12,6 @@
 //!
 //! `Raft::start` is called without the replica's lock, so a command may be applied before its call has begun to wait.
 //! Therefore unclaimed answers are kept while any call is between `begin` and `wait`.
-//!
-//! Boundary: a table. It runs no callback: the replica takes the finished calls out, and runs them without its lock.
 
 use std::collections::BTreeMap;
 

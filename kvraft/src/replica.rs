@@ -3,8 +3,6 @@
 //! Two threads meet here. An RPC handler *submits* a command to Raft, and leaves a callback. The service thread
 //! receives the committed commands, applies them in order, and runs the callback of the call that submitted each
 //! command. When the log has grown long enough, the service thread also starts a snapshot (§7).
-//!
-//! Boundary: does not know what a command does (the machine), or which call gets which answer (`pending_calls.rs`).
 
 use std::sync::Arc;
 

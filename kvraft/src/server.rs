@@ -1,8 +1,6 @@
 //! The RPC handlers of a server: each turns a request into a command, and the command's answer into a reply.
 //!
 //! No handler waits. It leaves a callback with the [`Replica`], and the callback sends the reply.
-//!
-//! Boundary: does not order commands or wait for them (`replica.rs`), and does not execute them (`store.rs`).
 
 use std::sync::Arc;
 

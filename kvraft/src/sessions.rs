@@ -3,8 +3,6 @@
 //!
 //! The table is part of the state machine: only commands change it, in the order of the log, and a snapshot contains
 //! it. So all servers have the same table at the same index, even a server that has installed a snapshot.
-//!
-//! Boundary: sessions and numbers. Does not know what the commands do.
 
 use std::collections::{BTreeMap, BTreeSet};
 

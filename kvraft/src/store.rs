@@ -2,8 +2,6 @@
 //!
 //! The store is deterministic. The same commands in the same order lead to the same store and the same answers, on
 //! every server and after every restart.
-//!
-//! Boundary: executes commands. Knows no log and no network.
 
 use raft::{Bytes, Index};
 use serde::{Deserialize, Serialize};

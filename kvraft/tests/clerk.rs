@@ -3,7 +3,7 @@
 //! A clerk's patience and the eviction of sessions are optional, so their tests run only when you ask for them:
 //! `cargo test -p kvraft --test clerk -- --ignored`.
 //!
-//! Boundary: a small cluster, and calls. Histories are judged in `tests`.
+//! Histories are judged in `tests`.
 
 mod cluster;
 

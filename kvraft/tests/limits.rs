@@ -1,6 +1,4 @@
 //! Servers with limits on the size of a command and on uncommitted bytes, and clerks that back off.
-//!
-//! Boundary: a small simulated cluster, or one mock server. The rules of the budget have unit tests of their own.
 
 mod cluster;
 

@@ -1,6 +1,6 @@
 //! What a read takes in the log: an entry, or nothing.
 //!
-//! Boundary: a small cluster, and Raft's commit index. What a read returns is in `clerk.rs`.
+//! What a read returns is in `clerk.rs`.
 
 mod cluster;
 

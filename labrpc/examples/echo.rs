@@ -15,8 +15,6 @@
 //! Try: `-- --seed N`. `-- --real`, the same on OS threads in real time.
 //! `duplicate: 1.0`: everything runs twice, and no client notices. The cut in
 //! the other direction: then the server hears what fails.
-//!
-//! Boundary: one client, one call at a time. Bytes come back as they went.
 
 use std::process::ExitCode;
 

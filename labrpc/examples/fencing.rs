@@ -15,8 +15,6 @@
 //! `read`: 5 seeds are red. Let a new lock server grant leases at once: no seed is red, so the
 //! tokens protect, and the wait only avoids refused writes. Do not `save` the token: no seed is red
 //! either, but there are fewer adds. Why?
-//!
-//! Boundary: one number, one lock. A service that survives its server needs Raft.
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;

@@ -8,7 +8,7 @@
 //! Try: `-- --seed N`. The link in the other direction. A `reorder` of 1.0, with a
 //! `reorder_delay`. `up = false` after 3 ms, in place of `held = false` after 10.
 //!
-//! Boundary: one call. A client that asks until it is answered is in `echo`.
+//! A client that asks until it is answered is in `echo`.
 
 use std::process::ExitCode;
 

@@ -3,7 +3,7 @@
 //! Every request, every copy of one, and every reply passes `Arrival::suffer` once. A message that is dropped there, or
 //! can no longer be decoded, is lost like any other: its caller learns of it within 100 ms.
 //!
-//! Boundary: the bytes of one message. When it arrives is decided in `call.rs`.
+//! When it arrives is decided in `call.rs`.
 
 use std::sync::Arc;
 

@@ -6,7 +6,7 @@
 //! The rules and numbers are those of the course's network. What it leaves to chance is drawn from
 //! the stream of that one call, so that one call more between two nodes changes no other.
 //!
-//! Boundary: one call. Servers and counts are in `network.rs`.
+//! Servers and counts are in `network.rs`.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -28,7 +28,7 @@ use crate::codec::{decode, encode};
 use crate::end::decode_reply;
 use crate::error::CallError;
 use crate::network::{Server, Shared};
-use crate::observe::{Message, Moment, Passing};
+use crate::observe::{CallPhase, Message, ObservedMessage};
 use crate::passage::Passage;
 use crate::service::WayBack;
 
@@ -77,11 +77,11 @@ impl Route {
         let call = Call { number: network.traffic.count_call(), nth, caller: self.from, server: self.to, method };
         let bytes = encode(args);
         let passage = Passage::begin(call, bytes.len());
-        call.show(&network, passage.event(), Moment::RequestLeaves, args);
+        call.show(&network, passage.event(), CallPhase::RequestLeaves, args);
         let wait = match self.call_bytes(&network, call, passage, bytes, |bytes| decode::<R>(bytes).is_ok()) {
             Ok((event, reply)) => {
                 let reply = decode_reply(method, &reply);
-                call.show(&network, event, Moment::ReplyArrives, &reply);
+                call.show(&network, event, CallPhase::ReplyArrives, &reply);
                 return Ok(reply);
             }
             Err(GaveUp::Refused) => return Err(CallError::Refused),
@@ -270,9 +270,9 @@ impl Call {
         calmed.map(|bytes| Arrived { bytes, is_changed: false }).or(arrived)
     }
 
-    fn show(self, network: &Shared, event: u64, moment: Moment, value: &dyn Message) {
+    fn show(self, network: &Shared, event: u64, moment: CallPhase, value: &dyn Message) {
         let Self { number, caller, server, method, .. } = self;
-        network.show(&Passing { call: number, caller, server, method, moment, event, value });
+        network.show(&ObservedMessage { call: number, caller, server, method, moment, event, value });
     }
 }
 
@@ -291,7 +291,7 @@ struct Request {
 }
 
 impl Request {
-    fn show(&self, moment: Moment, value: &dyn Message) {
+    fn show(&self, moment: CallPhase, value: &dyn Message) {
         if let Some(network) = self.network.upgrade() {
             self.call.show(&network, self.passage.event(), moment, value);
         }
@@ -358,12 +358,12 @@ fn hand_over(server: &Arc<Server>, delay: Duration, mut request: Request) {
 
 impl WayBack for Request {
     fn arrived(&self, args: &dyn Message) {
-        self.show(Moment::RequestArrives, args);
+        self.show(CallPhase::RequestArrives, args);
     }
 
     fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>) {
         self.passage.reply_leaves(Some(bytes.len()));
-        self.show(Moment::ReplyLeaves, reply);
+        self.show(CallPhase::ReplyLeaves, reply);
         self.answer(Some(bytes));
     }
 

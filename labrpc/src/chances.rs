@@ -1,6 +1,6 @@
 //! What the course's unreliable network draws for one call.
 //!
-//! Boundary: draws, and asks whether the run keeps each. `call.rs` carries them out.
+//! `call.rs` carries them out.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

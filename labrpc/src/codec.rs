@@ -4,8 +4,7 @@
 //! in fewer bytes, no field names. Compact and quick, and not self-describing: both
 //! sides must have the same types.
 //!
-//! Boundary: knows serde and bincode. No other file here names bincode, so that
-//! another format needs another version of this file and nothing more.
+//! No other file here names bincode, so that another format needs another version of this file and nothing more.
 
 use std::fmt;
 

@@ -1,6 +1,6 @@
 //! The caller's end of a call, in a world or over TCP.
 //!
-//! Boundary: chooses the way. The ways are in `call.rs` and `tcp/caller.rs`.
+//! The ways are in `call.rs` and `tcp/caller.rs`.
 
 use std::fmt;
 use std::sync::Arc;

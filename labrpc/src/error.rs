@@ -1,7 +1,4 @@
 //! Why a call came back without a reply.
-//!
-//! Boundary: what the caller may conclude, and nothing about causes that it
-//! could not see on a real network.
 
 use std::fmt;
 

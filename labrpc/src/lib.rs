@@ -63,6 +63,7 @@ mod arrival;
 mod call;
 mod chances;
 mod codec;
+mod compat;
 mod end;
 mod error;
 mod network;
@@ -73,8 +74,9 @@ pub mod tcp;
 
 pub use arrival::Arrival;
 pub use codec::{DecodeError, decode, encode};
+pub use compat::*;
 pub use end::ClientEnd;
 pub use error::CallError;
 pub use network::{Network, Traffic};
-pub use observe::{Message, Moment, Passing};
+pub use observe::{CallPhase, Message, ObservedMessage};
 pub use service::{Responder, Service};

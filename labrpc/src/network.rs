@@ -1,6 +1,6 @@
 //! The servers of a network, its rules, and its counts.
 //!
-//! Boundary: tables. What happens to one call is in `call.rs`.
+//! What happens to one call is in `call.rs`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use crate::arrival::{Arrival, Fault};
 use crate::call::Route;
 use crate::end::{ClientEnd, Way};
-use crate::observe::{Observer, Passing};
+use crate::observe::{ObservedMessage, Observer};
 use crate::service::Service;
 
 /// Connects the nodes of a world. Clones are the same network.
@@ -173,7 +173,7 @@ impl Network {
     ///
     /// ```
     /// use std::sync::{Arc, atomic::{AtomicU64, Ordering}};
-    /// use labrpc::{Moment, Network, Service};
+    /// use labrpc::{CallPhase, Network, Service};
     /// use labsim::node::Node;
     ///
     /// let outcome = labsim::simulate(labsim::Config::seed(1), || {
@@ -183,7 +183,7 @@ impl Network {
     ///     let sum = Arc::new(AtomicU64::new(0));
     ///     let seen = Arc::clone(&sum);
     ///     network.observe(move |passing| {
-    ///         if passing.moment == Moment::ReplyLeaves {
+    ///         if passing.moment == CallPhase::ReplyLeaves {
     ///             seen.fetch_add(*passing.value.downcast_ref::<u64>().unwrap(), Ordering::Relaxed);
     ///         }
     ///     });
@@ -193,7 +193,7 @@ impl Network {
     /// });
     /// assert_eq!(outcome.result.unwrap(), 42);
     /// ```
-    pub fn observe(&self, observer: impl Fn(&Passing<'_>) + Send + Sync + 'static) {
+    pub fn observe(&self, observer: impl Fn(&ObservedMessage<'_>) + Send + Sync + 'static) {
         self.shared.observers.push(Arc::new(observer));
     }
 
@@ -224,7 +224,7 @@ impl Network {
 }
 
 impl Shared {
-    pub(crate) fn show(&self, passing: &Passing<'_>) {
+    pub(crate) fn show(&self, passing: &ObservedMessage<'_>) {
         self.observers.iter().for_each(|observer| observer(passing));
     }
 

@@ -2,8 +2,6 @@
 //!
 //! An observer sees each message as it leaves and as it arrives, as a value and not as bytes, with
 //! its number and that of its call.
-//!
-//! Boundary: shows messages. Observers judge them.
 
 use std::any::Any;
 use std::fmt;
@@ -13,7 +11,7 @@ use labsim::node::Node;
 
 /// A message as it leaves its sender or arrives at its receiver.
 #[derive(Clone, Copy, Debug)]
-pub struct Passing<'a> {
+pub struct ObservedMessage<'a> {
     /// The number of the call that it belongs to, from 1 on, in the order in which
     /// calls were made on this network. A request and its replies have the same.
     pub call: u64,
@@ -24,7 +22,7 @@ pub struct Passing<'a> {
     /// The method.
     pub method: &'static str,
     /// Which message it is, and at which end.
-    pub moment: Moment,
+    pub moment: CallPhase,
     /// The number of its event, if the run is recorded, for an observer to
     /// [`amend`](labsim::record::amend); else 0.
     pub event: u64,
@@ -50,7 +48,7 @@ impl dyn Message + '_ {
 /// A request that is lost never arrives. A duplicated one arrives twice, and two
 /// replies leave, of which one at the most arrives.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Moment {
+pub enum CallPhase {
     /// The caller sends its request. Its node may crash right now: then the request
     /// was not sent.
     RequestLeaves,
@@ -62,12 +60,12 @@ pub enum Moment {
     ReplyArrives,
 }
 
-impl Passing<'_> {
+impl ObservedMessage<'_> {
     /// The node that sends the message.
     pub fn from(&self) -> Node {
         match self.moment {
-            Moment::RequestLeaves | Moment::RequestArrives => self.caller,
-            Moment::ReplyLeaves | Moment::ReplyArrives => self.server,
+            CallPhase::RequestLeaves | CallPhase::RequestArrives => self.caller,
+            CallPhase::ReplyLeaves | CallPhase::ReplyArrives => self.server,
         }
     }
 
@@ -78,8 +76,8 @@ impl Passing<'_> {
 
     /// True where it leaves, false where it arrives.
     pub fn leaves(&self) -> bool {
-        matches!(self.moment, Moment::RequestLeaves | Moment::ReplyLeaves)
+        matches!(self.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
     }
 }
 
-pub(crate) type Observer = Arc<dyn Fn(&Passing<'_>) + Send + Sync>;
+pub(crate) type Observer = Arc<dyn Fn(&ObservedMessage<'_>) + Send + Sync>;

@@ -17,7 +17,7 @@
 //! message travels with a [`Passage`]. If it is dropped before that end, for example with the
 //! thread that was to handle the message, it records the loss.
 //!
-//! Boundary: emits events. `call.rs` decides the fate of a message.
+//! `call.rs` decides the fate of a message.
 
 use std::cell::Cell;
 

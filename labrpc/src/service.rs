@@ -1,6 +1,4 @@
 //! Services: the methods that a node offers by name, each a typed function.
-//!
-//! Boundary: bytes in, bytes out. Does not know how they travel.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -1,5 +1,3 @@
 //! The tests of labrpc from outside, each in a file or folder here.
 //!
 //! They are a package, so that they can be compiled with less effort than labrpc itself.
-//!
-//! Boundary: empty; cargo wants a package to have a library or a program.

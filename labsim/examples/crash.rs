@@ -9,8 +9,7 @@
 //! `tx` that `run` keeps: the second `recv` is a deadlock then, and not an error.
 //! `server.spawn` between `crash` and `restart`: the thread never begins.
 //!
-//! Boundary: one node, one crash. What the destructors of a dead node may do is
-//! in `unwinding`.
+//! What the destructors of a dead node may do is in `unwinding`.
 
 use labsim::channel::{Sender, unbounded};
 use labsim::node::Node;

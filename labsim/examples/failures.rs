@@ -9,7 +9,7 @@
 //! in `std_lock`. Without `interpose!`, `std_sleep` and `std_thread` are green,
 //! take real time, and their order does not depend on the seed.
 //!
-//! Boundary: one bug in each program. Bugs of algorithms are in `lost_update`.
+//! Bugs of algorithms are in `lost_update`.
 
 use std::process::ExitCode;
 

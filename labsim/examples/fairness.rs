@@ -2,8 +2,6 @@
 //!
 //! Three customers queue up at a condition, a millisecond apart, and are called one by one. Nothing promises that they
 //! are served in that order. `docs/scheduler.md` changes the scheduler so that they are.
-//!
-//! Boundary: an experiment. It uses only what any program may.
 
 use labsim::sync::{Condvar, Mutex};
 use labsim::time::Duration;

@@ -12,7 +12,7 @@
 //! Try: `-- --seed N` for another run. Another number of `ADDERS`. A `thread::yield_now()` between
 //! reading and writing. `notes` without the lock around them, to see them in the wrong order.
 //!
-//! Boundary: threads and one lock. Nodes and links are in labrpc's `echo`.
+//! Nodes and links are in labrpc's `echo`.
 
 use std::process::ExitCode;
 

@@ -11,7 +11,7 @@
 //! Try: `-- --seed N`, for 1 and 3. Another time in `ALARM`. A sleep in place of
 //! `yield_now`: then the limit comes after a few steps.
 //!
-//! Boundary: time and threads. Clocks that go wrong are in `docs/machines.md`.
+//! Clocks that go wrong are in `docs/machines.md`.
 
 use std::process::ExitCode;
 use std::sync::atomic::Ordering;

@@ -10,8 +10,6 @@
 //! Try: `-- --seed N`. Two generators in `from_one_generator`, one for a and one for c: then c's
 //! messages do not matter. A second thread on a that rolls at the same time: they share a stream,
 //! and the scheduler decides which thread gets which number.
-//!
-//! Boundary: draws. Their effect on a link is in labrpc's `one_call`.
 
 use std::process::ExitCode;
 

@@ -15,7 +15,7 @@
 //! lock held, that fails the run. `let _log = log.lock();` in `crash`, before the
 //! crash: a destructor must not wait for the living.
 //!
-//! Boundary: how threads die. What a node loses with them is in `crash`.
+//! What a node loses with them is in `crash`.
 
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU32, Ordering};

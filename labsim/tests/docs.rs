@@ -8,9 +8,6 @@
 //!
 //! A line `FUNCTION at FILE:LINE`, as in a stack, must name the function that this
 //! line of the file is in. Of any other `FILE:LINE` the file must have that line.
-//!
-//! Boundary: the pages and the examples of labsim and labrpc. Programs that are only on a page are
-//! not run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -4,8 +4,6 @@
 //! produce these numbers. They change whenever a step of the simulator changes: then check that
 //! this was intended, and replace them. The program uses nothing of Raft, so a student's edit does
 //! not change them.
-//!
-//! Boundary: numbers. What the steps mean is tested beside this file.
 
 use std::time::Duration;
 

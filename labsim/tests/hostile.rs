@@ -1,8 +1,6 @@
 //! Programs that were written to break the simulator.
 //!
 //! Each is a regression test: the simulator must not hang, abort, or report something false.
-//!
-//! Boundary: one program a test. The ordinary behaviour of crashes and locks is tested elsewhere.
 
 use std::panic::resume_unwind;
 use std::sync::Arc;

@@ -8,8 +8,6 @@
 //! `LABSIM_MIXTURE_SEEDS` sets how many there are. The digest that a run with
 //! `--nocapture` prints is that of every outcome: a debug build and a release
 //! build must print the same.
-//!
-//! Boundary: two runs of one seed. What the operations mean is tested elsewhere.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

@@ -3,8 +3,6 @@
 //!
 //! This program is interposed, so that std's clock, threads and chance are those of a
 //! simulation where there is one, and of the machine while one waits for another.
-//!
-//! Boundary: two worlds, one in the other. Single worlds are tested elsewhere.
 
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -3,8 +3,6 @@
 //!
 //! The threads of these scenarios run some milliseconds apart, so that they never wait for each
 //! other.
-//!
-//! Boundary: `Config::lock_order`. Deadlocks that do happen are tested elsewhere.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex, RwLock};

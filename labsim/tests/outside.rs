@@ -3,8 +3,7 @@
 //! Each gets a report that names the thread and the place, and the process goes
 //! on: these tests share one, and run at the same time.
 //!
-//! Boundary: one program a test. Programs that end the process are tested through the `lab`
-//! command.
+//! Programs that end the process are tested through the `lab` command.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};

@@ -1,6 +1,4 @@
 //! A program with statics. `outside.rs` links it statically, and runs it.
-//!
-//! Boundary: one check, on Linux.
 
 /// The linker puts statics that begin as zeros into a section of their own.
 #[cfg(target_os = "linux")]

@@ -1,8 +1,7 @@
 //! Programs that take steps but make no progress: locks that never open, lost wake-ups beside a
 //! ticking timer, loops that poll. And busy or idle programs that are correct.
 //!
-//! Boundary: one program a test, all of them through the facade. Programs that bypass it are in
-//! `outside.rs`.
+//! Programs that bypass it are in `outside.rs`.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! How the service learns what is committed (Figure 2, AllServers.1).
-//!
-//! Boundary: the order of the messages. Does not know what the service does with them.
 
 use labsim::channel::Sender;
 

@@ -7,7 +7,7 @@
 //! Read from [`Raft::run_elections`] on: the timer fires, an election begins, the other servers handle its requests,
 //! and the candidate counts their replies.
 //!
-//! Boundary: terms and votes. What a leader does is in `replication.rs`.
+//! What a leader does is in `replication.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,7 +1,5 @@
 //! The interface besides `Raft` itself: its settings, its errors, and what a
 //! service receives.
-//!
-//! Boundary: types. Their names and fields are fixed, since tests and services use them.
 
 use std::fmt;
 

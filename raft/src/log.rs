@@ -3,8 +3,6 @@
 //! Indexes are 1-based, as in the paper. Index 0, of term 0, stands for the empty beginning that all logs have in
 //! common. Once a prefix of the log is in a snapshot, its entries are dropped. The last dropped entry becomes the log's
 //! *base*: the log knows the base's index and term, and nothing of the entries before it.
-//!
-//! Boundary: a sequence of entries. Does not know which server sends them.
 
 use crate::message::{Entry, EntryId, Index, Term};
 

@@ -11,8 +11,6 @@
 //! | `Stable` | when `Joint` is committed | the new servers |
 //!
 //! The paper does not number the rules of this section; `tests/docs/rules.md` does.
-//!
-//! Boundary: which servers count. The other files ask here, and do not look into a configuration.
 
 use labsim::note;
 use labsim::time::{Duration, Instant};

@@ -2,8 +2,6 @@
 //!
 //! The structs have the figures' fields in their order. Where those speak
 //! of an index and that index's term, we have one [`EntryId`].
-//!
-//! Boundary: plain data. What it means is decided by whoever receives it.
 
 use std::fmt;
 

@@ -1,6 +1,6 @@
 //! A server: one lock, and the threads that take it.
 //!
-//! Boundary: locks and threads. What is decided under the lock is in `state.rs` and the `impl State` blocks.
+//! What is decided under the lock is in `state.rs` and the `impl State` blocks.
 
 use std::ops::Range;
 use std::sync::Arc;

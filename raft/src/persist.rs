@@ -7,7 +7,7 @@
 //!
 //! Real clusters have stored these files. A new format needs a reader for this format.
 //!
-//! Boundary: the files and their format. When to save is decided in `save.rs`.
+//! When to save is decided in `save.rs`.
 
 use bytes::Bytes;
 use labsim::disk::Disk;

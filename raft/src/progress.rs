@@ -1,6 +1,6 @@
 //! What a leader knows of one follower (Figure 2, "Volatile state on leaders"), and when the follower is due a request.
 //!
-//! Boundary: indexes and moments. The requests are made in `replication.rs`.
+//! The requests are made in `replication.rs`.
 
 use labsim::time::Instant;
 

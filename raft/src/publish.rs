@@ -4,8 +4,6 @@
 //! its state looks like at that moment ([`StateView`], which `State::view` fills
 //! in); from that the publisher here makes a [`View`], which has of the log only what
 //! is new since the last one. So publishing costs what changed, and not what there is.
-//!
-//! Boundary: publishes. Does not know who reads it, and what for.
 
 use labsim::time::Instant;
 use labsim::watch::Watch;

@@ -3,7 +3,7 @@
 //! In parts 2A to 2D there is one set of voters: all servers. While the members change (§6) there are two sets, and a
 //! decision needs a majority of each.
 //!
-//! Boundary: counting. Which servers are voters is decided in `membership.rs`.
+//! Which servers are voters is decided in `membership.rs`.
 
 use raft_config::Servers;
 

@@ -8,8 +8,6 @@
 //!
 //! The leader sends its usual requests for this, mostly heartbeats, and counts them in *rounds*. A read opens a round,
 //! and each reply belongs to the round in which its request was made. Reads that come during a round share the next.
-//!
-//! Boundary: confirms the leadership. What is read is the service's affair.
 
 use labsim::time::Instant;
 

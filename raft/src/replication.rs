@@ -3,8 +3,7 @@
 //! Read from [`Raft::start`] on: the leader appends a command to its log; the replicator sends each follower the
 //! entries that it lacks; the follower stores them and replies; and the leader commits what a majority has stored.
 //!
-//! Boundary: AppendEntries. How a server comes to lead is in `election.rs`. What becomes of committed entries is in
-//! `apply.rs`.
+//! How a server comes to lead is in `election.rs`. What becomes of committed entries is in `apply.rs`.
 
 use std::sync::Arc;
 

@@ -6,7 +6,7 @@
 //! `state.group_commit` is the queue of the replies that wait, and the saver's status: idle between two syncs, and closed
 //! once the saver has ended.
 //!
-//! Boundary: the order of saving and sending. The files are in `persist.rs`.
+//! The files are in `persist.rs`.
 
 use labsim::channel;
 

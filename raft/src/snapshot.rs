@@ -1,8 +1,6 @@
 //! Log compaction (§7, Figure 13): the service writes down its state, and the log drops the entries that led there.
 //!
 //! A follower that lacks entries which the leader has dropped gets the leader's snapshot instead.
-//!
-//! Boundary: InstallSnapshot. Does not look into a snapshot.
 
 use std::sync::Arc;
 

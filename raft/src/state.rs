@@ -3,7 +3,7 @@
 //! A method that takes `&mut State` always runs inside a critical section. Such a method never locks, sends or waits.
 //! So this file, and the `impl State` blocks of the other files, can be tested without any thread.
 //!
-//! Boundary: the state and its changes. Locks and threads are in `peer.rs`.
+//! Locks and threads are in `peer.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,4 @@
 //! States to begin a test with.
-//!
-//! Boundary: for the tests of this crate. Knows no threads.
 
 use bytes::Bytes;
 use raft_config::{Configuration, Servers};

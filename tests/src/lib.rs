@@ -1,28 +1,74 @@
 //! The tests of the labs, with the Raft and the service of this workspace.
 //!
-//! The tests themselves are in the crate [`grading`], what runs them in [`runner`], and the check of histories in
-//! [`linear`]. Here they meet the student's programs (`student.rs`). `cargo lab` and `cargo test 2a` start here.
+//! The tests themselves are in the crate [`grading`], the code that runs them in [`runner`], and the check of histories
+//! in [`linear`]. Here they meet the student's programs (`student.rs`). `cargo lab` and `cargo test 2a` start here.
 //!
-//! Boundary: joins the crates; everything that it exports is theirs.
+//! This file lists what a test of your own needs; `tests/README.md` has examples. `compat.rs` keeps the names that
+//! earlier releases exported besides.
+//!
+//! Boundary: joins the crates. Everything that it exports is theirs, except for the events with a student's own types.
 
+mod compat;
 mod observed;
 mod student;
 
-pub use grading::{adversary, check, events, story, suites};
 pub use linear;
-pub use runner::{cli, report, run};
+
+pub mod adversary {
+    //! Runs that search for a bug, with faults that are drawn from the seed.
+    pub use crate::compat::adversary::*;
+    pub use grading::adversary::{
+        Allowed, FaultAction, FaultProfile, Moment, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A,
+        RECIPE_3B, Recipe, ScenarioKind, Trigger, run,
+    };
+}
+
+pub mod check {
+    //! What a watcher or a test has found, and which rule that breaks.
+    pub use crate::compat::check::*;
+    pub use grading::check::{Class, Code, Finding, Kind, ResourceUsage, Rule, Violation};
+}
+
+pub mod cli {
+    //! The `lab` command, for the labs or for a registry of your own.
+    pub use crate::compat::cli::*;
+    pub use runner::cli::{main, main_with};
+}
 
 pub mod harness {
     //! A cluster under test.
-    pub use crate::observed::Happening;
-    pub use grading::harness::*;
+    pub use crate::compat::harness::*;
+    pub use crate::observed::ServerEvent;
+    pub use grading::harness::{
+        Client, ClientHandle, ELECTION_TIME, Lab, Retry, RunArtifacts, Service, Setup, TIME_LIMIT, Watching, WeakLab,
+        command,
+    };
+}
+
+pub mod run {
+    //! Runs a test under seeds.
+    pub use crate::compat::run::*;
+    pub use runner::run::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
+}
+
+pub mod suites {
+    //! The parts of the course, and their tests.
+    pub use crate::compat::suites::*;
+    pub use grading::suites::{
+        LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, PARTS, Part, Registry, Service, Setup,
+        all, find,
+    };
 }
 
 pub mod watch {
-    //! The watchers, and the messages that they see.
-    pub use crate::observed::{Said, Wire};
-    pub use grading::watch::*;
+    //! The messages that watchers see, and the events that a test is meant to produce.
+    pub use crate::compat::watch::*;
+    pub use crate::observed::{MessageEvent, RaftMessage};
+    pub use grading::watch::Goal;
 }
+
+#[doc(hidden)]
+pub use self::compat::{events, report, story};
 
 /// The crates that `student.rs` translates between.
 #[allow(

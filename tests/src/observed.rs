@@ -1,11 +1,9 @@
 //! What [`Lab::observe`] shows to a test of one's own: messages with the types of this workspace's Raft.
-//!
-//! Boundary: names events. Judges nothing.
 
 use std::time::Duration;
 
 use grading::harness::{self, Events, Lab, Reports};
-use labrpc::{Message, Passing};
+use labrpc::{Message, ObservedMessage};
 use raft::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
     RequestVoteReply, ServerId, Term,
@@ -13,9 +11,9 @@ use raft::{
 
 /// Something that a server does.
 #[derive(Clone, Copy, Debug)]
-pub enum Happening<'a> {
+pub enum ServerEvent<'a> {
     /// It sends a message, or receives one.
-    Message(&'a Wire<'a>),
+    Message(&'a MessageEvent<'a>),
     /// It has accepted a command.
     Takes {
         /// The server.
@@ -49,7 +47,7 @@ pub enum Happening<'a> {
 
 /// A message at one end of its path.
 #[derive(Clone, Copy, Debug)]
-pub struct Wire<'a> {
+pub struct MessageEvent<'a> {
     /// When.
     pub at: Duration,
     /// The number of its call: a reply has the number of its request.
@@ -61,12 +59,12 @@ pub struct Wire<'a> {
     /// True when it leaves, false when it arrives.
     pub leaves: bool,
     /// Its contents.
-    pub said: Said<'a>,
+    pub said: RaftMessage<'a>,
 }
 
 /// The messages of Figures 2 and 13.
 #[derive(Clone, Copy, Debug)]
-pub enum Said<'a> {
+pub enum RaftMessage<'a> {
     /// A candidate asks for a vote.
     RequestVote(&'a RequestVoteArgs),
     /// The answer to that request.
@@ -81,7 +79,7 @@ pub enum Said<'a> {
     Installed(&'a InstallSnapshotReply),
 }
 
-impl<'a> Said<'a> {
+impl<'a> RaftMessage<'a> {
     fn read(message: &'a dyn Message) -> Option<Self> {
         None.or_else(|| message.downcast_ref().map(Self::AppendEntries))
             .or_else(|| message.downcast_ref().map(Self::Appended))
@@ -92,10 +90,10 @@ impl<'a> Said<'a> {
     }
 }
 
-impl<'a> Wire<'a> {
+impl<'a> MessageEvent<'a> {
     /// The message that an observer of the network received. None if it is not one of Raft's.
-    pub fn read(at: Duration, passing: &Passing<'a>) -> Option<Self> {
-        let said = Said::read(passing.value)?;
+    pub fn read(at: Duration, passing: &ObservedMessage<'a>) -> Option<Self> {
+        let said = RaftMessage::read(passing.value)?;
         // A lab makes its servers before any other node.
         let server = |node: labsim::node::Node| ServerId(node.id().0);
         let (from, to) = (server(passing.from()), server(passing.to()));
@@ -105,23 +103,23 @@ impl<'a> Wire<'a> {
     /// The term in the message, which is its sender's when it was made.
     pub fn term(&self) -> Term {
         match self.said {
-            Said::RequestVote(args) => args.term,
-            Said::Vote(reply) => reply.term,
-            Said::AppendEntries(args) => args.term,
-            Said::Appended(reply) => reply.term,
-            Said::InstallSnapshot(args) => args.term,
-            Said::Installed(reply) => reply.term,
+            RaftMessage::RequestVote(args) => args.term,
+            RaftMessage::Vote(reply) => reply.term,
+            RaftMessage::AppendEntries(args) => args.term,
+            RaftMessage::Appended(reply) => reply.term,
+            RaftMessage::InstallSnapshot(args) => args.term,
+            RaftMessage::Installed(reply) => reply.term,
         }
     }
 
     /// True if it answers a leader. A vote answers a candidate, and may arrive when the candidate leads.
     pub fn answers_a_leader(&self) -> bool {
-        matches!(self.said, Said::Appended(_) | Said::Installed(_))
+        matches!(self.said, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }
 
     /// True if only the leader of its term may send it.
     pub fn is_a_leaders(&self) -> bool {
-        matches!(self.said, Said::AppendEntries(_) | Said::InstallSnapshot(_))
+        matches!(self.said, RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_))
     }
 }
 
@@ -132,23 +130,23 @@ pub enum Own {}
 impl Reports<Own> for Lab {}
 
 impl Events for Own {
-    type Event<'a> = Happening<'a>;
+    type Event<'a> = ServerEvent<'a>;
 
-    fn report(happening: &harness::Happening<'_>, callback: &dyn Fn(&Happening<'_>)) {
-        use harness::Happening as Known;
+    fn report(happening: &harness::ServerEvent<'_>, callback: &dyn Fn(&ServerEvent<'_>)) {
+        use harness::ServerEvent as Known;
         let wire;
         callback(&match *happening {
             Known::Message(known) => {
-                let Some(said) = Said::read(known.own) else { return };
+                let Some(said) = RaftMessage::read(known.own) else { return };
                 let (from, to) = (ServerId(known.from.0), ServerId(known.to.0));
-                wire = Wire { at: known.at, call: known.call, from, to, leaves: known.leaves, said };
-                Happening::Message(&wire)
+                wire = MessageEvent { at: known.at, call: known.call, from, to, leaves: known.leaves, said };
+                ServerEvent::Message(&wire)
             }
-            Known::Takes { server } => Happening::Takes { server },
-            Known::Applies { server, is_first } => Happening::Applies { server, is_first },
-            Known::SnapshotTold { server } => Happening::SnapshotTold { server },
-            Known::SnapshotSaved { server } => Happening::SnapshotSaved { server },
-            Known::Writes { server, is_cut } => Happening::Writes { server, is_cut },
+            Known::Takes { server } => ServerEvent::Takes { server },
+            Known::Applies { server, is_first } => ServerEvent::Applies { server, is_first },
+            Known::SnapshotTold { server } => ServerEvent::SnapshotTold { server },
+            Known::SnapshotSaved { server } => ServerEvent::SnapshotSaved { server },
+            Known::Writes { server, is_cut } => ServerEvent::Writes { server, is_cut },
         });
     }
 }

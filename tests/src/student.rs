@@ -2,8 +2,6 @@
 //!
 //! Only this file, beside the programs themselves, is compiled anew when one of them has changed. A student may have
 //! added fields to the types here, so each is translated by the fields that the tests know.
-//!
-//! Boundary: translates. Judges nothing.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,7 +11,7 @@ use labrpc::{ClientEnd, Message, Service};
 use labsim::channel;
 use labsim::watch;
 
-use crate::programs::grading::raft as known;
+use crate::programs::grading::raft_interface as known;
 use crate::programs::grading::student::{
     Applied, Clerk, Contents, Listener, STUDENTS, Server, Start, Student, Unstarted,
 };

@@ -2,8 +2,6 @@
 //!
 //! In a clone of the repository they are read from there. A package has them in `course.tar.gz`, since it cannot have
 //! files from outside of its folder.
-//!
-//! Boundary: reads the repository, and writes into cargo's own folder.
 
 #[allow(dead_code, unreachable_pub, missing_docs, reason = "it is a module of the library")]
 #[path = "src/starter/course.rs"]

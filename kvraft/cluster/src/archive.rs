@@ -6,8 +6,6 @@
 //!
 //! The version is a decimal number. The list is JSON, with the name and the length of each file, and the contents follow
 //! in its order. The CRC-32 is little-endian, and covers all bytes before it.
-//!
-//! Boundary: bytes under names. Does not know what they mean.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};

@@ -2,8 +2,6 @@
 //!
 //! The copy is the disk as one of its syncs left it. It is complete if its log is at least as up-to-date (§5.4.1) as the
 //! current term and the leader's commit index. Until that is so, the disk is copied again.
-//!
-//! Boundary: reads a folder and asks its cluster. Changes neither.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

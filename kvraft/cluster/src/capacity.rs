@@ -1,6 +1,4 @@
 //! How many connections a server takes, and how much memory its clients may hold.
-//!
-//! Boundary: from the limits of the process to the limits of labrpc.
 
 use labrpc::tcp;
 

@@ -7,7 +7,7 @@
 //! | `server.pem`, `server.key` | for `serve`, `up` and `member` |
 //! | `client.pem`, `client.key` | for the other commands |
 //!
-//! Boundary: files. TLS itself is labrpc's, and is compiled only with the cargo feature `tls`.
+//! TLS itself is labrpc's, and is compiled only with the cargo feature `tls`.
 
 use std::path::{Path, PathBuf};
 

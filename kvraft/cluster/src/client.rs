@@ -1,6 +1,4 @@
 //! The requests of a client, from the command line or the shell.
-//!
-//! Boundary: one request at a time, to servers that it has not started.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -10,7 +10,7 @@
 //! The tokens of servers that joined later decide nothing here. Such a server has its token in its name, so no other
 //! folder can answer for it, and it gets a new number if it joins again.
 //!
-//! Boundary: one value, and how two of them compare. `kvraft/cluster/docs/identity.md` has the whole argument.
+//! `kvraft/cluster/docs/identity.md` has the whole argument.
 
 use std::collections::BTreeMap;
 

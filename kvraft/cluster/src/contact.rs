@@ -3,7 +3,7 @@
 //! The first survey pins the process. From then on, each connection is checked on both sides when it opens, so a shell
 //! or a `load` never goes on with another cluster that has taken the same addresses.
 //!
-//! Boundary: makes the ends of clients. A server's calls to its peers pass `gate.rs` instead.
+//! A server's calls to its peers pass `gate.rs` instead.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};

@@ -4,7 +4,7 @@
 //! of a request is never read. When there are too many connections, the oldest is closed: so idle connections cannot
 //! lock a scraper out.
 //!
-//! Boundary: HTTP. The text of the page comes from `metrics.rs`.
+//! The text of the page comes from `metrics.rs`.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;

@@ -1,6 +1,4 @@
 //! The warnings about the address that a server listens on.
-//!
-//! Boundary: from addresses to texts. Opens no socket, and looks up no name.
 
 use std::net::{IpAddr, SocketAddr};
 

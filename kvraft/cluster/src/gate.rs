@@ -9,8 +9,6 @@
 //! | a server of this cluster; under TLS with a server's certificate | everything |
 //! | any other caller; under TLS with a server's certificate | all but the methods of Raft |
 //! | a caller with a client's certificate | all but the methods of Raft, and those that change the members |
-//!
-//! Boundary: judges connections. Knows Raft's methods only by the names that Raft offers.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};

@@ -2,8 +2,6 @@
 //!
 //! The file has Jepsen's form, in lines of JSON. Its order is the order of time: each line is appended by one system
 //! call, before a call begins and after it has ended. So several processes of one machine can share a file.
-//!
-//! Boundary: makes a call, and writes it down. Judges nothing.
 
 use std::fs::File;
 use std::io::{Read, Write};

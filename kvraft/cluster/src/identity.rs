@@ -2,8 +2,6 @@
 //!
 //! A server that has lost its data must not come back under its number: it has forgotten its votes and entries, and the
 //! others count on them. So the id of its disk is its token, and servers remember each other's.
-//!
-//! Boundary: one file, on a disk of its own: that of a new Raft has to be empty.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,6 +1,4 @@
 //! `load`: many clients at once, each with one call at a time.
-//!
-//! Boundary: makes calls, and measures them.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

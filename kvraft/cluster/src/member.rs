@@ -1,8 +1,6 @@
 //! `member add` and `member remove`: offers a configuration to the leader, and waits until the change is committed.
 //!
 //! Either may be repeated after any failure. Removing a server that is still catching up takes its addition back.
-//!
-//! Boundary: asks. Raft takes the steps of the change.
 
 use std::time::{Duration, Instant};
 

@@ -1,8 +1,6 @@
 //! A server's metrics, for Prometheus and for `status`.
 //!
 //! They are made of what Raft publishes for its tests, and of what the disk publishes. So a student's Raft has them too.
-//!
-//! Boundary: listens and counts. Its listeners run under Raft's lock, and do little.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};

@@ -3,8 +3,6 @@
 //! A leader sends nothing to a removed server, so the server's own log may never have the configuration that removes
 //! it. Instead the server asks the members for their status. It is removed if it has been a member, and a configuration
 //! without it is committed that is newer than every configuration with it.
-//!
-//! Boundary: reads the status of servers, and writes one file. Needs nothing of Raft but what part 2E publishes.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -2,8 +2,6 @@
 //!
 //! The files have the format of that Raft, which this program does not know. So only that Raft can say how far their log
 //! reaches and which members it names, and only that Raft can give the log other members.
-//!
-//! Boundary: simulations. Touches no file and no socket.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,8 +2,6 @@
 //!
 //! Every new server gets the same files and a new identity. If the files name members, Raft itself replaces them by the
 //! new servers first, and the new servers get numbers that no old server had.
-//!
-//! Boundary: reads its source, and makes one new folder. Starts no server, and calls none.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,8 +1,6 @@
 //! `serve`: one server, until it is stopped or removed. Any way to end it is safe.
 //!
 //! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Reserve` and `cluster.Change`.
-//!
-//! Boundary: joins a folder, a port and the service.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};

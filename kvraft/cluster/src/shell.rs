@@ -1,6 +1,4 @@
 //! The shell of `up`: a client's requests, and commands for the processes.
-//!
-//! Boundary: lines to commands. It runs no other program, and expands nothing.
 
 use std::io::{BufRead, IsTerminal, Write, stdin, stdout};
 use std::ops::ControlFlow;

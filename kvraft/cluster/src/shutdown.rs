@@ -2,7 +2,7 @@
 //!
 //! Any other end is safe too. A clean end only spares the clients an election timeout.
 //!
-//! Boundary: signals, and the last moments of the process. Each wait here has a limit, and none takes a lock of Raft.
+//! Each wait here has a limit, and none takes a lock of Raft.
 
 use std::sync::{Arc, OnceLock, mpsc};
 use std::time::{Duration, Instant};

@@ -1,6 +1,6 @@
 //! What a server says of itself, and how `status` shows it.
 //!
-//! Boundary: data and its text. It travels as JSON, so that a later release can add to it.
+//! It travels as JSON, so that a later release can add to it.
 
 use std::fmt;
 

@@ -1,6 +1,4 @@
 //! Finds a cluster: asks the servers that were named, and then the members that those know.
-//!
-//! Boundary: one moment's answers. Changes no server.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;

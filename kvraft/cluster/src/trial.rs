@@ -2,8 +2,6 @@
 //!
 //! A service that does not know configurations panics at the first one in its log, on every server and after every
 //! restart. So none is offered to real servers before simulated ones have survived it.
-//!
-//! Boundary: simulations. Touches no file and no socket.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! The flags for a server's timeouts and limits.
-//!
-//! Boundary: from flags to the settings that raft and kvraft read.
 
 use std::time::Duration;
 

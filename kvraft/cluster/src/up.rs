@@ -2,7 +2,7 @@
 //!
 //! The folder has one folder and one log for each server. The servers end with this process, and their data stays.
 //!
-//! Boundary: processes. The user's commands are read in `shell.rs`.
+//! The user's commands are read in `shell.rs`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

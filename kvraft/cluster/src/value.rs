@@ -1,6 +1,4 @@
 //! The value of a `put` or an `append`: a word of the command line, or the contents of a file or of standard input.
-//!
-//! Boundary: from arguments to a text. Makes no call.
 
 use std::fs::File;
 use std::io::Read;

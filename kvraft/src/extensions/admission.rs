@@ -14,8 +14,7 @@
 //! The reply for a dropped command is [`Refusal::Lost`](crate::Refusal::Lost), which every clerk understands as "not
 //! executed". A clerk that wants the reason calls `Admit`, and gets a [`Verdict`].
 //!
-//! Boundary: stands between the RPC handlers and the replica. The bytes are counted in `budget.rs`, and the clerk's
-//! side is in `preflight.rs`.
+//! The bytes are counted in `budget.rs`, and the clerk's side is in `preflight.rs`.
 
 use std::sync::Arc;
 

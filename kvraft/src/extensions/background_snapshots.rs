@@ -3,7 +3,7 @@
 //! Encoding a large store takes seconds, and every call would wait for it. So the service thread only freezes the
 //! machine's state, with [`Machine::snapshot_later`], and a thread of its own does the rest.
 //!
-//! Boundary: a thread. When a snapshot is due is decided in `snapshot_policy.rs`.
+//! When a snapshot is due is decided in `snapshot_policy.rs`.
 
 use std::sync::Arc;
 

@@ -3,8 +3,6 @@
 //! The first pause is very short, since a leader that hands over has a successor within milliseconds. Each further
 //! pause is twice as long, up to a cap, so that a long outage costs few calls. The jitter keeps clerks that were
 //! refused together from returning together.
-//!
-//! Boundary: sleeps. Does not know what is retried.
 
 use labsim::time::Duration;
 use labsim::{rand, thread};

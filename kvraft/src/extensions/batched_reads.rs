@@ -4,7 +4,7 @@
 //! takes the whole queue, and serves it with a single `Replica::read`. Every read of the batch arrived before that
 //! call began, so each read still sees all commands that were answered before it arrived.
 //!
-//! Boundary: a queue and its thread. When the machine may be read is decided in `replica.rs`.
+//! When the machine may be read is decided in `replica.rs`.
 
 use std::sync::Arc;
 

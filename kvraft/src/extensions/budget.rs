@@ -10,8 +10,6 @@
 //! - Small and large commands each have the whole limit, so that neither kind can starve the other.
 //! - Clerks with large writes wait in a queue, and send in the order in which they first asked. A place in the queue
 //!   expires if its clerk stops asking.
-//!
-//! Boundary: a table. It takes no lock, reads no clock, and does not call Raft.
 
 use std::collections::BTreeMap;
 

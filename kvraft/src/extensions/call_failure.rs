@@ -2,8 +2,6 @@
 //!
 //! [`ClerkError`] belongs to the interface of the labs, and programs match all of its variants. So it cannot grow, and
 //! is a coarser view of a [`CallFailure`].
-//!
-//! Boundary: types.
 
 use std::fmt;
 

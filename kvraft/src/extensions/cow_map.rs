@@ -2,8 +2,6 @@
 //!
 //! While a clone shares the main map, writes go to a buffer. When the clone is gone, each new write merges a few of the
 //! buffered writes into the main map, so that no single command pays for all of them.
-//!
-//! Boundary: a map. It is encoded like a plain `BTreeMap`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

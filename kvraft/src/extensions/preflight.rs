@@ -4,7 +4,7 @@
 //! command, so that megabytes do not travel to a follower or to a leader that has no room. And it asks after a server
 //! has dropped a command, to learn the reason. A small command that is not refused costs no extra RPC.
 //!
-//! Boundary: deals with one server at a time. `clerk.rs` chooses the server, and `admission.rs` gives the verdict.
+//! `clerk.rs` chooses the server, and `admission.rs` gives the verdict.
 
 use labrpc::{CallError, ClientEnd};
 use labsim::note;

@@ -3,8 +3,6 @@
 //! In part 3B a snapshot is due when the commands since the last snapshot have `max_raft_state` bytes. With that rule
 //! alone, the cost of snapshots for each command would grow with the store. So a real cluster also lets the log grow to
 //! a share of the last snapshot's size (§5.1.2 of Ongaro's thesis).
-//!
-//! Boundary: counts bytes. Makes no snapshot.
 
 /// An estimate of the bytes that an entry takes in the log besides its command.
 const ENTRY_OVERHEAD_BYTES: usize = 8;

@@ -1,6 +1,6 @@
 //! The limits and timeouts that a real cluster sets for its servers. The labs set none, and get the defaults.
 //!
-//! Boundary: the only file that reads [`labsim::environment`]. A constructor reads it once, and passes the values on.
+//! A constructor reads it once, and passes the values on.
 
 use labsim::environment;
 use labsim::time::Duration;

@@ -1,6 +1,4 @@
 //! A small cluster of the service, for the tests of this crate.
-//!
-//! Boundary: starts servers and clients. Checks nothing.
 
 #![allow(dead_code)] // Each test uses a part of it.
 

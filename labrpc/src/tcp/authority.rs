@@ -1,6 +1,4 @@
 //! A certificate authority for one group of servers and their clients, by rcgen.
-//!
-//! Boundary: makes texts in PEM. Writes no file.
 
 use std::io;
 use std::time::{Duration, SystemTime};

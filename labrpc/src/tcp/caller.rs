@@ -1,6 +1,4 @@
 //! The calling side of a connection: its open calls, and the thread that reads their replies.
-//!
-//! Boundary: bytes to one address, and back. Each call ends exactly once.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -2,8 +2,6 @@
 //!
 //! A server that refused new connections when it is full could be locked by idle connections. So the longest-idle
 //! connection is closed instead: its end connects again with its next call.
-//!
-//! Boundary: counts and closes sockets. Reads none.
 
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -13,8 +13,6 @@
 //! | `Ping` | `Ping`, which is the first frame of a server that sends no `Hello` |
 //!
 //! The caller sends `Hello` again when its introduction has changed, which is answered only by a refusal.
-//!
-//! Boundary: bytes. Knows no socket.
 
 use std::io::{self, BufReader, ErrorKind, Read};
 

@@ -1,6 +1,6 @@
 //! One process among others: how it introduces itself, whom it admits, and where it reports trouble.
 //!
-//! Boundary: the choices that a program makes about its connections. An introduction is bytes that only a gate reads.
+//! An introduction is bytes that only a gate reads.
 
 use std::fmt;
 use std::sync::Arc;

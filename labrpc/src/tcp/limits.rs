@@ -1,6 +1,4 @@
 //! What the clients of a server may take from it, and the count of the bytes that they hold.
-//!
-//! Boundary: numbers. The server decides what happens beyond them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

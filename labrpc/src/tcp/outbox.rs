@@ -2,8 +2,6 @@
 //!
 //! One thread writes them, all that have come meanwhile at once. So no other thread ever waits for a peer that does
 //! not read, and under load many frames share a system call.
-//!
-//! Boundary: one direction of one connection.
 
 use std::net::Shutdown;
 use std::sync::Arc;

@@ -1,6 +1,4 @@
 //! Threads for handlers that may wait: one for each request, and used again.
-//!
-//! Boundary: threads. Does not know their work.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

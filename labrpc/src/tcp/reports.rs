@@ -1,6 +1,6 @@
 //! The lines that a host has reported, so that a fault which repeats with every heartbeat takes one line of the log.
 //!
-//! Boundary: decides whether a line is new. Its memory and its rate are bounded, whatever callers send.
+//! Its memory and its rate are bounded, whatever callers send.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

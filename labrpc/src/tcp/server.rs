@@ -1,6 +1,4 @@
 //! The serving side: a listener, and for each connection a thread that runs its session.
-//!
-//! Boundary: takes connections, and keeps their number within the limits. Reads none of them.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};

@@ -1,6 +1,6 @@
 //! One connection of a server: its greeting, and then its requests.
 //!
-//! Boundary: from frames to handlers, and back. Bytes that are no frames end their connection, and nothing else.
+//! Bytes that are no frames end their connection, and nothing else.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Shutdown, TcpStream};

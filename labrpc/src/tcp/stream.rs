@@ -1,6 +1,4 @@
 //! The two directions of a connection, plain or under TLS. One thread reads the input, and another writes the output.
-//!
-//! Boundary: bytes and deadlines. Knows no frame.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;

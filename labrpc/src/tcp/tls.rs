@@ -5,8 +5,6 @@
 //!
 //! The reading and the writing thread share the state of rustls under a lock, which neither holds while it waits for
 //! the socket. After the handshake only the writing thread sends, so the records keep their order.
-//!
-//! Boundary: the one file that knows rustls. Reads no file.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::ops::Range;

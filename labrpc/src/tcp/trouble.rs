@@ -1,6 +1,6 @@
 //! Why a connection has failed, in words for an operator.
 //!
-//! Boundary: a cause and its text. What a caller may conclude about its call is in `CallError`.
+//! What a caller may conclude about its call is in `CallError`.
 
 use std::fmt;
 use std::io::{self, ErrorKind};

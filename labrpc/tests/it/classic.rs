@@ -1,8 +1,5 @@
 //! The numbers of the course's network, each measured over a few hundred calls
 //! or more.
-//!
-//! Boundary: the rules of [`Network`](labrpc::Network). Wires are perfect here,
-//! or cut both ways.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

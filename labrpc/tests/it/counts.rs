@@ -1,7 +1,4 @@
 //! Calls, requests and bytes: what is counted, and what is not.
-//!
-//! Boundary: [`Traffic`](labrpc::Traffic) and
-//! [`Network::requests_to`](labrpc::Network::requests_to).
 
 use labrpc::{CallError, Service, encode};
 use labsim::thread;

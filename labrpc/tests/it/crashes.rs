@@ -3,7 +3,7 @@
 //!
 //! Handlers take 1050 ms here, so that their end is not one of those moments.
 //!
-//! Boundary: crashes and cuts during a call. Before it they are in `classic.rs`.
+//! Before it they are in `classic.rs`.
 
 use labrpc::CallError;
 use labsim::thread;

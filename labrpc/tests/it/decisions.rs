@@ -1,6 +1,4 @@
 //! Each fault of a message is a decision that a run may calm.
-//!
-//! Boundary: single runs. The search is labsim's.
 
 use labsim::decision::{Decider, Kept, Kind, Taken};
 use labsim::links::Link;

@@ -1,6 +1,4 @@
 //! Errors of the programmer, and their messages.
-//!
-//! Boundary: errors of programs. The world's errors are in the other files.
 
 use std::panic::catch_unwind;
 

@@ -1,6 +1,6 @@
 //! Each property of a link does something to calls, and so do the faults of a network.
 //!
-//! Boundary: that a fault has an effect, and leaves no caller waiting. The exact effects are in `links.rs`.
+//! The exact effects are in `links.rs`.
 
 use labrpc::{Arrival, CallError};
 use labsim::links::{self, Link};

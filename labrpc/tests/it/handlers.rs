@@ -1,7 +1,6 @@
 //! Where handlers run: each on a thread of its own, of the serving node.
 //!
-//! Boundary: the threads of handlers. What they take and return is in
-//! `errors.rs` and `memory.rs`.
+//! What they take and return is in `errors.rs` and `memory.rs`.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;

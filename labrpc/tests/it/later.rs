@@ -1,6 +1,4 @@
 //! Calls and answers for which no thread of the program waits, in a world.
-//!
-//! Boundary: `call_then`, `method_later` and `to`.
 
 use labrpc::{CallError, Network, Responder, Service};
 use labsim::node::Node;

@@ -1,8 +1,5 @@
 //! Calls over links that do what the course's network never does: cuts in one direction, delays,
 //! duplicates, reordering, holding.
-//!
-//! Boundary: the effect of [`labsim::links`] on calls. How a link draws its fates is tested in
-//! labsim.
 
 use std::sync::{Arc, Mutex};
 

@@ -16,8 +16,6 @@
 //! | `record.rs` | the events of calls in the record of a run |
 //! | `seeds.rs` | one seed is one run, and streams are independent |
 //! | `real.rs` | the same calls on OS threads |
-//!
-//! Boundary: uses what labrpc and labsim make public, and nothing of Raft.
 
 mod classic;
 mod counts;

@@ -1,6 +1,6 @@
 //! Machines share no memory, and a run that is over leaves nothing behind.
 //!
-//! Boundary: ownership. The bytes themselves are tested in `codec.rs`.
+//! The bytes themselves are tested in `codec.rs`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

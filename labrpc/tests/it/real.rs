@@ -2,7 +2,7 @@
 //!
 //! Nothing here asserts how long something took: the machine may be busy.
 //!
-//! Boundary: that calls work there too. The numbers are in `classic.rs`.
+//! The numbers are in `classic.rs`.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;

@@ -1,11 +1,9 @@
 //! The events of calls in the record of a run: the causes of each message, and the single end of
 //! each call.
-//!
-//! Boundary: the events of labrpc. Those of labsim are tested there.
 
 use std::collections::BTreeMap;
 
-use labrpc::{CallError, Moment, Network, Service};
+use labrpc::{CallError, CallPhase, Network, Service};
 use labsim::node::{Node, NodeId};
 use labsim::record::{self, Event, Record};
 use labsim::{Config, links, simulate, thread};
@@ -339,7 +337,7 @@ fn observers_are_called_in_order_and_may_amend() {
                 assert_eq!(passing.event, record::last(), "it is the last event");
                 let value: u64 = *passing.value.downcast_ref().unwrap();
                 record::amend(passing.event, || vec![("said", (observer * value).into())]);
-                if observer == 2 && passing.moment == Moment::RequestArrives {
+                if observer == 2 && passing.moment == CallPhase::RequestArrives {
                     record::emit("seen", Vec::new);
                 }
             });

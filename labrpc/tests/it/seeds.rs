@@ -1,7 +1,5 @@
 //! One seed is one run; and the random choices for a call do not depend on calls between other
 //! nodes.
-//!
-//! Boundary: reproducibility of calls. That of threads is tested in labsim.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;

@@ -1,6 +1,4 @@
 //! Calls over TCP, on 127.0.0.1.
-//!
-//! Boundary: one process, outside of any world.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

@@ -1,6 +1,4 @@
 //! Who may call over TCP: introductions, passes and reports.
-//!
-//! Boundary: one process on 127.0.0.1, outside of any world.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

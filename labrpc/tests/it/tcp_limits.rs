@@ -1,6 +1,4 @@
 //! What idle, slow and greedy clients can take from a server over TCP.
-//!
-//! Boundary: one process on 127.0.0.1, outside of any world.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -4,9 +4,6 @@
 //! when its rate is changed or it is put forward. It never goes back: at a change
 //! it continues from what it shows. Both conversions round so that, at the moment
 //! computed for a reading, the clock never shows less than that reading.
-//!
-//! Boundary: arithmetic. Reading the clocks and waiting by them is up to the
-//! callers.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! How a run is set up.
-//!
-//! Boundary: plain data. Runs nothing.
 
 use std::time::Duration;
 

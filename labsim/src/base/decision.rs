@@ -1,6 +1,6 @@
 //! The names of decisions, and the choice of those that a run keeps.
 //!
-//! Boundary: plain data. The module `decision` says how a run asks for them.
+//! The module `decision` says how a run asks for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,6 +1,6 @@
 //! The events of a recorded run.
 //!
-//! Boundary: plain data and its serialized form. The module `record` lists the kinds.
+//! The module `record` lists the kinds.
 
 use std::borrow::Cow;
 use std::sync::Arc;

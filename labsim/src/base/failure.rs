@@ -1,6 +1,4 @@
 //! The first thing that went wrong in a run.
-//!
-//! Boundary: plain data and its printing. The engines find failures.
 
 use std::any::Any;
 use std::collections::BTreeSet;

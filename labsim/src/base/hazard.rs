@@ -1,6 +1,6 @@
 //! What a watcher of a run learns about its threads: hazards, and threads that wait.
 //!
-//! Boundary: plain data and its printing. `sim` fills it in.
+//! `sim` fills it in.
 
 use std::fmt;
 use std::panic::Location;

@@ -2,8 +2,6 @@
 //!
 //! Nothing shows at run time that a program has used std's thread-locals or thread ids: it gets a wrong value, and an
 //! assertion fails somewhere else. So the file of that assertion is searched, and the report says what to write.
-//!
-//! Boundary: words in lines; it parses no Rust. A hint changes no verdict.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,6 +1,4 @@
 //! How nodes, their lives, and places in the source are named.
-//!
-//! Boundary: names, without the things.
 
 use std::panic::Location;
 

@@ -1,6 +1,4 @@
 //! One link: its properties, and the fate that they give to a message.
-//!
-//! Boundary: plain data and draws. Knows neither nodes nor bytes.
 
 use std::ops::Range;
 use std::time::Duration;

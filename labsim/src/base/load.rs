@@ -9,8 +9,8 @@
 //! `sched-stats` in the kernel's documentation). On other systems nothing is known, and all time
 //! counts.
 //!
-//! Boundary: measures. `sim/watchdog` draws the conclusions, and so does the crate
-//! `tests` for its worker processes, which is why this is public.
+//! `sim/watchdog` draws the conclusions, and so does the crate `tests` for its worker processes, which is why this is
+//! public.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -6,7 +6,7 @@
 //! parking_lot, crossbeam-channel and std and nothing more. The choice is made at
 //! run time, so that one build of a student's code runs in all three.
 //!
-//! Boundary: one flag. The engines set it, and `dispatch` goes by it.
+//! The engines set it, and `dispatch` goes by it.
 
 use std::cell::Cell;
 

@@ -1,6 +1,4 @@
 //! A line that a thread has printed into its world.
-//!
-//! Boundary: plain data and its printing.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! The outcome of a run.
-//!
-//! Boundary: plain data and its printing. Runs nothing.
 
 use std::any::Any;
 use std::borrow::Cow;

@@ -1,6 +1,6 @@
 //! What a simulation accepts of things that are legal on OS threads.
 //!
-//! Boundary: settings. `sim` applies them; a real world has no use for them.
+//! `sim` applies them; a real world has no use for them.
 
 /// What a simulation accepts of things that are legal on OS threads, but mistakes in most servers.
 ///

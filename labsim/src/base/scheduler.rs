@@ -1,6 +1,6 @@
 //! The ways to choose the next thread, and which of them a seed draws.
 //!
-//! Boundary: names and parameters. `sim/ready.rs` carries them out.
+//! `sim/ready.rs` carries them out.
 
 use super::stream::scramble;
 

@@ -3,9 +3,6 @@
 //! Of a stack in a simulation, most frames are the simulator's, std's and the machine's. What
 //! matters is the innermost line of the program's own code, its callers, and the call in which it
 //! is stuck.
-//!
-//! Boundary: addresses to text. When a stack is taken, and why, is decided
-//! elsewhere.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

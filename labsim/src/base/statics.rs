@@ -1,6 +1,6 @@
 //! Whether an address lies in a `static`, or in memory that the program has allocated.
 //!
-//! Boundary: reads `/proc` on Linux, and knows nothing on other systems. `sync/static_reset.rs` resets statics.
+//! `sync/static_reset.rs` resets statics.
 
 use std::fs::{self, File};
 use std::io::Read;

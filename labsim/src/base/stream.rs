@@ -1,6 +1,6 @@
 //! Streams of random numbers, each keyed by a seed and a name.
 //!
-//! Boundary: arithmetic. The module `rand` says which code draws from which stream.
+//! The module `rand` says which code draws from which stream.
 
 use std::ops::Range;
 use std::time::Duration;

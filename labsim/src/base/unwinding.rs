@@ -1,6 +1,4 @@
 //! What an unwinding thread carries, and clean-up that runs on its way.
-//!
-//! Boundary: payloads and a guard. The engines decide when a thread is unwound.
 
 use std::any::Any;
 

@@ -4,7 +4,7 @@
 //! at that moment. A reset wakes a waiting thread with a *nudge*, so that the thread reads the new moment. A nudge is
 //! no tick: only the stored moment says whether there is one, so no tick is left over from before a reset.
 //!
-//! Boundary: the moment and the nudges. The waiting is in `select.rs`.
+//! The waiting is in `select.rs`.
 
 use std::time::Duration;
 

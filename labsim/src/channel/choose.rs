@@ -8,9 +8,6 @@
 //! earliest of the timers. When it is woken it checks all of them again. If it
 //! takes another operation than the one it was woken for, or is killed before it
 //! takes any, it wakes another thread for that one.
-//!
-//! Boundary: chooses an operation. Its channel carries it out; the public interface is in
-//! `select.rs`.
 
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;

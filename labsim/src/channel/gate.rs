@@ -2,8 +2,6 @@
 //!
 //! Crossbeam keeps them until the last sender is gone too. The receiver cannot simply take them out, since each message
 //! that it takes makes room for a sender that should fail. So each send passes a gate that the receiver closes first.
-//!
-//! Boundary: OS threads, and a channel with one receiver. A simulated channel has both behaviours by itself.
 
 use std::collections::VecDeque;
 

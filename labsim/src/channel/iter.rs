@@ -1,6 +1,4 @@
 //! Iterators over the messages of a channel.
-//!
-//! Boundary: each step is a receive of `mod.rs`.
 
 use super::Receiver;
 

@@ -2,7 +2,7 @@
 //!
 //! In a real world a thread that waits must notice its death: it also waits for its cancellation.
 //!
-//! Boundary: crossbeam's ends. The public ones are in `mod.rs`.
+//! The public ones are in `mod.rs`.
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, SendTimeoutError, Sender, select};
 

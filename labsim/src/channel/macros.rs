@@ -5,7 +5,7 @@
 //! of different arms apart, though they are spelled alike, because each arm is read by its own
 //! expansion.
 //!
-//! Boundary: syntax. What it calls is in `select.rs`.
+//! What it calls is in `select.rs`.
 
 /// Takes one of several sends and receives: the first that can go on, or if
 /// several can, one of them by the seed.

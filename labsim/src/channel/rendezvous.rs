@@ -12,7 +12,7 @@
 //! message and the receiver's own code there is no step at which the receiver could be killed. If
 //! it is killed later, it had the message: a sender must be prepared for that with any channel.
 //!
-//! Boundary: meetings of one channel. Selections are in `choose.rs`.
+//! Selections are in `choose.rs`.
 
 use crossbeam_channel::SendTimeoutError;
 

@@ -2,8 +2,6 @@
 //!
 //! [`Select`] is the list of operations, [`SelectedOperation`] the one that was claimed for the
 //! thread, which has to finish it. In a simulation `choose.rs` claims; outside, crossbeam does.
-//!
-//! Boundary: the public interface. Channels carry the operations out.
 
 use std::panic::Location;
 use std::time::Duration;

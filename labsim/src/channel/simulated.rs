@@ -1,6 +1,4 @@
 //! A channel of a simulation: messages in a queue, and the threads that wait at its ends.
-//!
-//! Boundary: one channel under the scheduler. Its public ends are in `mod.rs`.
 
 use std::collections::VecDeque;
 use std::panic::Location;

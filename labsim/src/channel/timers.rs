@@ -1,6 +1,6 @@
 //! Receivers whose messages are moments: `after`, `at`, `tick` and that of a `Timer`; and `never`.
 //!
-//! Boundary: makes them. When a message is due is decided in `simulated.rs` and `alarm.rs`.
+//! When a message is due is decided in `simulated.rs` and `alarm.rs`.
 
 use std::panic::Location;
 use std::sync::Arc;

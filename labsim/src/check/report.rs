@@ -1,6 +1,4 @@
 //! What a check says of a run that fails.
-//!
-//! Boundary: text, and the file of a smaller run.
 
 use std::fmt::Write;
 use std::io;

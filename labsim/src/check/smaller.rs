@@ -1,6 +1,6 @@
 //! The trials by which a check makes its failed run smaller.
 //!
-//! Boundary: makes runs of one seed in this process. `shrink` chooses them.
+//! `shrink` chooses them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

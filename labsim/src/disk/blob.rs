@@ -1,8 +1,6 @@
 //! A large file of a directory, which lies beside the journal and is not kept in memory.
 //!
 //! It is written once, before a record names it. So other syncs do not wait for it.
-//!
-//! Boundary: one file. The journal says whether it is in use.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};

@@ -2,8 +2,6 @@
 //!
 //! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
 //! is outdated, a sync writes a new one instead. Files are kept in memory too, unless they are blobs.
-//!
-//! Boundary: which bytes are durable, and when. Their format is in `journal.rs`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};

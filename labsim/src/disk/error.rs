@@ -1,6 +1,4 @@
 //! Why a folder cannot be used as a disk.
-//!
-//! Boundary: a type, and its words.
 
 use std::path::PathBuf;
 use std::{fmt, io};

@@ -1,6 +1,6 @@
 //! Images of a disk as a crash would leave it: to compare, to keep, and to restore to another disk.
 //!
-//! Boundary: durable bytes. How they became durable is in `disk.rs`.
+//! How they became durable is in `disk.rs`.
 
 use super::Disk;
 use crate::base::ids::NodeId;

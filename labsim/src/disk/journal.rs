@@ -21,8 +21,6 @@
 //!
 //! Damage that leaves only zeros, or that strikes a last record with a sector of zeros in its data, can look the same.
 //! So whoever cuts a record off has to keep its bytes, and has to say that promises may be lost.
-//!
-//! Boundary: bytes. Opens no file.
 
 use super::blob::BlobId;
 

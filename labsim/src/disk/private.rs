@@ -1,6 +1,4 @@
 //! Makes files and folders that only their owner can use. What exists already keeps its mode.
-//!
-//! Boundary: modes on Unix. Other systems give their defaults.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;

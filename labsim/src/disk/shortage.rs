@@ -1,6 +1,4 @@
 //! Waits while the machine lacks room on its disk, or file descriptors. Both can come back, so neither is fatal.
-//!
-//! Boundary: repeats a step that may be repeated, and says so. Does not know what the step does.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! The journal of a directory as a real file: appended to, replaced, and cut.
 //!
-//! Boundary: system calls. The bytes are those of `journal.rs`.
+//! The bytes are those of `journal.rs`.
 
 use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom, Write};

@@ -3,8 +3,6 @@
 //! It is that world's first failure, or a consequence of it. Everything a report needs is taken at once,
 //! since the process may not survive long enough to do it later. The hook prints nothing: the outcome
 //! does. A panic anywhere else goes to the hook that was there before.
-//!
-//! Boundary: describes panics. Does not decide how the run goes on.
 
 use std::panic::PanicHookInfo;
 use std::sync::Once;

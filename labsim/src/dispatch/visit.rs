@@ -1,6 +1,4 @@
 //! Threads that use the memory of a node that they do not belong to.
-//!
-//! Boundary: begins and ends a visit. Observed locks decide when one must end.
 
 use std::cell::Cell;
 use std::fmt;

@@ -4,9 +4,6 @@
 //! carries nothing, and is disconnected when the life ends. A thread checks that channel at each
 //! call into labsim, and each of its waits also waits for it. At the same places a thread stays while
 //! the *gate* of its life is shut: its node is paused.
-//!
-//! Boundary: knows whether the calling thread is still alive, and may go on. What
-//! it then does is decided by the facade's modules.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

@@ -1,7 +1,4 @@
 //! How an OS thread of a real world waits, so that its death wakes it.
-//!
-//! Boundary: the end of a thread, a sleep, a condition and a parking token. Channels notice the
-//! cancellation themselves.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -14,8 +14,6 @@
 //! A line of the story has the seconds, the words and the name of a decision. Only the name decides; the rest shows
 //! whether a later run is still the same. `variant:` and `all:` are the other fields of [`Kept`]. A `#` begins a line
 //! that is not read.
-//!
-//! Boundary: a format. Makes no run.
 
 use std::collections::BTreeMap;
 use std::fmt;

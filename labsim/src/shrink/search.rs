@@ -7,8 +7,6 @@
 //! - A kind stays *open* until it is its turn: all of its decisions are kept, also those that the first run did not have.
 //!   So a scenario that is played alone still has its rough network.
 //! - A large step that loses the failure is tried again under other [variants](Kept::variant).
-//!
-//! Boundary: chooses trials by the results of earlier ones, and by nothing else.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};

@@ -1,6 +1,4 @@
 //! The `fail` event of a recorded run: which threads hold which locks at that moment, and what they wait for.
-//!
-//! Boundary: reads the table of threads and writes fields. The same in words is in `threads.rs`.
 
 use super::causes::Causes;
 use super::core::Core;

@@ -4,8 +4,6 @@
 //! over a network without delay do so as well. Those pass hundreds of source lines, and a loop passes a
 //! few. So after many steps without an idle moment the scheduler samples where threads are. If a handful
 //! of lines account for nearly all samples, it is a loop.
-//!
-//! Boundary: counts source lines. Steps and idle moments are defined elsewhere.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

@@ -2,8 +2,7 @@
 //!
 //! This is done only while the run is recorded, and is never a step.
 //!
-//! Boundary: threads and numbers of events. The events themselves are in
-//! [`record`](crate::record).
+//! The events themselves are in [`record`](crate::record).
 
 use std::time::Duration;
 

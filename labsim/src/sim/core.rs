@@ -3,7 +3,7 @@
 //! Fields that every step uses are in cells. The others are borrowed for a few lines at a time, and
 //! never while other code runs.
 //!
-//! Boundary: counts and remembers. The next thread is picked in `schedule.rs`.
+//! The next thread is picked in `schedule.rs`.
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};

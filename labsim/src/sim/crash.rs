@@ -9,8 +9,6 @@
 //! never switches while a panic is under way, because Rust counts panics per OS thread), and to
 //! panic (Rust would abort the process). In both cases the run ends right there: that thread sends
 //! the outcome, and its OS thread sleeps for ever.
-//!
-//! Boundary: knows threads and lives. Does not know that nodes restart.
 
 use super::core::Core;
 use super::slot::{Status, ThreadKey, Why};

@@ -1,6 +1,4 @@
 //! How a fiber, or a signal handler, finds the simulation that it runs in.
-//!
-//! Boundary: unsafe code; one pointer for each OS thread.
 
 use std::cell::Cell;
 use std::ptr::NonNull;

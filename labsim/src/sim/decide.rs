@@ -1,6 +1,4 @@
 //! Where a decision is kept or calmed. The run of a plain seed keeps all, and lists none.
-//!
-//! Boundary: looks a name up, and lists it. Takes no step, and draws nothing.
 
 use std::time::Duration;
 

@@ -5,7 +5,7 @@
 //! node, its own name, and how many such threads its parent has spawned before. So if something is taken out of a run,
 //! all other threads keep their draws.
 //!
-//! Boundary: numbers. `ready.rs` and `point.rs` decide by them.
+//! `ready.rs` and `point.rs` decide by them.
 
 use crate::base::ids::Life;
 use crate::base::stream::{fnv1a, scramble};

@@ -1,6 +1,6 @@
 //! The end of a run: the threads that are left, and the outcome.
 //!
-//! Boundary: decides when a run is over. How one thread is unwound is in `crash.rs`.
+//! How one thread is unwound is in `crash.rs`.
 
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;

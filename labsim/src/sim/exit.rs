@@ -3,8 +3,6 @@
 //! The code that started the run gets some seconds to report the failure, and ends the process with
 //! [`exit`]. If it does not, the watchdog does: that code may itself wait for a lock that the stopped
 //! thread holds.
-//!
-//! Boundary: the end of the process. Which outcome is fatal is decided where it is sent.
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;

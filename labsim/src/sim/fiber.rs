@@ -3,9 +3,6 @@
 //! A fiber runs until it suspends itself; then the code that resumed it goes on.
 //! Stacks come from a pool, because mapping a new one costs more than a hundred
 //! times what taking a used one does. They end in a guard page.
-//!
-//! Boundary: knows stacks and switches. Knows no scheduler, and does not know
-//! why a fiber is suspended.
 
 use std::cell::Cell;
 use std::mem::ManuallyDrop;

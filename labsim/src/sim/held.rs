@@ -1,6 +1,6 @@
 //! The locks that each thread holds.
 //!
-//! Boundary: remembers, for reports and rules. The locks themselves are in `sync`.
+//! The locks themselves are in `sync`.
 
 use super::core::Core;
 use super::slot::{Held, Slot};

@@ -4,7 +4,7 @@
 //! So a run takes the *lease* when it first touches one,
 //! and keeps it to its end. There is one lease for all of them, so that two runs cannot wait for each other.
 //!
-//! Boundary: numbers of runs. `owner.rs` decides which objects need the lease.
+//! `owner.rs` decides which objects need the lease.
 
 use parking_lot::{Condvar, Mutex};
 

@@ -1,6 +1,4 @@
 //! The thread-locals of simulated threads.
-//!
-//! Boundary: values of any type, by key. Their interface is `thread::LocalKey`.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};

@@ -1,6 +1,6 @@
 //! Which locks were taken while others were held, and whether that makes a cycle.
 //!
-//! Boundary: a graph. `order.rs` feeds it, and says which cycles count.
+//! `order.rs` feeds it, and says which cycles count.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};

@@ -4,8 +4,6 @@
 //! not treat its sleep as a stall: the inner run has limits of its own. But the CPU time of the inner
 //! runs counts as the outer one's, so that an observer that starts one after the other without end is
 //! noticed.
-//!
-//! Boundary: the switch to the inner run, and back. The inner run itself is like any other.
 
 use std::sync::atomic::Ordering;
 

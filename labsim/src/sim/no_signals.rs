@@ -1,7 +1,5 @@
 //! Where there are no Unix signals: a stack overflow or an abort ends the
 //! process, and the watchdog cannot ask a thread where it is.
-//!
-//! Boundary: the same names as `signals.rs`, doing nothing.
 
 /// An OS thread that cannot be asked.
 #[derive(Clone, Copy, Debug)]

@@ -17,7 +17,7 @@
 //! Threads may also be ordered by a message or a join. That is not known here, so code that relies
 //! on it is reported all the same.
 //!
-//! Boundary: notices and reports. The graph is in `lock_graph.rs`; locks and their waiters are in `sync`.
+//! The graph is in `lock_graph.rs`; locks and their waiters are in `sync`.
 
 use std::fmt::Write;
 

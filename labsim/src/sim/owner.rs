@@ -1,6 +1,6 @@
 //! The simulation that an object belongs to.
 //!
-//! Boundary: ownership. Each type in `sync` resets its own state when a static passes to the next run.
+//! Each type in `sync` resets its own state when a static passes to the next run.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};

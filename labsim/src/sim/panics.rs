@@ -1,6 +1,6 @@
 //! When a panic fails the run: at once, or only if nothing catches it and no thread joins it.
 //!
-//! Boundary: applies `Rules::caught_panics`. The hook that sees panics is in `dispatch`.
+//! The hook that sees panics is in `dispatch`.
 
 use std::any::Any;
 

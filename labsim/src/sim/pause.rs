@@ -4,7 +4,6 @@
 //! enter the list of ready threads: its status is `Paused` until the node is resumed. So code that
 //! wakes a thread need not know whether it is frozen.
 //!
-//! Boundary: knows threads and lives, and moves the timers of a node whose clock has changed.
 //! `clock.rs` computes what clocks show.
 
 use super::core::Core;

@@ -1,6 +1,6 @@
 //! Steps, what they cost, and the points at which a running thread may lose the processor.
 //!
-//! Boundary: the running thread's side. `ready.rs` decides whether it gives way.
+//! `ready.rs` decides whether it gives way.
 
 use std::panic::Location;
 use std::time::Duration;

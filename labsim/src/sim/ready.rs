@@ -6,8 +6,6 @@
 //!
 //! A random choice is a *race*: each thread draws how long it takes, from an exponential distribution, and the first
 //! one wins. That distribution has no memory, so threads that have lost before need not draw again.
-//!
-//! Boundary: ranks. Knows neither why a thread is ready, nor how it is switched to.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

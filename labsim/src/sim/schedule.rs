@@ -7,8 +7,6 @@
 //!
 //! Read on in `ready.rs` (how threads get their ranks), `point.rs` (how a running thread is preempted), and
 //! `waiters.rs` (which waiting thread is woken).
-//!
-//! Boundary: knows threads and timers, but not what threads wait for.
 
 use std::borrow::Cow;
 

@@ -13,8 +13,7 @@
 //! signals that were sent to the process. Handlers belong to the process: a program
 //! that installs its own handlers later loses these reports and nothing else.
 //!
-//! Boundary: unsafe code, on Unix. `trap.rs` stores what is noted; the watchdog judges it, on
-//! another thread.
+//! `trap.rs` stores what is noted; the watchdog judges it, on another thread.
 
 use std::mem::MaybeUninit;
 use std::ptr;

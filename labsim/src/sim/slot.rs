@@ -4,7 +4,7 @@
 //! wait as the pair (slot, *epoch*): the epoch counts up whenever a thread is woken, so that an
 //! entry left over from an earlier wait is recognised.
 //!
-//! Boundary: data. All slots together are in `table.rs`.
+//! All slots together are in `table.rs`.
 
 use std::any::Any;
 use std::borrow::Cow;

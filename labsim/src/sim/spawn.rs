@@ -1,6 +1,6 @@
 //! How a thread begins, and how it is cleared away when it has ended.
 //!
-//! Boundary: the beginning and the end of one thread. Unwinding is in `crash.rs`.
+//! Unwinding is in `crash.rs`.
 
 use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};

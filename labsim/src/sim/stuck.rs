@@ -7,7 +7,7 @@
 //! notice. If two checks in a row, a second apart, find the condition true, the notification is missing:
 //! the thread that made it true had all that time to notify.
 //!
-//! Boundary: finds such waits. `threads.rs` describes them.
+//! `threads.rs` describes them.
 
 use std::collections::BTreeSet;
 

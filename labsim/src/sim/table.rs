@@ -1,6 +1,6 @@
 //! The table of threads: the ready ones, the waiting ones, and the timers that end waits.
 //!
-//! Boundary: keeps the lists. The next thread is picked in `schedule.rs`.
+//! The next thread is picked in `schedule.rs`.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;

@@ -1,7 +1,4 @@
 //! How reports describe threads: what each waits for, where, since when, and which thread holds it.
-//!
-//! Boundary: reads the table of threads and writes text. Callers choose the threads
-//! to report, except for a deadlock, which reports all.
 
 use std::fmt::Write;
 use std::time::Duration;

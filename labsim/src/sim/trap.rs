@@ -4,8 +4,7 @@
 //! memory that was allocated before: a few hundred atomics for each run. The handler fills them in
 //! and sets `state` last; the watchdog, on another OS thread, reads `state` first.
 //!
-//! Boundary: stores numbers. Raising and handling signals is in `signals.rs`, turning addresses
-//! into text in `stack.rs`.
+//! Raising and handling signals is in `signals.rs`, turning addresses into text in `stack.rs`.
 
 use std::sync::atomic::{AtomicU8, AtomicU32, AtomicUsize, Ordering, fence};
 

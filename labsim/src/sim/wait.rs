@@ -1,7 +1,6 @@
 //! How a thread waits and is woken; joining and parking.
 //!
-//! Boundary: the running thread's side. Which thread is woken first is decided
-//! where the list is kept; when it runs is decided in `schedule.rs`.
+//! Which thread is woken first is decided where the list is kept; when it runs is decided in `schedule.rs`.
 
 use std::time::Duration;
 

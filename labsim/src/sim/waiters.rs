@@ -2,8 +2,7 @@
 //!
 //! An entry whose wait was ended by a time-out or a crash is recognised by its epoch, and skipped.
 //!
-//! Boundary: a list, the oldest waiter first. The things waited for are in `sync` and
-//! `channel`; the scheduler picks the next thread.
+//! The things waited for are in `sync` and `channel`; the scheduler picks the next thread.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 

@@ -4,7 +4,7 @@
 //! an earlier run: std, rand and the program keep state in thread-locals, such as the keys of every `HashMap`, and
 //! that state would make one run depend on another.
 //!
-//! Boundary: starts the thread, and waits for the outcome. The run itself is in `schedule.rs`.
+//! The run itself is in `schedule.rs`.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,6 +1,6 @@
 //! Channels with one receiver, and with std's errors.
 //!
-//! Boundary: signatures. The channels beneath are those of `channel`.
+//! The channels beneath are those of `channel`.
 
 use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;

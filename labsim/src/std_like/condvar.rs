@@ -1,6 +1,6 @@
 //! A condition whose waits take the guard and return it.
 //!
-//! Boundary: signatures. The condition beneath is that of `sync`.
+//! The condition beneath is that of `sync`.
 
 use std::panic::Location;
 use std::sync::LockResult;

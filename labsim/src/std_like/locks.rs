@@ -1,6 +1,6 @@
 //! Locks that a panic poisons.
 //!
-//! Boundary: the poison. The locks beneath are those of `sync`.
+//! The locks beneath are those of `sync`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};

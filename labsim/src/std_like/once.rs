@@ -1,6 +1,4 @@
 //! Initialisation that runs once.
-//!
-//! Boundary: signatures. The one beneath is that of `sync`.
 
 use std::ops::Deref;
 

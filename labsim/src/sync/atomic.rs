@@ -18,8 +18,6 @@
 //! });
 //! assert_eq!(outcome.result.unwrap(), 2);
 //! ```
-//!
-//! Boundary: single words. For more than one, use a lock.
 
 use std::fmt;
 use std::panic::Location;

@@ -1,6 +1,6 @@
 //! Barriers: threads wait until a number of them has arrived.
 //!
-//! Boundary: counts arrivals. Waiting itself is in `monitor.rs`.
+//! Waiting itself is in `monitor.rs`.
 
 use std::panic::Location;
 

@@ -3,8 +3,6 @@
 //! In a simulation a wait ends only by a notification or a time-out. There are
 //! no spurious wake-ups, as with parking_lot. Code should check its condition again
 //! all the same: other threads run between the wake-up and the lock.
-//!
-//! Boundary: one condition. Its lock is in `mutex.rs`.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering};

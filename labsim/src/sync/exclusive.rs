@@ -3,7 +3,7 @@
 //! A thread that finds it taken waits in the scheduler. When it is woken it does not have the lock yet: it tries
 //! again, and another thread may have come first. Only a fair unlock keeps the lock for the thread that it wakes.
 //!
-//! Boundary: the state of a lock, without its data. One OS thread runs a simulation, so nothing here is contended.
+//! One OS thread runs a simulation, so nothing here is contended.
 
 use std::panic::Location;
 use std::sync::atomic::Ordering::Relaxed;

@@ -2,7 +2,7 @@
 //!
 //! A guard has the fields `lock` and `held`. `held` is empty while the lock is released for a moment.
 //!
-//! Boundary: the interface of parking_lot, written once. What a call does is in `hold.rs`.
+//! What a call does is in `hold.rs`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};

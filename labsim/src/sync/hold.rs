@@ -4,7 +4,7 @@
 //! and then finds parking_lot's lock free. So the simulation decides which thread gets a lock, and parking_lot provides
 //! the memory safety.
 //!
-//! Boundary: the points around a lock. Which thread gets it is decided in `exclusive.rs` and `shared.rs`.
+//! Which thread gets it is decided in `exclusive.rs` and `shared.rs`.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,6 +1,6 @@
 //! Values that are made once.
 //!
-//! Boundary: keeps the value. Which thread makes it is decided in `once.rs`.
+//! Which thread makes it is decided in `once.rs`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};

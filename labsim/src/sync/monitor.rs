@@ -4,8 +4,6 @@
 //! for a few instructions, never across a switch and never while a student's code runs. Every
 //! change wakes all threads that wait, and each checks the state again: so nothing is lost with a
 //! thread that dies after it was woken.
-//!
-//! Boundary: waits and wakes in each world. Its owner decides what the state means.
 
 use std::panic::RefUnwindSafe;
 

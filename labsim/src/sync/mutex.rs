@@ -1,6 +1,6 @@
 //! Mutexes, and the observed mutex, which publishes its data.
 //!
-//! Boundary: the interface of one lock. Which thread gets it is decided in `exclusive.rs`.
+//! Which thread gets it is decided in `exclusive.rs`.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

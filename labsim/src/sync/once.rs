@@ -4,8 +4,7 @@
 //! and be preempted, and threads that need its result wait in virtual time. If its
 //! node crashes, it counts as not run, and one of the threads that wait takes over.
 //!
-//! Boundary: which thread runs the initialiser, and which ones wait for it. Waiting
-//! itself is in `monitor.rs`.
+//! Waiting itself is in `monitor.rs`.
 
 use std::fmt;
 use std::panic::Location;

@@ -1,6 +1,6 @@
 //! Read-write locks: many readers or one writer.
 //!
-//! Boundary: the interface of one lock. Which threads get it is decided in `shared.rs`.
+//! Which threads get it is decided in `shared.rs`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};

@@ -8,8 +8,6 @@
 //!   sort starves.
 //! - When the last reader is done, it is a writer's turn.
 //! - An upgrade waits only for the readers, and comes before all writers.
-//!
-//! Boundary: the state of a lock, without its data. The one without readers is in `exclusive.rs`.
 
 use std::cell::Cell;
 use std::panic::Location;

@@ -1,6 +1,6 @@
 //! The fair mutex and the reentrant one.
 //!
-//! Boundary: their interfaces. Which thread gets one is decided in `exclusive.rs`.
+//! Which thread gets one is decided in `exclusive.rs`.
 
 use std::panic::Location;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! How a simulated thread waits in a list, and takes a lock.
-//!
-//! Boundary: the thread that waits. The lock, condition or channel that it waits for wakes it.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! A thread as others know it: its name, its id, and its parking token.
 //!
-//! Boundary: names threads. How they start and end is in `start.rs`.
+//! How they start and end is in `start.rs`.
 
 use std::borrow::Cow;
 use std::fmt;

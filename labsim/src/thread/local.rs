@@ -1,6 +1,6 @@
 //! Thread-locals of which each simulated thread has its own. std's belong to the OS thread, which all of them share.
 //!
-//! Boundary: the interface. The values are kept in `sim/locals.rs`, or by std.
+//! The values are kept in `sim/locals.rs`, or by std.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;

@@ -8,7 +8,7 @@
 //! goes down when a body and all that it owned is dropped, and whatever happens to the thread of
 //! the scope, its frame stays until the count is 0.
 //!
-//! Boundary: lifetimes. How threads start, end and die is in `start.rs` and below.
+//! How threads start, end and die is in `start.rs` and below.
 
 use std::any::Any;
 use std::borrow::Cow;

@@ -1,6 +1,6 @@
 //! How a thread is started in each world, and how its end is waited for.
 //!
-//! Boundary: one thread and its result. Scopes are in `scope.rs`.
+//! Scopes are in `scope.rs`.
 
 use std::any::Any;
 use std::borrow::Cow;

@@ -1,6 +1,4 @@
 //! The disk of a node in a world: its files in memory, and what a crash would leave of them.
-//!
-//! Boundary: one entry of the world's table. Takes no step.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

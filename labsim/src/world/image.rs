@@ -1,6 +1,6 @@
 //! The durable files of a disk at some moment.
 //!
-//! Boundary: bytes under names. How they became durable is in `disks.rs`.
+//! How they became durable is in `disks.rs`.
 
 use std::collections::BTreeMap;
 use std::fmt;

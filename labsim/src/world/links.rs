@@ -1,6 +1,4 @@
 //! The table of links.
-//!
-//! Boundary: keeps links, and counts their messages. Takes no step.
 
 use std::any::Any;
 use std::collections::BTreeMap;

@@ -1,6 +1,4 @@
 //! The table of nodes: which are up, in which life, and with which clock.
-//!
-//! Boundary: data. The engines stop and resume the threads.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -3,8 +3,6 @@
 //! There is a limit. When there are a quarter more events than that, the oldest details are
 //! dropped, then the oldest of the rest, but never milestones: the rest shows the end of the run in
 //! full, and the whole run in outline.
-//!
-//! Boundary: a list. What is emitted, and with which causes, is decided elsewhere.
 
 use std::collections::BTreeMap;
 use std::panic::Location;

@@ -1,6 +1,4 @@
 //! The listeners of a world and the observers of its disks, and what they are shown.
-//!
-//! Boundary: keeps functions, and calls none.
 
 use std::any::{Any, TypeId};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! One program in every world, against the model, and the count of what was seen.
 //!
-//! Boundary: compares sets of outcomes. `model.rs` and `run.rs` produce them.
+//! `model.rs` and `run.rs` produce them.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -3,7 +3,7 @@
 //! A test of this file that turns red may mean that a difference is gone. Then
 //! it goes too, and with it the exception in `main.rs` or `model.rs`.
 //!
-//! Boundary: known differences. `main.rs` searches for unknown ones.
+//! `main.rs` searches for unknown ones.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};

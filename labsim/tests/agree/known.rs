@@ -1,7 +1,7 @@
 //! Programs whose outcomes were counted by hand: the model must have as many, and the seeds must
 //! reach them all.
 //!
-//! Boundary: a table of programs. Random ones are in `main.rs`.
+//! Random ones are in `main.rs`.
 
 use super::check::{Effort, Tally, examine};
 use super::model::{Grain, explore};

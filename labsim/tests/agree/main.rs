@@ -50,7 +50,7 @@
 //! Read-write locks, barriers, channels of capacity 0, selection, parking, the clock and dying
 //! threads are not compared.
 //!
-//! Boundary: agreement. What each primitive does is tested in `facade`.
+//! What each primitive does is tested in `facade`.
 
 mod check;
 mod differences;

@@ -19,8 +19,6 @@
 //!
 //! Steps have one of two sizes, see [`Grain`]. Their difference is what the simulation does not
 //! show, since it has no points there.
-//!
-//! Boundary: knows programs. Knows nothing of labsim, and shares no code with it.
 
 use std::collections::{BTreeSet, HashSet};
 

@@ -17,8 +17,6 @@
 //! allowed everywhere, one in a strategy below; its call in `run.rs`; its meaning in `model.rs`
 //! (`begin`, and `starts_with_a_point` or `ends_with_a_point`). A new kind of object takes a field
 //! of `Shared` in `run.rs` and of `State` in `model.rs` besides.
-//!
-//! Boundary: plain data and its printing. Runs nothing.
 
 use std::fmt;
 

@@ -3,8 +3,6 @@
 //! Every operation is one call into labsim, the same in each world. Everything else bypasses
 //! labsim, so that it is no step: the log of the results, and on OS threads a loop now and then
 //! that varies their order.
-//!
-//! Boundary: runs programs, once each. Does not know which outcomes are allowed.
 
 use std::hint::{black_box, spin_loop};
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,6 +1,4 @@
 //! labsim as a crate for programs that were written for OS threads.
-//!
-//! Boundary: `check`, and what it rests on. Knows no nodes, links or disks.
 
 mod report;
 mod rules;

@@ -1,6 +1,4 @@
 //! What `check` prints, and that its command runs the seed again.
-//!
-//! Boundary: this test program, started once more.
 
 use std::process::Command;
 

@@ -1,6 +1,6 @@
 //! Each rule, on and off.
 //!
-//! Boundary: verdicts. What the locks and channels do is tested in `facade`.
+//! What the locks and channels do is tested in `facade`.
 
 use std::panic::catch_unwind;
 

@@ -1,6 +1,4 @@
 //! The text of a run.
-//!
-//! Boundary: the format. Makes no run.
 
 use std::time::Duration;
 

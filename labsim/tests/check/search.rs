@@ -1,6 +1,6 @@
 //! What the schedulers find, and that their choices have names.
 //!
-//! Boundary: counts seeds. The exact choices are pinned in `golden.rs`.
+//! The exact choices are pinned in `golden.rs`.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,4 @@
 //! Decisions, and the search for the fewest that a failure needs.
-//!
-//! Boundary: small programs whose smallest run is known.
 
 use labsim::decision::{self, Decider, Kept, Kind, Name, Taken};
 use labsim::node::Node;

@@ -1,6 +1,4 @@
 //! Nothing passes from one run to the next: not in labsim's statics, and not on the OS thread.
-//!
-//! Boundary: several runs of one process, on Linux.
 
 use std::cell::Cell;
 use std::collections::{BTreeSet, HashSet};

@@ -1,6 +1,4 @@
 //! Barriers: no thread leaves before all have arrived.
-//!
-//! Boundary: no crashes; those are in `machines`.
 
 use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::sync::{Arc, Barrier, Mutex};

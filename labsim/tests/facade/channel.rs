@@ -1,6 +1,4 @@
 //! Channels: messages in order, room, time-outs, and ends that are gone.
-//!
-//! Boundary: threads of one world; no nodes.
 
 use labsim::channel::{
     self, RecvError, RecvTimeoutError, SendError, SendTimeoutError, Sender, TryRecvError, TrySendError,

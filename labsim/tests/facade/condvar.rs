@@ -1,6 +1,4 @@
 //! Conditions: every wait, which threads are woken, and what the calls return.
-//!
-//! Boundary: one condition and its lock.
 
 use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::sync::{Arc, Condvar, Mutex};

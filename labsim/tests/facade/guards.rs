@@ -1,6 +1,4 @@
 //! Guards that map, upgrade or give way, and the fair and the reentrant lock.
-//!
-//! Boundary: what goes beyond taking a lock and dropping its guard.
 
 use labsim::sync::{
     FairMutex, MappedMutexGuard, Mutex, MutexGuard, ReentrantMutex, RwLock, RwLockUpgradableReadGuard as Upgradable,

@@ -1,6 +1,6 @@
 //! What a thread has of its own: an id, a stack, thread-locals.
 //!
-//! Boundary: one or two threads. Spawning and joining are in `thread.rs`.
+//! Spawning and joining are in `thread.rs`.
 
 use std::cell::RefCell;
 

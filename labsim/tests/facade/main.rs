@@ -25,8 +25,6 @@
 //! | `time.rs` | moments, and virtual time |
 //! | `timer.rs` | the timer that can be reset and stopped |
 //! | `worlds.rs` | one program in two worlds: wrong use, the end, scheduling |
-//!
-//! Boundary: threads, sync, channel and time. Knows no nodes, links or disks.
 
 mod atomic;
 mod barrier;

@@ -1,6 +1,4 @@
 //! Mutexes: holders, waiters, and threads that wait with a lock held.
-//!
-//! Boundary: one or two locks; observed ones are in `machines`.
 
 use labsim::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use labsim::sync::{Arc, Mutex, locks_held};

@@ -1,6 +1,4 @@
 //! Initialisation that runs once: which thread runs it, which ones wait, and what a panic leaves.
-//!
-//! Boundary: no crashes; those are in `machines`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -1,6 +1,4 @@
 //! Selections that claim nothing, that are biased, or that move to another thread.
-//!
-//! Boundary: beyond `select.rs`, which has the selections that finish an operation.
 
 use labsim::channel::{Receiver, Select, bounded, never, select, select_biased};
 use labsim::thread;

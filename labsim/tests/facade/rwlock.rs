@@ -1,6 +1,4 @@
 //! Read-write locks: shared readers, exclusive writers, and which of them goes first.
-//!
-//! Boundary: one or two locks; what a crash does to them is in `machines`.
 
 use std::collections::BTreeSet;
 

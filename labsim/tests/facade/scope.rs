@@ -1,6 +1,4 @@
 //! Scoped threads: what they may borrow, and that none outlives its scope.
-//!
-//! Boundary: no crashes; those are in `machines`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

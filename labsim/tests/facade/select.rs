@@ -1,6 +1,4 @@
 //! Rendezvous, timers, and the selection among several channels.
-//!
-//! Boundary: threads of one world, without crashes; those are in `machines`.
 
 use std::collections::BTreeSet;
 

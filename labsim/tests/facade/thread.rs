@@ -1,6 +1,4 @@
 //! Threads: return values, joins, parking and names.
-//!
-//! Boundary: no locks, no crashes.
 
 use labsim::sync::Arc;
 use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};

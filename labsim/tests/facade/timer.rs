@@ -1,6 +1,6 @@
 //! The timer that can be reset and stopped.
 //!
-//! Boundary: `Timer` alone. `after`, `at` and `tick` are in `select.rs`.
+//! `after`, `at` and `tick` are in `select.rs`.
 
 use labsim::channel::{self, RecvTimeoutError, Select, Timer, TryRecvError};
 use labsim::node::Node;

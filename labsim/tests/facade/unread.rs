@@ -2,8 +2,6 @@
 //!
 //! Each script runs on the real library first, and labsim must give the same log in every world. So these tests fail
 //! if a new version of crossbeam-channel or std changes its behaviour.
-//!
-//! Boundary: ends that go while messages are queued. The rest of channels is in `channel.rs`.
 
 use std::sync::{Arc, Mutex};
 

@@ -1,7 +1,5 @@
 //! Worlds: objects that must not cross from one to another, how a world ends, and the bugs that its
 //! seeds find.
-//!
-//! Boundary: worlds as wholes; each primitive has a file of its own.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,6 +1,4 @@
 //! Clocks: a node's threads go by the node's clock, all else by the world's.
-//!
-//! Boundary: simulated clocks; those of OS threads are in `real.rs`.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex, RwLock};

@@ -1,7 +1,6 @@
 //! Crashes and restarts of nodes.
 //!
-//! Boundary: simulated crashes; those of OS threads are in `real.rs`. Threads that waited for a
-//! dead one are in `waits.rs`, destructors of dead threads in `dying.rs`.
+//! Threads that waited for a dead one are in `waits.rs`, destructors of dead threads in `dying.rs`.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -1,6 +1,4 @@
 //! One seed is one run, and streams are independent.
-//!
-//! Boundary: compares runs; the hashes themselves are in `golden.rs`.
 
 use std::collections::BTreeSet;
 

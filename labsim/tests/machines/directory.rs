@@ -1,6 +1,6 @@
 //! A disk in a folder keeps the promises of a node's disk.
 //!
-//! Boundary: real files, in one process. The tests of `kvraft/cluster` kill processes and fill disks.
+//! The tests of `kvraft/cluster` kill processes and fill disks.
 
 use std::fs;
 use std::path::{Path, PathBuf};

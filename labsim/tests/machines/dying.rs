@@ -1,7 +1,5 @@
 //! Dying threads: their destructors run, but have no effect on others; and threads that catch their
 //! own unwinding.
-//!
-//! Boundary: simulated crashes; those of OS threads are in `real.rs`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

@@ -1,6 +1,4 @@
 //! Hazards that a watcher tolerates, and visits that act for a node.
-//!
-//! Boundary: `watch::tolerate`, `sync::brief_wait`, `Node::visit`, and threads as data.
 
 use std::sync::Arc;
 use std::time::Duration;

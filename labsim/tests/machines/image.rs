@@ -1,6 +1,6 @@
 //! Images: what a crash would leave of a disk, without the crash.
 //!
-//! Boundary: whole disks. Single writes are in `disk.rs`.
+//! Single writes are in `disk.rs`.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Mutex as Plain;

@@ -1,6 +1,4 @@
 //! Links: the fates of messages, and what they depend on.
-//!
-//! Boundary: fates, not messages: those are in labrpc.
 
 use labsim::links::{self, Fate, Link};
 use labsim::node::Node;

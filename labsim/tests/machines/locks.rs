@@ -1,7 +1,6 @@
 //! What a crash does to read-write locks, initialisers and barriers.
 //!
-//! Boundary: simulated crashes; those of OS threads are in `real.rs`. Mutexes and
-//! conditions are in `waits.rs`.
+//! Mutexes and conditions are in `waits.rs`.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 

@@ -22,8 +22,6 @@
 //! | `note.rs` | notes |
 //! | `determinism.rs` | one seed is one run, and streams are independent |
 //! | `real.rs` | the same machines on OS threads |
-//!
-//! Boundary: uses what labsim makes public.
 
 mod clock;
 mod crash;

@@ -1,6 +1,4 @@
 //! Notes: they are in order, and change nothing in a run.
-//!
-//! Boundary: what is kept, not how it is shown.
 
 use labsim::node::Node;
 use labsim::{Config, channel, note, simulate, thread};

@@ -1,7 +1,5 @@
 //! Pauses: no thread runs, nothing is lost, and messages that came meanwhile are received
 //! afterwards.
-//!
-//! Boundary: simulated pauses; those of OS threads are in `real.rs`.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

@@ -2,8 +2,6 @@
 //!
 //! Nothing here depends on how long the machine takes: a test joins threads that must end, and
 //! waits for events that must happen. Only a test that would hang reaches `TIMEOUT`.
-//!
-//! Boundary: asserts no upper bound on real time, since the machine may be busy.
 
 use std::sync::Mutex as Plain;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

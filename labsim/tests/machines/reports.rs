@@ -1,6 +1,4 @@
 //! Reports of failed runs: their messages and places.
-//!
-//! Boundary: reports; the behaviour that leads to them is tested elsewhere.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

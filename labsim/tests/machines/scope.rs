@@ -1,6 +1,4 @@
 //! Scoped threads in a crash: what they borrow outlives them, or the run ends.
-//!
-//! Boundary: simulated crashes; those of OS threads are in `real.rs`.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 

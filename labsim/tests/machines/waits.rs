@@ -1,8 +1,7 @@
 //! What a crash does to waiting threads: locks become free, wake-ups and messages are passed on,
 //! channels lose an end.
 //!
-//! Boundary: simulated crashes; those of OS threads are in `real.rs`. Read-write
-//! locks, initialisers and barriers are in `locks.rs`.
+//! Read-write locks, initialisers and barriers are in `locks.rs`.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};

@@ -1,6 +1,4 @@
 //! Observed locks, which publish as they open, and listeners that fail the run.
-//!
-//! Boundary: values of any type; no Raft.
 
 use std::sync::Mutex as Plain;
 

@@ -1,6 +1,4 @@
 //! The causes of events. Under many seeds, since the order of the threads must make no difference.
-//!
-//! Boundary: events in a row, of one thread or of several.
 
 use labsim::channel::unbounded;
 use labsim::node::{Node, NodeId};

@@ -1,6 +1,4 @@
 //! The events that labsim itself emits, and their fields.
-//!
-//! Boundary: one kind of event after the other.
 
 use labsim::disk;
 use labsim::node::{Node, NodeId};

@@ -1,7 +1,5 @@
 //! Which events are dropped when there are too many, how an event is amended, and how a record is
 //! serialized.
-//!
-//! Boundary: events, whatever they are about.
 
 use labsim::node::Node;
 use labsim::record::{self, Class, Event, Record, Value};

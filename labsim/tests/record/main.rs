@@ -8,8 +8,6 @@
 //! | `causes.rs` | the causes of events |
 //! | `kinds.rs` | the events that labsim itself emits |
 //! | `limits.rs` | what is dropped, what is added later, and how it is serialized |
-//!
-//! Boundary: labsim's own events. Those of messages are tested in labrpc.
 
 mod causes;
 mod kinds;

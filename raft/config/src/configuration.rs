@@ -1,6 +1,6 @@
 //! A configuration (§6): the servers of a cluster, as a command in its log.
 //!
-//! Boundary: one value and its bytes. They are stored, so their format never changes without a new version.
+//! They are stored, so their format never changes without a new version.
 
 use std::collections::BTreeMap;
 use std::fmt;

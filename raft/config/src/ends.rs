@@ -1,6 +1,4 @@
 //! The ways to the members of a cluster, also to those that were added later.
-//!
-//! Boundary: a table of ends. Makes no call.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,4 @@
 //! Additions to the paper's elections, from Ongaro's thesis. The labs do not ask for them; a real cluster uses them.
-//!
-//! Boundary: plain data, which is set and read as [`Limits`](crate::Limits) are.
 
 /// Which additions a server uses. By default it uses none.
 ///

@@ -1,6 +1,4 @@
 //! The configurations in one server's log.
-//!
-//! Boundary: a list that its Raft keeps in step with the log.
 
 use serde::{Deserialize, Serialize};
 

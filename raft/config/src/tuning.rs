@@ -2,8 +2,6 @@
 //!
 //! A program sets them with [`labsim::environment::set`] before it starts a server, and the server reads them once with
 //! [`labsim::environment::get`]. A Raft that does not read them works with its own.
-//!
-//! Boundary: plain data.
 
 use std::ops::Range;
 use std::time::Duration;

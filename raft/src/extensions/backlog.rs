@@ -2,8 +2,6 @@
 //!
 //! `last_applied` is ahead of the service by the batch that the applier has taken, and by the messages that wait in
 //! the channel.
-//!
-//! Boundary: an estimate. No rule of Raft depends on it.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};

@@ -4,8 +4,6 @@
 //! With pre-vote it could also stop the whole cluster: followers that still hear it elect no other leader.
 //!
 //! A follower replies only after its sync, so a majority of disks that stall for that long depose the leader too.
-//!
-//! Boundary: one decision, which is made whenever the replicator has sent, so at least once in each heartbeat interval.
 
 use labsim::note;
 

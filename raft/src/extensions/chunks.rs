@@ -7,7 +7,7 @@
 //! A request is sent again only when a later request has got its reply first. So a follower that is down gets nothing
 //! but heartbeats. The exception is a tiny snapshot, which is repeated with each heartbeat, as a few entries are.
 //!
-//! Boundary: bytes and offsets. What a whole snapshot does to a server is in `snapshot.rs`.
+//! What a whole snapshot does to a server is in `snapshot.rs`.
 
 use std::sync::Arc;
 

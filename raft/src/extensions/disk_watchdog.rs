@@ -2,8 +2,6 @@
 //!
 //! The followers could go on committing entries without the leader's disk. But the leader could never compact its log,
 //! which would fill its memory in the end.
-//!
-//! Boundary: one decision, which is made whenever a follower replies.
 
 use labsim::note;
 use labsim::time::Instant;

@@ -1,6 +1,4 @@
 //! Pre-vote, check-quorum and leadership transfer, with three simulated servers under many seeds.
-//!
-//! Boundary: the public interface, in virtual time. The labs' watchers judge the rules.
 
 use labrpc::{Network, Service};
 use labsim::node::Node;

@@ -3,7 +3,7 @@
 //! A reply waits as a callback, and no thread waits with it. So a slow or full disk delays the replies that depend on
 //! the disk, and nothing else.
 //!
-//! Boundary: which sync a callback waits for. The saver's loop is in `save.rs`.
+//! The saver's loop is in `save.rs`.
 
 use labsim::time::Instant;
 

@@ -5,8 +5,6 @@
 //! The follower begins an election at once, without a pre-vote, and its RequestVote deposes the leader. If that has not
 //! happened within the shortest election timeout, the leader takes commands again. A TimeoutNow that arrives even later
 //! costs one election.
-//!
-//! Boundary: who begins an election, and when. The election itself is the paper's.
 
 use std::sync::Arc;
 

@@ -2,8 +2,6 @@
 //!
 //! The paper's disks lose nothing, so its `matchIndex` never moves back. A leader that kept this rule would never go
 //! back far enough for a follower with a damaged disk, and that follower would refuse every request of the term.
-//!
-//! Boundary: the only place that lowers a match index. The commit index is not affected.
 
 use labsim::note;
 

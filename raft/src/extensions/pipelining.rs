@@ -7,7 +7,7 @@
 //! Entries without a reply after a heartbeat interval are sent again. If they are many bytes, the link may only be
 //! slow. Then an empty heartbeat goes first, and the reply to that heartbeat shows that the entries are lost.
 //!
-//! Boundary: the requests that are on their way. `next` and `matched` are moved in `progress.rs`.
+//! `next` and `matched` are moved in `progress.rs`.
 
 use std::collections::VecDeque;
 

@@ -6,8 +6,6 @@
 //!
 //! The thesis also has servers ignore a RequestVote while they hear a leader, and makes an exception for a transfer of
 //! leadership. Here a RequestVote always follows a successful pre-vote or a transfer, so neither rule is needed.
-//!
-//! Boundary: whether an election begins. The election itself is the paper's.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

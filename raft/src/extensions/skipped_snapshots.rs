@@ -1,8 +1,6 @@
 //! A leader skips a few snapshots while a follower still needs their entries.
 //!
 //! Otherwise a follower could get one large snapshot after the other, each outdated by the time it has arrived.
-//!
-//! Boundary: one decision, which is made when the service offers a snapshot.
 
 use labsim::time::Instant;
 

@@ -1,6 +1,4 @@
 //! What three simulated servers send, and when: on slow links, with a slow disk, with a large snapshot.
-//!
-//! Boundary: the public interface, in virtual time. The labs judge the rules.
 
 use std::sync::Arc;
 

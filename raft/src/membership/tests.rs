@@ -1,6 +1,4 @@
 //! The rules of §6, one state at a time.
-//!
-//! Boundary: no threads. Part 2E tries whole clusters.
 
 use super::*;
 use crate::message::{EntryId, RequestVoteArgs};

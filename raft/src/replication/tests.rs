@@ -1,6 +1,4 @@
 //! Replication without a thread: the rules on tables, Figure 7, Figure 8.
-//!
-//! Boundary: steps `State`s by hand.
 
 use super::*;
 use crate::message::RequestVoteReply;

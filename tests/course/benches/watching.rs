@@ -14,7 +14,7 @@
 //! so that a machine that is busy for a while is busy for all of them. Words after `--`
 //! choose tests by part of their name.
 //!
-//! Boundary: costs, in CPU time. What the watchers find is for `cargo lab bugs`.
+//! What the watchers find is for `cargo lab bugs`.
 
 use std::time::Duration;
 

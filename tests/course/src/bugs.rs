@@ -1,6 +1,4 @@
 //! `lab bugs`: the bug bank against the suites.
-//!
-//! Boundary: the choice of bugs and blocks, the output, and the exit code.
 
 use std::path::Path;
 use std::process::ExitCode;

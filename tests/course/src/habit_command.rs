@@ -1,6 +1,4 @@
 //! `lab habits`: what harmless habits cost.
-//!
-//! Boundary: the choice of cases, the output, and the exit code.
 
 use std::process::ExitCode;
 

@@ -4,8 +4,6 @@
 //! must get. All are run at once, and those that are hard on their
 //! process once more, each between two innocent ones, in one worker.
 //! `hostile_under_cargo.rs` has the same programs as `#[test]`s.
-//!
-//! Boundary: the command from outside, by processes, lines and exit codes.
 
 #[allow(dead_code, reason = "`hostile_under_cargo.rs` uses more of it")]
 #[path = "../src/bin/hostile/programs/mod.rs"]

@@ -5,9 +5,6 @@
 //! The tests at the end start this very executable again with the variable set:
 //! once for all programs that their process survives, as a student's tests share
 //! one, and once for each of the others.
-//!
-//! Boundary: the test runner from outside, by what it prints and its exit code.
-//! The same through `lab run`, with its limits, is in `hostile.rs`.
 
 #[path = "../src/bin/hostile/programs/mod.rs"]
 mod programs;

@@ -1,6 +1,4 @@
 //! The commands that shrink, save and compare runs, as a student meets them whose leader believes stale replies.
-//!
-//! Boundary: builds one bug of the bank, and looks at lines, files and exit codes.
 
 use std::fs;
 use std::path::{Path, PathBuf};

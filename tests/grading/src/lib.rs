@@ -8,9 +8,8 @@
 //! | [`linear`] | whether clients saw one store: a history and its verdict (a crate of its own) |
 //! | [`student`] | the programs under test, which are compiled apart from the tests |
 //! | [`check`] | what a broken promise is: its kind, its id, its words |
-//! | `model` | a mirror of a log, and what a majority is |
-//! | [`events`] | the record of a run: each event, its server, and its cause |
-//! | [`story`] | what happened in a run, in a few steps |
+//! | [`model`] | a mirror of a log, and what a majority is |
+//! | [`events`] | the events that a recorded run gets for Raft; the crate `story` reads them |
 //! | [`watch`] | watchers that check every step of a run, and stop it at the first wrong one |
 //! | [`harness`] | a cluster under test: connect, crash, and look for leaders |
 //! | [`adversary`] | runs that look for the bug: scenarios, triggers, and a heal test |
@@ -22,13 +21,12 @@ pub mod adversary;
 pub mod check;
 pub mod events;
 pub mod harness;
-mod model;
-pub mod story;
+pub mod model;
 pub mod student;
 pub mod suites;
 pub mod watch;
 
-pub use raft;
+pub use raft_interface;
 
 /// The tests of these crates run the solution.
 #[cfg(test)]
@@ -37,7 +35,7 @@ mod own_student;
 #[cfg(test)]
 #[allow(clippy::single_component_path_imports, reason = "the other two have other names here")]
 mod programs {
-    pub(crate) use {crate as grading, kvraft, solution as raft};
+    pub(crate) use {crate as grading, kvraft, raft};
 }
 #[cfg(test)]
 labsim::interpose!();

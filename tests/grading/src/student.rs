@@ -3,7 +3,7 @@
 //! The tests are compiled without them, so that a student who has changed a line does not wait for the tests to be
 //! compiled again. The crate `tests` knows both, and registers itself in [`STUDENTS`].
 //!
-//! Boundary: an interface. `tests/src/student.rs` implements it.
+//! `tests/src/student.rs` implements it.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use std::time::Duration;
 use labrpc::{ClientEnd, Message, Service};
 use labsim::disk::Disk;
 use labsim::watch::Seen;
-use raft::{
+use raft_interface::{
     AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply,
     RequestVoteArgs, RequestVoteReply, ServerId, Settings, StartError, Term, View,
 };

@@ -1,8 +1,6 @@
 //! Runs the lab tests that cargo would miss: see `../bridge/src/lib.rs`. The manifests of `raft` and `kvraft` name this file too.
 //!
 //! Cargo runs test programs in the order of their names and stops at the first that fails, so this name is an early one.
-//!
-//! Boundary: tells the library which package it is built for.
 
 fn main() -> std::process::ExitCode {
     labs_bridge::forward(env!("CARGO_PKG_NAME"))

@@ -3,8 +3,6 @@
 //! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and
 //! `LAB_SEED=17 cargo test reelection` one seed of it. What a test does stands
 //! in `tests/grading/src/suites`, in the file of its part.
-//!
-//! Boundary: names. What a test does, and its points, are in the registry.
 
 use tests::run::cargo_test;
 

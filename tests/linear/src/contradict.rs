@@ -6,7 +6,7 @@
 //! began, and that write was over before the value was met. One pass over the events finds the
 //! first such operation, and the search has only to show that all is well up to there.
 //!
-//! Boundary: proofs, and never a guess. A history without such a proof may still be broken.
+//! A history without such a proof may still be broken.
 
 use super::explain::{left, met};
 use super::history::{Model, Operation};

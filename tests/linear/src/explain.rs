@@ -4,8 +4,6 @@
 //! that cannot both be right. So the usual contradictions are tried one after the other, each of
 //! which is a proof by itself. If there is none, the message says that the operation does not fit
 //! anywhere.
-//!
-//! Boundary: does not judge; every history that comes here is broken.
 
 use super::history::{Call, Clock, Model, Operation, Outcome, quoted, shown};
 use super::judge::{Breach, BreachKind};

@@ -2,8 +2,6 @@
 //!
 //! Only real time fixes an order. If one call returned before another began, it came first; if two
 //! overlap, either may have come first.
-//!
-//! Boundary: data and its wording. Knows no search.
 
 use std::fmt;
 use std::sync::Arc;

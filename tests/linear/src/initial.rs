@@ -3,8 +3,6 @@
 //! Systems under test often start with existing data. A history does not show that, and then seems
 //! to be broken from its first read on. The report of an error should also mention if a missing
 //! initial value is the only cause.
-//!
-//! Boundary: guesses values, and lets `judge` check them.
 
 use std::sync::Arc;
 

@@ -8,7 +8,7 @@
 //! that is broken stays broken, so bisection finds that return, starting from the point that the search reached. The
 //! return depends on the history alone, not on the course of the search.
 //!
-//! Boundary: budgets, threads and verdicts. The wording is in `explain`.
+//! The wording is in `explain`.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

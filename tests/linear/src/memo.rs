@@ -6,8 +6,6 @@
 //! part and an equal state, and has used up the same optional operations or more. Then nothing can
 //! follow that was not tried before. So the third part is compared as a set with its subsets, and
 //! is not in the hash. The rest is compared word by word: a hash alone decides nothing.
-//!
-//! Boundary: words and bytes. Does not know the meaning of the bits.
 
 /// No entry.
 const NONE: u32 = u32::MAX;

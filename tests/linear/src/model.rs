@@ -10,8 +10,6 @@
 //! bisection. This happens only once for each pair of a state and a piece. So ten thousand appends
 //! to a key cost no more than reading the longest text, and two ways to build one text lead to one
 //! state without the text being built.
-//!
-//! Boundary: states and steps. Knows neither time nor clients.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};

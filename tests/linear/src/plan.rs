@@ -1,6 +1,6 @@
 //! The input of a search: the operations of some events, as numbers.
 //!
-//! Boundary: prepares. The search itself is in `search`.
+//! The search itself is in `search`.
 
 use super::history::Operation;
 use super::model::{Effect, Machine, Object, State, Table};

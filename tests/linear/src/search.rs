@@ -22,8 +22,6 @@
 //!   the same key, and must have another result than it would have without the optional one.
 //! - The text of a read must begin with the present text, or with a text that may still be put
 //!   there before the read returns.
-//!
-//! Boundary: numbers. Knows neither clients nor words, and starts no threads.
 
 use std::time::Instant;
 

@@ -5,8 +5,6 @@
 //! there is only one way to do so. Then each piece is checked: which client wrote it, and when? And
 //! each write that is missing: may it be missing? If a text can also be divided in another way,
 //! these checks draw no conclusion from it.
-//!
-//! Boundary: one get, and the operation that it contradicts.
 
 use std::cmp::Reverse;
 

@@ -2,8 +2,6 @@
 //!
 //! Numbers and times are differences to the event before, a cause is how many numbers earlier it is, and texts are
 //! numbers of a list. Each kind of event has a column for each of its fields. `scripts/data.js` reads this.
-//!
-//! Boundary: a format.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;

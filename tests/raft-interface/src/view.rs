@@ -1,6 +1,6 @@
 //! What a peer shows of itself: its state, and how its log has changed.
 //!
-//! Boundary: types. `publish.rs` fills them in, and the tests read them.
+//! `publish.rs` fills them in, and the tests read them.
 
 use labsim::time::Instant;
 

@@ -9,8 +9,7 @@
 //! the ticket of the turn's batch, and runs when the disk says that it is synced.
 //! Meanwhile the actor goes on, and an answer may leave long after the question.
 //!
-//! Boundary: the rules of servers, followers and candidates (§5, §7). A leader's
-//! messages are in `office.rs`.
+//! A leader's messages are in `office.rs`.
 
 use std::collections::{BTreeSet, VecDeque};
 

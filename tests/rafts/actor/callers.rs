@@ -2,8 +2,6 @@
 //!
 //! A call may take seconds. Whoever is idle takes the next one; if nobody is, one
 //! more is hired. So there are as many as calls were ever on their way at once.
-//!
-//! Boundary: carries messages. Does not know what they mean.
 
 use std::sync::Arc;
 

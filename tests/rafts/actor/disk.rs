@@ -5,9 +5,6 @@
 //!
 //! Three files. `ballot` has the term and the vote; `log` the entries after the
 //! snapshot, one record after the other; `snapshot` what it stands for, and itself.
-//!
-//! Boundary: the only file that knows how state becomes bytes. Does not know what
-//! waits for a sync.
 
 use bytes::Bytes;
 use labsim::channel::{Receiver, Sender};

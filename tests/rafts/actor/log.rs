@@ -1,6 +1,6 @@
 //! The log in memory: what follows the snapshot, in a ring.
 //!
-//! Boundary: entries by index. What of them is on the disk is in `disk.rs`.
+//! What of them is on the disk is in `disk.rs`.
 
 use std::collections::VecDeque;
 

@@ -1,6 +1,6 @@
 //! What crosses the network, and what its parts are called.
 //!
-//! Boundary: plain data. Who says what when is in `actor.rs` and `office.rs`.
+//! Who says what when is in `actor.rs` and `office.rs`.
 
 use std::fmt;
 

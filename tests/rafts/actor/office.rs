@@ -9,7 +9,7 @@
 //! Heartbeats are empty and never wait. They find the peer that was away, and push
 //! the commit index when nothing else does.
 //!
-//! Boundary: nextIndex and matchIndex. Terms are compared in `actor.rs`.
+//! Terms are compared in `actor.rs`.
 
 use labsim::time::{Duration, Instant};
 

@@ -1,7 +1,5 @@
 //! What a server may show of itself. This one shows nothing: the types are part
 //! of the public interface, and nobody here makes a value of them.
-//!
-//! Boundary: names for whoever judges.
 
 use labsim::time::Instant;
 

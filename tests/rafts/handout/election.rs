@@ -1,6 +1,6 @@
 //! Leader election, §5.2 and §5.4.1.
 //!
-//! Boundary: who leads. What a leader does is in `replication.rs`.
+//! What a leader does is in `replication.rs`.
 
 use labsim::sync::Arc;
 use labsim::{note, thread};

@@ -1,6 +1,4 @@
 //! The log: a vector of entries behind what the snapshot replaced.
-//!
-//! Boundary: indexes and terms. Knows no servers and no disk.
 
 use std::cell::Cell;
 

@@ -4,7 +4,7 @@
 //! follower. It waits no longer than until the next heartbeat, since the call may be
 //! lost. A heartbeat carries the entries that the follower lacks.
 //!
-//! Boundary: how entries get from log to log. Elections are in `election.rs`.
+//! Elections are in `election.rs`.
 
 use labsim::sync::Arc;
 use labsim::time::Instant;

@@ -1,7 +1,5 @@
 //! What the one lock guards: Figure 2's "State", and the rules that need nothing
 //! else.
-//!
-//! Boundary: no threads, no calls. Knows the disk, as it says when to write.
 
 use bytes::Bytes;
 use labrpc::{decode, encode};

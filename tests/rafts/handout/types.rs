@@ -1,7 +1,5 @@
 //! The types that others see: what crosses the network, what the service is
 //! handed, what a caller may be told.
-//!
-//! Boundary: plain data. Nothing here decides anything.
 
 #![allow(missing_docs, reason = "the handout says what each field is")]
 

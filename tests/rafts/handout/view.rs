@@ -1,6 +1,4 @@
 //! What a server shows of itself each time its lock opens.
-//!
-//! Boundary: copies from the state. Changes nothing but what counts as shown.
 
 #![allow(missing_docs, reason = "the handout says what each field is")]
 

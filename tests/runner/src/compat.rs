@@ -1,8 +1,6 @@
 //! The functions that know a run only as a [`RunResult`]. Each is a view of a function on a [`Run`].
 //!
 //! No warning ends a run that is made here: the warnings are sentences in [`RunResult::warnings`].
-//!
-//! Boundary: converts. Programs that were written with these names go on working; the runner itself uses none of them.
 
 use std::io::{self, Write};
 use std::ops::ControlFlow;
@@ -16,9 +14,9 @@ use labsim::decision::Kept;
 use labsim::record::Record;
 use labsim::shrink::{Runner, Trial, Tried};
 
-use crate::report::{self, RunLine, Told};
+use crate::report::{self, ReportDeduplicator, RunLine};
 use crate::run::{
-    self, Effort, Job, Jobs, Limits, Mode, Patience, Pool, Run, RunResult, Saved, Search, Setting, ShrunkRun,
+    self, FailFast, Job, Jobs, Limits, Mode, Pool, Run, RunResult, Saved, Search, Setting, ShrinkBudget, ShrunkRun,
 };
 
 impl From<Run> for RunResult {
@@ -79,12 +77,12 @@ pub fn supervise(
     begins: impl FnMut(usize, Job),
     each: impl FnMut(RunResult) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    supervise_after(&mut Patience::default(), jobs, setting, begins, each)
+    supervise_after(&mut FailFast::default(), jobs, setting, begins, each)
 }
 
 /// As [`supervise`], if earlier runs of the same sweep have used up some of the patience.
 pub fn supervise_after(
-    patience: &mut Patience,
+    patience: &mut FailFast,
     jobs: &Jobs,
     setting: &Setting,
     begins: impl FnMut(usize, Job),
@@ -154,7 +152,7 @@ pub struct Shrinker<'a, 'b> {
 
 impl<'a, 'b> Shrinker<'a, 'b> {
     /// Makes the first run. None after a signal, or if the machine does not let it finish.
-    pub fn begin(pool: &'a mut Pool<'b>, job: Job, kept: Kept, effort: Effort) -> Option<Self> {
+    pub fn begin(pool: &'a mut Pool<'b>, job: Job, kept: Kept, effort: ShrinkBudget) -> Option<Self> {
         let search = Search::begin(pool, job, Lenient, kept, effort)?;
         Some(Self { first: search.first.clone().into(), search })
     }
@@ -200,7 +198,7 @@ pub fn run_line(result: &RunResult) -> String {
     RunLine::of(result).json()
 }
 
-impl Told {
+impl ReportDeduplicator {
     /// The report of a failed run: a short one if an earlier report was about the same mistake.
     pub fn report(&mut self, result: &RunResult) -> String {
         self.long_report(&result.clone().into())

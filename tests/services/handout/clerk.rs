@@ -1,6 +1,4 @@
 //! A client of the service.
-//!
-//! Boundary: numbers its calls and finds the leader. Knows nothing of Raft.
 
 use labrpc::ClientEnd;
 use labsim::time::Duration;

@@ -1,6 +1,6 @@
 //! One server of the service.
 //!
-//! Boundary: joins calls, Raft's log and the store. What a command does is in `store.rs`.
+//! What a command does is in `store.rs`.
 
 use std::collections::BTreeMap;
 use std::mem;

@@ -1,6 +1,6 @@
 //! The commands, and the store that carries them out.
 //!
-//! Boundary: no threads, no clocks, no Raft. The same commands in the same order give the same store.
+//! The same commands in the same order give the same store.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,4 @@
 //! `backup` and `restore`, as `docs/operations.md` describes them.
-//!
-//! Boundary: commands and their files.
 
 use std::fs;
 use std::path::Path;

@@ -1,6 +1,4 @@
 //! More connections than a server has file descriptors, and requests that are too large.
-//!
-//! Boundary: what clients can take from a server.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

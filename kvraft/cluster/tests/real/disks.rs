@@ -1,6 +1,4 @@
 //! A disk that is short of room.
-//!
-//! Boundary: one server under a limit on the size of its files.
 
 use std::time::{Duration, Instant};
 

@@ -1,6 +1,4 @@
 //! How a server ends: by a signal, with `up`, and when it is removed. And what the others do then.
-//!
-//! Boundary: exit codes and last words.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};

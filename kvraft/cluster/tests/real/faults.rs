@@ -2,8 +2,6 @@
 //!
 //! At the end all servers are killed at once, and the keys of all rounds are read into their histories: so a write that
 //! was acknowledged and is lost shows. `CLUSTER_ROUNDS` sets the number of rounds; each fault has one otherwise.
-//!
-//! Boundary: the faults. The seed fixes them, and the machine decides the rest.
 
 use std::thread;
 use std::time::Duration;

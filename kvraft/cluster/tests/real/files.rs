@@ -1,6 +1,4 @@
 //! What a server says and does about its files and its disk.
-//!
-//! Boundary: one fault at a time.
 
 use std::fs;
 use std::process::Command;

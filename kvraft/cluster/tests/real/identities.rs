@@ -1,6 +1,6 @@
 //! Emptied folders, clusters that are begun anew, and callers that are not what they say.
 //!
-//! Boundary: who talks to whom. Each test brings about its order of events by cut links, and not by timing.
+//! Each test brings about its order of events by cut links, and not by timing.
 
 use std::fs;
 use std::process::{Command, Stdio};

@@ -1,6 +1,4 @@
 //! One server process, under limits of the shell's `ulimit`.
-//!
-//! Boundary: a process and what it prints. Judges nothing.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;

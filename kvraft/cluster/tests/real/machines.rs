@@ -1,6 +1,4 @@
 //! Four machines with faults to switch on, and a cluster on three of them.
-//!
-//! Boundary: processes and their surroundings. Judges only that no server ends by itself.
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;

@@ -1,6 +1,6 @@
 //! The program as real processes on 127.0.0.1: `cargo test -p cluster --test real`. It needs Linux and `cc`.
 //!
-//! Boundary: uses the command line, signals and files. A limit of time only ends a wait that would be endless.
+//! A limit of time only ends a wait that would be endless.
 
 #![cfg(target_os = "linux")]
 

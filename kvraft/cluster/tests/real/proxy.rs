@@ -1,6 +1,6 @@
 //! A link from one server to another, which a test can cut.
 //!
-//! Boundary: copies bytes. A cut link is silent, as a real one is, and what it holds back arrives late.
+//! A cut link is silent, as a real one is, and what it holds back arrives late.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};

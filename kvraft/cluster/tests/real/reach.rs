@@ -1,6 +1,4 @@
 //! Servers that cannot be reached, or can be reached too well: warnings, and what `status` says.
-//!
-//! Boundary: nothing here listens or calls beyond 127.0.0.1. The warnings for other addresses are tested as a function.
 
 #[path = "../../src/exposure.rs"]
 mod exposure;

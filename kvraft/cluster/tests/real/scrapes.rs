@@ -1,6 +1,4 @@
 //! Readers of the metrics that misbehave.
-//!
-//! Boundary: the port of the metrics, of a server that has 256 file descriptors.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

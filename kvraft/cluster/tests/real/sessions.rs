@@ -1,6 +1,4 @@
 //! A client whose session the service has forgotten.
-//!
-//! Boundary: the shell as a user meets it. The other clients only open sessions.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};

@@ -1,6 +1,4 @@
 //! Mutual TLS: `cargo test -p labrpc -p cluster --features cluster/tls --lib --test real tls`.
-//!
-//! Boundary: certificates, right and wrong.
 
 #[cfg(not(feature = "tls"))]
 #[test]

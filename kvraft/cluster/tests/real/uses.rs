@@ -1,6 +1,4 @@
 //! The commands of the manual, right and wrong.
-//!
-//! Boundary: what a user types and reads.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -1,6 +1,4 @@
 //! Values from files and from standard input.
-//!
-//! Boundary: what a user types and reads.
 
 use crate::lone::Lone;
 use crate::{has, ports, run};

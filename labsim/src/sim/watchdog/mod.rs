@@ -10,9 +10,6 @@
 //! Two times count: the CPU time of the thread, and time in which it sleeps while no thread of the
 //! process waits for a processor ([`Load`]). So a busy machine raises no alarm. Under a debugger
 //! nothing counts, since a thread at a breakpoint takes no steps either.
-//!
-//! Boundary: reads what runs publish, and `/proc` on Linux. Two verdicts on a run that still takes
-//! steps depend on the machine: its CPU time, and its memory.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

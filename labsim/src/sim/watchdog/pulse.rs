@@ -3,7 +3,7 @@
 //! The run publishes how far it is; its signal handlers publish where it is. The
 //! watchdog gives it orders. Both can send its outcome, and the first one does.
 //!
-//! Boundary: stores and sends. The verdicts are in `verdict.rs` and `slow.rs`.
+//! The verdicts are in `verdict.rs` and `slow.rs`.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};

@@ -5,8 +5,7 @@
 //! that is nearly used up, the watchdog samples where its OS thread is, and the most frequent place is
 //! reported. The run goes on meanwhile: it notices nothing, and its hash does not change.
 //!
-//! Boundary: counts time, and keeps and reports samples. The run fails itself at its next step; if
-//! it takes none, it is given up in `verdict.rs`.
+//! The run fails itself at its next step; if it takes none, it is given up in `verdict.rs`.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

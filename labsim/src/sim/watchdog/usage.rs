@@ -1,6 +1,6 @@
 //! What the system reports about the process: its memory, and whether a debugger is attached.
 //!
-//! Boundary: reads `/proc` on Linux, and knows nothing on other systems. `verdict.rs` judges.
+//! `verdict.rs` judges.
 
 use std::fs;
 

@@ -1,7 +1,6 @@
 //! The watchdog's verdicts, and their messages.
 //!
-//! Boundary: judges one run. `mod.rs` decides when it is checked; `slow.rs` judges runs whose steps
-//! are too slow.
+//! `mod.rs` decides when it is checked; `slow.rs` judges runs whose steps are too slow.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

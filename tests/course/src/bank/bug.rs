@@ -13,7 +13,7 @@
 //! with     ..
 //! ```
 //!
-//! Boundary: reads files. `workshop.rs` puts the bugs into the copy.
+//! `workshop.rs` puts the bugs into the copy.
 
 use std::path::Path;
 

@@ -8,8 +8,6 @@
 //!
 //! Text that does not fit on the keyword's line follows it, up to the next line
 //! that begins with a keyword. An `in` may have several pairs.
-//!
-//! Boundary: text. Reads and writes no file.
 
 /// A piece of a file that is replaced.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,8 +2,6 @@
 //!
 //! A bug with a safety violation has to lose half of its part. A bug without one is harmless by the tests' own claim,
 //! so the adversary gets many more runs to refute that claim.
-//!
-//! Boundary: runs one program, with warnings that end no run. Prints nothing.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -7,8 +7,6 @@
 //! #             take several lines.
 //! # Second key: Another value.
 //! ```
-//!
-//! Boundary: the form of a header. Does not know what a key means.
 
 use std::fs;
 use std::path::Path;

@@ -3,8 +3,6 @@
 //! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
 //! tests run their first seed, then all their second, and so on, until one fails. The number of
 //! seeds up to that is the time that a student waits.
-//!
-//! Boundary: runs one part of one program. Does not know which bug is in it.
 
 use std::ops::ControlFlow;
 use std::path::Path;

@@ -1,6 +1,4 @@
 //! The kill matrix: the bugs that were found, by which test, and how soon.
-//!
-//! Boundary: blocks in, lines out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -139,7 +137,7 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
 mod tests {
     use super::super::hunt::Find;
     use super::*;
-    use ::tests::check::{Broken, Kind};
+    use ::tests::check::{Kind, Violation};
 
     fn bug() -> Bug {
         let text = "# 07: a title\n# Part: 2b\n# Breaks: StaleReply.\n# Leads to: ruin.\n# Named by: StaleReply\n\
@@ -152,7 +150,7 @@ mod tests {
             seeds,
             test: "rejoin_2b",
             seed: 99 + seeds,
-            finding: (&Broken::new(Kind::Safety, rule, "facts")).into(),
+            finding: (&Violation::new(Kind::Safety, rule, "facts")).into(),
         });
         Block { shrunk: None, harm: None, first_seed: 100, find, cpu: Duration::from_millis(5) }
     }

@@ -1,6 +1,4 @@
 //! What a report makes of the first failed run of a bug: how small it gets, and whether it is still that bug.
-//!
-//! Boundary: measures one run of one program. Prints nothing.
 
 use std::fmt;
 use std::path::Path;

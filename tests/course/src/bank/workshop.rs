@@ -2,8 +2,6 @@
 //!
 //! There is one copy, in `target/bank`. A bug changes a file or two of it, and the next bug changes
 //! them back. So a build compiles only the differences, and takes seconds.
-//!
-//! Boundary: files and cargo. Does not run the programs that it builds.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};

@@ -7,7 +7,7 @@
 //! | all compatible habits | 85 % of the points, and no safety violation |
 //! | a mistake, with those habits | the finding of its header |
 //!
-//! Boundary: chooses seeds, and judges. `grade.rs` runs the program.
+//! `grade.rs` runs the program.
 
 use std::fmt;
 

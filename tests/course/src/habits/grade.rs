@@ -2,7 +2,7 @@
 //!
 //! The program is run as a student runs it, by `lab run`, so the points are those of a report card.
 //!
-//! Boundary: starts the program and reads its JSON. `case.rs` judges the result.
+//! `case.rs` judges the result.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -16,7 +16,7 @@
 //! marks a code that need not appear. `Together` says whether the habit is graded with all others too: `yes`, or
 //! `no, since` and a reason. In the edits, `HABIT` is true if this habit is switched on.
 //!
-//! Boundary: reads files. `program.rs` makes the edits.
+//! `program.rs` makes the edits.
 
 use std::path::Path;
 

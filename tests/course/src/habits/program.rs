@@ -1,6 +1,4 @@
 //! The programs that habits are put into.
-//!
-//! Boundary: changes files in memory. The bank's workshop writes and builds them.
 
 use std::path::Path;
 

@@ -2,8 +2,6 @@
 //!
 //! Between crates cargo would refuse a circle, but not an arrow that skips or
 //! points where it should not. Within `labsim` and `tests` nobody else looks at all.
-//!
-//! Boundary: reads sources and manifests; runs nothing.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,10 +19,11 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/linear", &[]),
     ("tests/raft-interface", &["labsim"]),
     ("tests/grading", &["labsim", "labrpc", "linear", "raft-config", "raft-interface"]),
-    ("tests/page", &["labsim", "grading"]),
-    ("tests/runner", &["labsim", "linear", "grading", "page"]),
-    ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "grading", "runner"]),
-    ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "tests"]),
+    ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
+    ("tests/page", &["labsim"]),
+    ("tests/runner", &["labsim", "linear", "grading", "story", "page"]),
+    ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "grading", "story", "runner"]),
+    ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "grading", "story", "runner", "tests"]),
 ];
 
 /// The modules of each crate of the tests that has several, each knowing only those before it.
@@ -182,15 +181,6 @@ fn modules_of_labsim_know_only_those_below_them() {
 }
 
 #[test]
-fn the_drawing_of_labsim_has_its_layers() {
-    let rows = LAYERS.iter().rev().map(|(layer, modules)| format!("| {layer:<10} | {:<54} |", modules.join(" <- ")));
-    let page = read(&root().join("labsim/docs/inside.md"));
-    let drawn: Vec<_> =
-        page.lines().filter_map(|line| line.strip_prefix("    ").filter(|row| row.starts_with("| "))).collect();
-    assert_eq!(drawn, Vec::from_iter(rows.map(|row| row.replace("sim <- real", "sim    real"))));
-}
-
-#[test]
 fn unsafe_code_stays_where_it_is() {
     for (name, _) in CRATES {
         for (path, text) in sources(&root().join(name).join("src")) {
@@ -200,21 +190,6 @@ fn unsafe_code_stays_where_it_is() {
             });
             let is_its_place = UNSAFE_FILES.iter().any(|file| path.ends_with(file));
             assert!(!has_unsafe || is_its_place, "unsafe in {}", path.display());
-        }
-    }
-}
-
-#[test]
-fn every_file_opens_with_what_it_is_and_its_boundary() {
-    for (name, _) in CRATES {
-        for (path, text) in sources(&root().join(name)) {
-            if path.iter().any(|folder| folder == "skeleton") {
-                continue; // It speaks to students, of a crate of theirs.
-            }
-            let doc: Vec<&str> = text.lines().take_while(|line| line.starts_with("//!")).collect();
-            assert!(!doc.is_empty(), "{} has no module doc", path.display());
-            let has_boundary = doc.iter().any(|line| line.starts_with("//! Boundary:"));
-            assert!(has_boundary, "{} says no boundary", path.display());
         }
     }
 }

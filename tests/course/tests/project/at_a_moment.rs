@@ -1,14 +1,14 @@
 //! A test that acts at a moment, and reads messages with the types of the Raft under test.
 //!
-//! Boundary: a test of one's own, as others have them. `muted_leader.rs` is the one that the page shows.
+//! `muted_leader.rs` is the one that the page shows.
 
 use std::sync::OnceLock;
 
 use raft::{AppendEntriesArgs, ServerId};
-use tests::harness::{Happening, Lab, Retry, command};
+use tests::harness::{Lab, Retry, ServerEvent, command};
 use tests::run::cargo_test_of;
 use tests::suites::{LabTest, PART_2B, Setup};
-use tests::watch::{Said, Wire};
+use tests::watch::{MessageEvent, RaftMessage};
 
 #[test]
 fn first_receiver_crashes_2b() {
@@ -30,8 +30,8 @@ fn first_receiver_crashes(lab: &Lab) {
     let weak = lab.downgrade();
     #[allow(deprecated, reason = "older tests have this name")]
     lab.look_on(move |happening| match happening {
-        Happening::Message(wire) if !wire.leaves && has_entries(wire) && crashed.set(wire.to).is_ok() => {
-            weak.get().expect("the run goes on").crash(wire.to.0 as usize);
+        ServerEvent::Message(event) if !event.leaves && has_entries(event) && crashed.set(event.to).is_ok() => {
+            weak.get().expect("the run goes on").crash(event.to.0 as usize);
         }
         _ => {}
     });
@@ -41,7 +41,7 @@ fn first_receiver_crashes(lab: &Lab) {
     lab.expect(!lab.is_up(crashed.0 as usize), "NoProgress", || format!("{crashed} is up"));
 }
 
-fn has_entries(wire: &Wire<'_>) -> bool {
-    let sent_by_leader = |args: &AppendEntriesArgs| args.leader == wire.from && !args.entries.is_empty();
-    matches!(wire.said, Said::AppendEntries(args) if sent_by_leader(args))
+fn has_entries(event: &MessageEvent<'_>) -> bool {
+    let sent_by_leader = |args: &AppendEntriesArgs| args.leader == event.from && !args.entries.is_empty();
+    matches!(event.said, RaftMessage::AppendEntries(args) if sent_by_leader(args))
 }

@@ -1,7 +1,6 @@
 //! The bug bank fits the solution: every edit finds its place, outside of tests.
 //!
-//! Boundary: reads and edits texts; builds nothing. What finds a bug is measured
-//! by `cargo lab bugs`.
+//! What finds a bug is measured by `cargo lab bugs`.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -3,8 +3,6 @@
 //!
 //! Cargo builds a package anew for each set of features, and all that uses it. Whoever ran
 //! `cargo lab run` and then wants one example of labsim would wait for a minute.
-//!
-//! Boundary: features, as `cargo tree` tells them; builds nothing.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -1,6 +1,4 @@
 //! The paper's rules in the solution's code: each is cited, and nothing else is.
-//!
-//! Boundary: text. Whether the code obeys is for the other tests to say.
 
 use std::fs;
 

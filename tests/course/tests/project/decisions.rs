@@ -1,16 +1,16 @@
 //! Runs of the solution that leave decisions out.
 //!
-//! Boundary: the harness and the search, in this process. The commands are tried in `../smaller.rs`.
+//! The commands are tried in `../smaller.rs`.
 
 use labsim::decision::{Kept, Kind, Name};
 use labsim::rand::Stream;
 use labsim::shrink::RunFile;
 use tests::harness::{ELECTION_TIME, Lab, Setup};
-use tests::run::{Effort, Job, Mode, Pool, RunResult, Saved, Setting, Shrinker, run_once};
+use tests::run::{Job, Mode, Pool, RunResult, Saved, Setting, ShrinkBudget, Shrinker, run_once};
 use tests::suites::{self, LabTest};
 
 fn run(test: &'static LabTest, seed: u64, kept: Kept) -> RunResult {
-    Shrinker::begin(&mut Pool::new(&Setting::of(0)), Job { test, seed }, kept, Effort::REPORT).unwrap().first
+    Shrinker::begin(&mut Pool::new(&Setting::of(0)), Job { test, seed }, kept, ShrinkBudget::REPORT).unwrap().first
 }
 
 fn only(names: impl IntoIterator<Item = Name>) -> Kept {
@@ -24,7 +24,7 @@ fn test(setup: Setup, body: fn(&Lab)) -> &'static LabTest {
 fn smallest(test: &'static LabTest) -> Saved {
     let setting = Setting::of(0);
     let pool = &mut Pool::new(&setting);
-    let shrinker = Shrinker::begin(pool, Job { test, seed: 1 }, Kept::all(), Effort::REPORT).unwrap();
+    let shrinker = Shrinker::begin(pool, Job { test, seed: 1 }, Kept::all(), ShrinkBudget::REPORT).unwrap();
     shrinker.finish("planted.run").unwrap().result.saved.unwrap()
 }
 

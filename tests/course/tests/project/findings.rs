@@ -1,8 +1,6 @@
 //! Warnings, strictness, points and the last report, as a user of `cargo lab` meets them.
 //!
 //! The programs of `hostile` are what runs here: `across_sleep_locks` sleeps under a lock, which is a warning.
-//!
-//! Boundary: the command from outside. The arithmetic of points is tested beside it.
 
 use std::fs;
 use std::path::PathBuf;

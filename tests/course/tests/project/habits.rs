@@ -1,6 +1,6 @@
 //! The habits fit their programs: every edit finds its place, also after all the others.
 //!
-//! Boundary: reads and edits texts; builds nothing. What a habit costs is measured by `cargo lab habits`.
+//! What a habit costs is measured by `cargo lab habits`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

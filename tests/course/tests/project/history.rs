@@ -1,6 +1,4 @@
 //! `cargo lab history`: files in, verdicts and exit codes out.
-//!
-//! Boundary: the command as a user meets it; not how it judges.
 
 use std::fs;
 use std::io::Write;

@@ -1,16 +1,16 @@
 //! What holds of the project as a whole: the arrows between its crates, and the
 //! `lab` command as a user meets it.
-//!
-//! Boundary: the project from outside; each crate tests its own inside.
 
 mod arrows;
 mod at_a_moment;
 mod bank;
+mod blocked_threads;
 mod builds;
 mod citations;
 mod command;
 mod decisions;
 mod findings;
+mod former_names;
 mod habits;
 mod history;
 mod muted_leader;

@@ -1,6 +1,4 @@
 //! A leader that hears everybody, and that nobody hears.
-//!
-//! Boundary: one story of one's own. The graded ones are in `tests/grading/src/suites`.
 
 use tests::harness::{ELECTION_TIME, Lab, Retry, command};
 use tests::run::cargo_test_of;

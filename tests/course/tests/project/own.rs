@@ -3,8 +3,6 @@
 //! Below `<!-- is: FILE -->` stand lines of that file of this folder, as they are
 //! there, one below the other. Below `<!-- prints: COMMAND -->` stands all that the
 //! command prints. Each verb in a table is one that the harness has.
-//!
-//! Boundary: the page and its files. Whether these tests pass they say themselves.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,4 @@
 //! Pages of runs, for a browser: `.ci/browser` compares them with the states that are written beside them.
-//!
-//! Boundary: writes files to `target/pages`, and looks at what can be seen without a browser.
 
 use std::fs;
 use std::path::PathBuf;

@@ -3,8 +3,6 @@
 //! A link within the workspace must name a file, and behind `#` a heading of it. Of a command
 //! its verb, its flags and the tests that it names must exist; so must examples, tests and
 //! targets of make.
-//!
-//! Boundary: names. What the commands do, and what pages quote, others look at.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

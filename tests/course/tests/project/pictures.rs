@@ -1,6 +1,4 @@
 //! The pictures of runs in the handouts: `make pictures` searches for runs that show these scenes, and draws them.
-//!
-//! Boundary: finds the runs, and compares what was drawn with what would be drawn today, without a browser.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

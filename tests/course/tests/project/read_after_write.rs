@@ -1,6 +1,6 @@
 //! A client that reaches nobody but a deposed leader.
 //!
-//! Boundary: one story of one's own. The graded ones are in `tests/grading/src/suites`.
+//! The graded ones are in `tests/grading/src/suites`.
 
 use tests::harness::{ELECTION_TIME, Lab};
 use tests::run::cargo_test_of;

@@ -3,7 +3,7 @@
 //! No lab switches these settings on, so without these tests the watchers would never judge the code behind them. The
 //! tests have no points, and a warning fails them. `LAB_SEEDS` chooses other seeds.
 //!
-//! Boundary: the solution only. The timeouts keep the lengths of its constants, by which the watchers judge.
+//! The timeouts keep the lengths of its constants, by which the watchers judge.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

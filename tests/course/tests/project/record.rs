@@ -1,7 +1,4 @@
 //! The record of a run: that it is the run, and that it is whole.
-//!
-//! Boundary: `cargo lab replay` and `why` as a user meets them, and the events as
-//! somebody reads them who has nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -13,7 +10,7 @@ use parking_lot::Mutex;
 use raft::{ServerId, Shown, View};
 use serde_json::Value;
 use tests::events::{Fold, Life, short_digest};
-use tests::harness::{Lab, Trail};
+use tests::harness::{Lab, RunArtifacts};
 
 use super::command::{lab, stderr, stdout};
 
@@ -61,7 +58,7 @@ fn events_add_up_to_the_state_of_each_server() {
                     theirs_synced.lock().insert(ServerId(written.node.0));
                 }
             });
-            let lab = Lab::new(&setup, Trail::default());
+            let lab = Lab::new(&setup, RunArtifacts::default());
             // After everybody else: it has been written down.
             watch::subscribe(move |_, view: &View| {
                 let log = logs.lock()[&view.server].1.clone();

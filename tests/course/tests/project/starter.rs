@@ -1,6 +1,4 @@
 //! `cargo lab starter`: what a student is given, and what not.
-//!
-//! Boundary: files. That a starter builds, and how its tests fail, `.ci/starter` shows.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,8 +1,6 @@
 //! Sweeps that are stopped, resumed, joined, and made side by side: in the end each run counts once.
 //!
 //! The programs of `hostile` are what runs here: they are quick, and some of them fail.
-//!
-//! Boundary: the command from outside. How a record is read is tested beside the reader.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};

@@ -1,6 +1,6 @@
 //! `cargo lab starter DIR --update`: a student's workspace gets today's tests, and keeps what is the student's.
 //!
-//! Boundary: files. `.ci/starter` builds an updated workspace.
+//! `.ci/starter` builds an updated workspace.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -10,7 +10,7 @@
 //! Between the decision on a fault and the fault itself no other thread takes a step: a crash that
 //! was decided on before the list was closed has happened by then.
 //!
-//! Boundary: actions. `scenarios` and `triggers.rs` decide which ones, and when.
+//! `scenarios` and `triggers.rs` decide which ones, and when.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,16 +18,16 @@ use std::sync::Arc;
 use labsim::decision::Kind::Operation;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft::Term;
+use raft_interface::Term;
 
-use super::dice::Dice;
 pub(super) use super::injector::Leader;
 use super::injector::{Injector, Later, SIDE_LANE, State};
 use super::plan::Client;
+use super::rng::Dice;
 use super::scenario::Down;
-use super::triggers::{Armed, Deed, Trigger};
+use super::triggers::{Armed, FaultAction, Trigger};
 use crate::check::{Code, Finding};
-use crate::harness::{Lab, Service, Working, command, for_declared_timeouts, listed};
+use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts, listed};
 
 /// How long the first leader may take, and the first of each episode, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
@@ -53,7 +53,7 @@ pub(super) struct Director<'a> {
     /// [`arm_drawn`](Self::arm_drawn).
     pub(super) drawn: (Vec<Trigger>, u64),
     /// The clients that were to cause a snapshot. Each may still wait for the answer to its last call.
-    pub(super) writers: Vec<Working<()>>,
+    pub(super) writers: Vec<ClientHandle<()>>,
 }
 
 impl<'a> Director<'a> {
@@ -149,7 +149,7 @@ impl<'a> Director<'a> {
                 Later::Restart => self.restart(server),
                 Later::Rejoin => self.injector.rejoin(self.lab, server),
                 Later::Release => self.lab.hold_from(server, false),
-                Later::Crash(ms) => self.injector.inject(self.lab, server, Deed::Crash(ms)),
+                Later::Crash(ms) => self.injector.inject(self.lab, server, FaultAction::Crash(ms)),
             }
         }
         let Some((client, dice, due)) = &mut self.client else { return };
@@ -266,12 +266,12 @@ impl<'a> Director<'a> {
     }
 
     /// A command that was not offered before.
-    pub(super) fn next_command(&mut self) -> raft::Bytes {
+    pub(super) fn next_command(&mut self) -> raft_interface::Bytes {
         self.commands += 1;
         command(self.commands)
     }
 
-    pub(super) fn inject(&self, server: usize, deed: Deed) {
+    pub(super) fn inject(&self, server: usize, deed: FaultAction) {
         if self.lab.keeps_fault(|| deed.of(server)) {
             self.injector.inject(self.lab, server, deed);
         }
@@ -326,13 +326,13 @@ impl<'a> Director<'a> {
 mod tests {
     use super::super::triggers::Moment;
     use super::*;
-    use crate::harness::{Setup, Trail};
+    use crate::harness::{RunArtifacts, Setup};
     use labsim::{Config, simulate};
 
     /// Plays on three servers that have just started.
     fn play(body: impl FnOnce(&mut Director<'_>) + Send + 'static) {
         let outcome = simulate(Config::seed(3), move || {
-            let lab = Lab::new(&Setup::reliable(3), Trail::default());
+            let lab = Lab::new(&Setup::reliable(3), RunArtifacts::default());
             body(&mut Director::new(&lab));
         });
         outcome.result.unwrap();
@@ -341,13 +341,13 @@ mod tests {
     #[test]
     fn a_repair_of_everything_cancels_later_repairs() {
         play(|director| {
-            director.inject(0, Deed::Crash(40));
+            director.inject(0, FaultAction::Crash(40));
             assert!(!director.lab.is_up(0));
             director.pass(60);
             assert!(director.lab.is_up(0), "it was down for 40 ms");
 
-            director.inject(1, Deed::Isolate(40));
-            director.inject(2, Deed::Crash(40));
+            director.inject(1, FaultAction::Isolate(40));
+            director.inject(2, FaultAction::Crash(40));
             director.repair();
             assert!(director.lab.is_up(2));
             director.lab.crash(2);
@@ -359,7 +359,7 @@ mod tests {
     #[test]
     fn commands_can_end_at_a_snapshot() {
         let outcome = simulate(Config::seed(3), || {
-            let lab = Lab::new(&Setup::reliable(3).snapshot_every(10), Trail::default());
+            let lab = Lab::new(&Setup::reliable(3).snapshot_every(10), RunArtifacts::default());
             let mut director = Director::new(&lab);
             let leader = director.leader_after(0, NEXT_LIMIT_MS).expect("there is one");
             for (least, last) in [(1, 9), (10, 19), (11, 39)] {
@@ -376,7 +376,7 @@ mod tests {
     #[test]
     fn a_trigger_affects_the_server_that_caused_the_moment() {
         play(|director| {
-            let trigger = Trigger { at: Moment::Writes, deed: Deed::Crash(10_000), p: 1.0, times: 1 };
+            let trigger = Trigger { at: Moment::Writes, deed: FaultAction::Crash(10_000), p: 1.0, times: 1 };
             director.arm(&[trigger], 0);
             director.pass(1500);
             let down = (0..3).filter(|server| !director.lab.is_up(*server)).count();

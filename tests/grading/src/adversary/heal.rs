@@ -9,13 +9,11 @@
 //! servers hang: a leader that calls its peers one after another loses its role.
 //!
 //! Finally all servers are killed, and should leave no thread that waits for ever.
-//!
-//! Boundary: judges liveness. The watchers judge safety throughout the run.
 
 use std::collections::BTreeSet;
 
 use labsim::time::Duration;
-use raft::{Bytes, Index, Term};
+use raft_interface::{Bytes, Index, Term};
 
 use super::director::Director;
 use super::recipes::Allowed;

@@ -1,16 +1,14 @@
 //! Causes faults at the moments that triggers wait for, on the servers' threads, and lists their repairs.
-//!
-//! Boundary: single faults. The director makes the repairs.
 
 use std::collections::BTreeMap;
 
 use labsim::decision::Kind;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft::Term;
+use raft_interface::Term;
 
-use super::triggers::{Armed, Deed};
-use crate::harness::{Happening, Lab, WeakLab};
+use super::triggers::{Armed, FaultAction};
+use crate::harness::{Lab, ServerEvent, WeakLab};
 
 /// The lane of the decisions that come beside a scenario's own: those of triggers, and of its client.
 pub(super) const SIDE_LANE: u64 = 1;
@@ -50,24 +48,24 @@ pub(super) struct State {
 }
 
 impl Injector {
-    pub(super) fn observe(&self, happening: &Happening<'_>) {
+    pub(super) fn observe(&self, event: &ServerEvent<'_>) {
         let deeds = {
             let mut state = self.state.lock();
-            if let Happening::Message(wire) = happening
+            if let ServerEvent::Message(wire) = event
                 && wire.leaves
                 && wire.is_a_leaders()
                 && state.leader.is_none_or(|leader| leader.term < wire.term())
             {
                 state.leader = Some(Leader { server: wire.from.0 as usize, term: wire.term() });
             }
-            state.armed.due(happening)
+            state.armed.due(event)
         };
         if deeds.is_empty() {
             return;
         }
         if let Some(lab) = self.lab.get() {
             for (server, deed) in deeds {
-                if deed == Deed::ReleaseAll || lab.keeps(Kind::Fault, SIDE_LANE, || deed.of(server)) {
+                if deed == FaultAction::ReleaseAll || lab.keeps(Kind::Fault, SIDE_LANE, || deed.of(server)) {
                     self.inject(&lab, server, deed);
                 }
             }
@@ -76,13 +74,15 @@ impl Injector {
 
     /// Causes a fault on a server, and lists its repair. Does not return if the fault is a crash of
     /// the server whose thread this is.
-    pub(super) fn inject(&self, lab: &Lab, server: usize, deed: Deed) {
+    pub(super) fn inject(&self, lab: &Lab, server: usize, deed: FaultAction) {
         let (after_ms, repair) = match deed {
-            Deed::Crash(ms) => (ms, Later::Restart),
-            Deed::CrashLater(after_ms, ms) => (after_ms, Later::Crash(ms)),
-            Deed::Isolate(ms) | Deed::Minority(ms) | Deed::Mute(ms) | Deed::Deaf(ms) => (ms, Later::Rejoin),
-            Deed::Hold(ms) => (ms, Later::Release),
-            Deed::ReleaseAll => return lab.release_all(),
+            FaultAction::Crash(ms) => (ms, Later::Restart),
+            FaultAction::CrashLater(after_ms, ms) => (after_ms, Later::Crash(ms)),
+            FaultAction::Isolate(ms) | FaultAction::Minority(ms) | FaultAction::Mute(ms) | FaultAction::Deaf(ms) => {
+                (ms, Later::Rejoin)
+            }
+            FaultAction::Hold(ms) => (ms, Later::Release),
+            FaultAction::ReleaseAll => return lab.release_all(),
         };
         {
             let state = &mut *self.state.lock();
@@ -91,13 +91,13 @@ impl Injector {
             state.later.insert((due, state.listed), (server, repair));
         }
         match deed {
-            Deed::Crash(_) => lab.stop(server),
-            Deed::Isolate(_) => self.isolate(lab, server),
-            Deed::Minority(_) => self.keep(lab, server, (lab.count() / 2).saturating_sub(1)),
-            Deed::Mute(_) => lab.change_links_from(server, |link| link.up = false),
-            Deed::Deaf(_) => lab.change_links_to(server, |link| link.up = false),
-            Deed::Hold(_) => lab.change_links_from(server, |link| link.held = true),
-            Deed::CrashLater(..) | Deed::ReleaseAll => {}
+            FaultAction::Crash(_) => lab.stop(server),
+            FaultAction::Isolate(_) => self.isolate(lab, server),
+            FaultAction::Minority(_) => self.keep(lab, server, (lab.count() / 2).saturating_sub(1)),
+            FaultAction::Mute(_) => lab.change_links_from(server, |link| link.up = false),
+            FaultAction::Deaf(_) => lab.change_links_to(server, |link| link.up = false),
+            FaultAction::Hold(_) => lab.change_links_from(server, |link| link.held = true),
+            FaultAction::CrashLater(..) | FaultAction::ReleaseAll => {}
         }
     }
 

@@ -23,24 +23,22 @@
 //!
 //! Boundary: plays on a `Lab`. Knows its part only by the recipe.
 
-mod callers;
-mod dice;
+mod clients;
 mod director;
+mod fault_profile;
 mod heal;
 mod injector;
 mod plan;
 mod play;
 mod recipes;
+mod rng;
 mod scenario;
 mod scenarios;
 mod triggers;
-mod weather;
 
+pub use self::fault_profile::FaultProfile;
 pub use self::plan::{Client, Episode, Plan};
 pub use self::play::run;
 pub use self::recipes::{Allowed, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
-#[expect(deprecated, reason = "programs may use it")]
-pub use self::scenarios::Kind;
 pub use self::scenarios::ScenarioKind;
-pub use self::triggers::{Deed, Moment, Trigger};
-pub use self::weather::Weather;
+pub use self::triggers::{FaultAction, Moment, Trigger};

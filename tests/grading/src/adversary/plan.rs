@@ -4,19 +4,19 @@
 //! own, by its number in the bag. So an episode or its triggers can be removed without a change to
 //! the others: in this way a failing run is made smaller.
 //!
-//! Boundary: data. `play.rs` runs it.
+//! `play.rs` runs it.
 
 use std::fmt;
 
 use labsim::time::Duration;
-use raft::Index;
+use raft_interface::Index;
 
-use super::dice::Dice;
+use super::fault_profile::FaultProfile;
 use super::recipes::Recipe;
-use super::scenario::{Ground, Scenario};
+use super::rng::Dice;
+use super::scenario::{Scenario, ScenarioContext};
 use super::scenarios::ScenarioKind;
 use super::triggers::Trigger;
-use super::weather::Weather;
 
 /// Commands in addition to those of the scenario: they are offered to every server that claims to
 /// lead.
@@ -40,7 +40,7 @@ pub struct Episode {
     /// That scenario with its numbers.
     pub(super) scenario: Scenario,
     /// Its network.
-    pub network: Weather,
+    pub network: FaultProfile,
     /// The faults that follow certain moments.
     pub triggers: Vec<Trigger>,
     /// Additional commands.
@@ -76,8 +76,8 @@ impl Plan {
         let batch_entries = if seed % 8 == 7 { 1 } else { drawn_batch };
         let every = dice.one_of(&[3, 10]);
         let snapshot_every = usize::try_from(every).expect("a small number");
-        let ground = Ground { allowed: recipe.allowed, servers, snapshot_every };
-        let episode = |(number, kind)| Episode::draw(kind, seed, number, &ground);
+        let context = ScenarioContext { allowed: recipe.allowed, servers, snapshot_every };
+        let episode = |(number, kind)| Episode::draw(kind, seed, number, &context);
         let mut episodes: Vec<_> = (0..).zip(recipe.scenarios()).map(episode).collect();
         dice.shuffle(&mut episodes);
         Self { servers, batch_entries, snapshot_every: recipe.allowed.snapshots.then_some(every), episodes }
@@ -85,7 +85,7 @@ impl Plan {
 
     /// The latest that a thread may start, or a disk may answer, in any episode.
     pub fn slack(&self) -> Duration {
-        let late = |weather: &Weather| {
+        let late = |weather: &FaultProfile| {
             // Several threads may wait for one disk, one after the other.
             const IN_A_ROW: u32 = 4;
             Duration::from_micros(weather.start_us_max) + IN_A_ROW * Duration::from_millis(weather.disk_ms_max)
@@ -95,14 +95,15 @@ impl Plan {
 }
 
 impl Episode {
-    fn draw(kind: ScenarioKind, seed: u64, number: u64, ground: &Ground) -> Self {
-        let Ground { allowed, servers, .. } = *ground;
+    fn draw(kind: ScenarioKind, seed: u64, number: u64, context: &ScenarioContext) -> Self {
+        let ScenarioContext { allowed, servers, .. } = *context;
         let dice = &mut Dice::of_fault(seed, number);
-        let scenario = kind.draw(dice, ground);
+        let scenario = kind.draw(dice, context);
         let mut triggers = scenario.triggers.clone();
         let is_delicate = kind.is_delicate();
         let is_clean = dice.chance(if is_delicate { 0.8 } else { 0.4 });
-        let mut network = if is_clean { Weather::clean(dice, is_delicate) } else { Weather::rough(dice, servers) };
+        let mut network =
+            if is_clean { FaultProfile::clean(dice, is_delicate) } else { FaultProfile::rough(dice, servers) };
         if kind.has_late_threads() {
             network.start_us_max = network.start_us_max.max(30_000);
         }

@@ -1,13 +1,11 @@
 //! The run of the adversary: a first leader, the scenarios one after another, the heal test.
-//!
-//! Boundary: the order. Each scenario is in its own file.
 
-use super::callers::Calls;
-use super::dice::Dice;
+use super::clients::Calls;
 use super::director::{Director, LEADER_LIMIT_MS};
 use super::heal::heal_test;
 use super::plan::{Episode, Plan};
 use super::recipes::Recipe;
+use super::rng::Dice;
 use crate::harness::{Lab, Service};
 
 /// The index of the stream of an episode's client, among its triggers.

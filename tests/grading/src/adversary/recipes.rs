@@ -4,8 +4,6 @@
 //! twice has two numbers. Its random numbers come from a stream with that number. So add a new
 //! scenario at the end of a bag: then the others keep their numbers, and do the same as before
 //! under each seed.
-//!
-//! Boundary: lists.
 
 use super::scenarios::ScenarioKind::{self, *};
 

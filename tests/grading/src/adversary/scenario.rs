@@ -1,13 +1,13 @@
 //! What a scenario is: numbers that are drawn from the seed, and the actions that use them.
 //!
-//! Boundary: the type. The scenarios themselves are in `scenarios`.
+//! The scenarios themselves are in `scenarios`.
 
 use std::fmt;
 use std::sync::Arc;
 
-use super::dice::Dice;
 use super::director::{Director, Leader};
 use super::recipes::Allowed;
+use super::rng::Dice;
 use super::triggers::Trigger;
 
 /// A short sequence of faults and commands that one family of bugs cannot survive, with its numbers.
@@ -45,14 +45,14 @@ impl fmt::Debug for Scenario {
 
 /// The facts on which the numbers of a scenario depend, besides chance.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ground {
+pub(super) struct ScenarioContext {
     pub(super) allowed: Allowed,
     pub(super) servers: usize,
     /// How many commands there are from one snapshot to the next.
     pub(super) snapshot_every: usize,
 }
 
-impl Ground {
+impl ScenarioContext {
     /// A number of commands; none if the part has no commands.
     pub(super) fn commands(&self, dice: &mut Dice, low: usize, high: usize) -> usize {
         if self.allowed.commands { dice.count(low, high) } else { 0 }

@@ -8,17 +8,17 @@
 //! Each occurrence is used with the trigger's probability, and a trigger causes only a few faults.
 //! It has a stream of its own, so it does not change the random numbers of others.
 //!
-//! Boundary: moments and actions as data, and which action is due. `director.rs` performs them.
+//! `director.rs` performs them.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use raft::{ServerId, Term};
+use raft_interface::{ServerId, Term};
 
-use super::dice::Dice;
 use super::recipes::Allowed;
-use crate::harness::Happening;
-use crate::watch::{Said, Wire};
+use super::rng::Dice;
+use crate::harness::ServerEvent;
+use crate::watch::{MessageEvent, RaftMessage};
 
 /// A moment of one server that is visible from outside.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -76,7 +76,7 @@ impl Moment {
 
 /// A fault of a server, and its duration in milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Deed {
+pub enum FaultAction {
     /// It crashes, and is started again.
     Crash(u64),
     /// It crashes after the first number of milliseconds, and is started again after the second.
@@ -95,7 +95,7 @@ pub enum Deed {
     ReleaseAll,
 }
 
-impl Deed {
+impl FaultAction {
     /// What it does to a server, as a sentence.
     pub(super) fn of(self, server: usize) -> String {
         match self {
@@ -111,7 +111,7 @@ impl Deed {
     }
 }
 
-impl fmt::Display for Deed {
+impl fmt::Display for FaultAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Crash(ms) => write!(f, "crash it {ms} ms"),
@@ -132,7 +132,7 @@ pub struct Trigger {
     /// The moment.
     pub at: Moment,
     /// The fault of the server whose moment it is.
-    pub deed: Deed,
+    pub deed: FaultAction,
     /// The probability that an occurrence is used.
     pub p: f64,
     /// The most faults that it causes.
@@ -166,49 +166,56 @@ impl Trigger {
         Self { at, deed, p: dice.one_of(&[0.05, 0.2, 0.5]), times: dice.count(1, 4) as u32 }
     }
 
-    fn draw_deed(dice: &mut Dice, at: Moment) -> Deed {
+    fn draw_deed(dice: &mut Dice, at: Moment) -> FaultAction {
         use Moment as M;
-        let short = Deed::Crash(dice.from(1, 50));
-        let long = Deed::Crash(dice.from(300, 1200));
+        let short = FaultAction::Crash(dice.from(1, 50));
+        let long = FaultAction::Crash(dice.from(300, 1200));
         match at {
             M::VoteLeaves | M::VoteLeft => {
-                let hold = Deed::Hold(dice.from(200, 900));
+                let hold = FaultAction::Hold(dice.from(200, 900));
                 dice.one_of(&[short, long, hold])
             }
             M::AsksForVotes => {
-                let (crash, hold) = (Deed::Crash(dice.from(1, 400)), Deed::Hold(dice.from(200, 900)));
+                let (crash, hold) = (FaultAction::Crash(dice.from(1, 400)), FaultAction::Hold(dice.from(200, 900)));
                 dice.one_of(&[crash, hold])
             }
             M::Leads => {
                 let ms = dice.from(300, 1000);
-                dice.one_of(&[long, Deed::Isolate(ms), Deed::Minority(ms), Deed::Deaf(ms)])
+                dice.one_of(&[long, FaultAction::Isolate(ms), FaultAction::Minority(ms), FaultAction::Deaf(ms)])
             }
             M::Takes => {
                 let (later, ms, hold) = (dice.from(0, 30), dice.from(200, 1200), dice.from(100, 800));
-                let crash_later = Deed::CrashLater(later, ms);
-                dice.one_of(&[short, long, crash_later, Deed::Isolate(ms), Deed::Minority(ms), Deed::Hold(hold)])
+                let crash_later = FaultAction::CrashLater(later, ms);
+                dice.one_of(&[
+                    short,
+                    long,
+                    crash_later,
+                    FaultAction::Isolate(ms),
+                    FaultAction::Minority(ms),
+                    FaultAction::Hold(hold),
+                ])
             }
             M::AckLeaves | M::AckLeft => {
-                let (mute, hold) = (Deed::Mute(dice.from(200, 1000)), Deed::Hold(dice.from(200, 1500)));
+                let (mute, hold) = (FaultAction::Mute(dice.from(200, 1000)), FaultAction::Hold(dice.from(200, 1500)));
                 dice.one_of(&[short, long, mute, hold])
             }
             // During a disk write, the only possible fault is a crash of its server.
             M::Writes | M::Cuts => short,
             M::Commits => {
                 let ms = dice.from(300, 1200);
-                dice.one_of(&[short, long, Deed::Isolate(ms)])
+                dice.one_of(&[short, long, FaultAction::Isolate(ms)])
             }
-            M::TermRises => Deed::ReleaseAll,
-            M::SnapshotLeaves => Deed::Hold(dice.from(100, 900)),
+            M::TermRises => FaultAction::ReleaseAll,
+            M::SnapshotLeaves => FaultAction::Hold(dice.from(100, 900)),
             M::SnapshotTold | M::SnapshotSaved => dice.one_of(&[short, long]),
         }
     }
 }
 
 /// If nothing is on disk yet, isolation replaces a crash.
-pub(super) fn without_crash(deed: Deed) -> Deed {
+pub(super) fn without_crash(deed: FaultAction) -> FaultAction {
     match deed {
-        Deed::Crash(ms) | Deed::CrashLater(_, ms) => Deed::Isolate(ms),
+        FaultAction::Crash(ms) | FaultAction::CrashLater(_, ms) => FaultAction::Isolate(ms),
         _ => deed,
     }
 }
@@ -239,9 +246,9 @@ impl Armed {
     }
 
     /// The faults that are due at this event, with their servers.
-    pub(super) fn due(&mut self, happening: &Happening<'_>) -> Vec<(usize, Deed)> {
+    pub(super) fn due(&mut self, event: &ServerEvent<'_>) -> Vec<(usize, FaultAction)> {
         let mut deeds = Vec::new();
-        for (moment, server) in self.read(happening).into_iter().flatten() {
+        for (moment, server) in self.read(event).into_iter().flatten() {
             let waits = self.triggers.iter_mut().filter(|(trigger, _)| trigger.at == moment && trigger.times > 0);
             for (trigger, dice) in waits {
                 if dice.chance(trigger.p) {
@@ -254,52 +261,52 @@ impl Armed {
     }
 
     /// The moments of this event, with their servers.
-    fn read(&mut self, happening: &Happening<'_>) -> [Option<(Moment, usize)>; 3] {
+    fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let one = |moment, server| [Some((moment, server)), None, None];
         match happening {
-            Happening::Message(wire) => self.read_message(wire),
-            Happening::Takes { server } => one(M::Takes, *server),
-            Happening::Applies { server, is_first: true } => one(M::Commits, *server),
-            Happening::Applies { .. } => [None; 3],
-            Happening::SnapshotTold { server } => one(M::SnapshotTold, *server),
-            Happening::SnapshotSaved { server } => one(M::SnapshotSaved, *server),
-            Happening::Writes { server, is_cut } => {
+            ServerEvent::Message(event) => self.read_message(event),
+            ServerEvent::Takes { server } => one(M::Takes, *server),
+            ServerEvent::Applies { server, is_first: true } => one(M::Commits, *server),
+            ServerEvent::Applies { .. } => [None; 3],
+            ServerEvent::SnapshotTold { server } => one(M::SnapshotTold, *server),
+            ServerEvent::SnapshotSaved { server } => one(M::SnapshotSaved, *server),
+            ServerEvent::Writes { server, is_cut } => {
                 [Some((M::Writes, *server)), is_cut.then_some((M::Cuts, *server)), None]
             }
         }
     }
 
-    fn read_message(&mut self, wire: &Wire<'_>) -> [Option<(Moment, usize)>; 3] {
+    fn read_message(&mut self, event: &MessageEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let slot = |server: ServerId| server.0 as usize;
-        let (from, term) = (slot(wire.from), wire.term());
+        let (from, term) = (slot(event.from), event.term());
         let mut moments = [None; 3];
-        if wire.leaves && term > self.highest_term {
+        if event.leaves && term > self.highest_term {
             self.highest_term = term;
             moments[0] = Some((M::TermRises, from));
         }
-        if wire.leaves && wire.is_a_leaders() && term > self.led[from] {
+        if event.leaves && event.is_a_leaders() && term > self.led[from] {
             self.led[from] = term;
             moments[1] = Some((M::Leads, from));
         }
-        moments[2] = match (&wire.said, wire.leaves) {
-            (Said::RequestVote(_), true) => {
+        moments[2] = match (&event.said, event.leaves) {
+            (RaftMessage::RequestVote(_), true) => {
                 let (asked_in, count) = &mut self.asked[from];
                 (*asked_in, *count) = if *asked_in == term { (term, *count + 1) } else { (term, 1) };
                 (*count + 1 == self.servers).then_some((M::AsksForVotes, from))
             }
-            (Said::Vote(reply), leaves) if reply.granted => {
+            (RaftMessage::Vote(reply), leaves) if reply.granted => {
                 Some((if leaves { M::VoteLeaves } else { M::VoteLeft }, from))
             }
-            (Said::AppendEntries(args), false) if !args.entries.is_empty() => {
-                self.with_entries.insert(wire.call);
+            (RaftMessage::AppendEntries(args), false) if !args.entries.is_empty() => {
+                self.with_entries.insert(event.call);
                 None
             }
-            (Said::Appended(reply), leaves) if reply.success && self.with_entries.contains(&wire.call) => {
+            (RaftMessage::Appended(reply), leaves) if reply.success && self.with_entries.contains(&event.call) => {
                 Some((if leaves { M::AckLeaves } else { M::AckLeft }, from))
             }
-            (Said::InstallSnapshot(_), true) => Some((M::SnapshotLeaves, from)),
+            (RaftMessage::InstallSnapshot(_), true) => Some((M::SnapshotLeaves, from)),
             _ => None,
         };
         moments
@@ -309,29 +316,31 @@ impl Armed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raft::{AppendEntriesArgs, AppendEntriesReply, Bytes, Entry, EntryId, RequestVoteArgs, RequestVoteReply};
+    use raft_interface::{
+        AppendEntriesArgs, AppendEntriesReply, Bytes, Entry, EntryId, RequestVoteArgs, RequestVoteReply,
+    };
     use std::time::Duration;
 
-    fn wire(from: u32, to: u32, leaves: bool, said: Said<'_>) -> Wire<'_> {
-        Wire { at: Duration::ZERO, call: 7, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
+    fn wire(from: u32, to: u32, leaves: bool, said: RaftMessage<'_>) -> MessageEvent<'_> {
+        MessageEvent { at: Duration::ZERO, call: 7, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
     }
 
     /// The moments that a message causes, if this is the first message that was seen in term 1.
-    fn moments(armed: &mut Armed, wire: &Wire<'_>) -> Vec<(Moment, usize)> {
-        armed.read(&Happening::Message(wire)).into_iter().flatten().collect()
+    fn moments(armed: &mut Armed, event: &MessageEvent<'_>) -> Vec<(Moment, usize)> {
+        armed.read(&ServerEvent::Message(event)).into_iter().flatten().collect()
     }
 
     #[test]
     fn the_moments_of_an_election_are_recognised() {
         let mut armed = Armed::new(3);
         let asks = RequestVoteArgs { term: 1, candidate: ServerId(0), last: EntryId::default() };
-        let first = moments(&mut armed, &wire(0, 1, true, Said::RequestVote(&asks)));
+        let first = moments(&mut armed, &wire(0, 1, true, RaftMessage::RequestVote(&asks)));
         assert_eq!(first, [(Moment::TermRises, 0)]);
-        let last = moments(&mut armed, &wire(0, 2, true, Said::RequestVote(&asks)));
+        let last = moments(&mut armed, &wire(0, 2, true, RaftMessage::RequestVote(&asks)));
         assert_eq!(last, [(Moment::AsksForVotes, 0)]);
         for (granted, expected) in [(true, vec![(Moment::VoteLeaves, 1)]), (false, vec![])] {
             let vote = RequestVoteReply { term: 1, granted };
-            assert_eq!(moments(&mut armed, &wire(1, 0, true, Said::Vote(&vote))), expected);
+            assert_eq!(moments(&mut armed, &wire(1, 0, true, RaftMessage::Vote(&vote))), expected);
         }
     }
 
@@ -343,25 +352,25 @@ mod tests {
             AppendEntriesArgs { term: 1, leader: ServerId(0), prev: EntryId::default(), entries, leader_commit: 0 };
         let empty = AppendEntriesArgs { entries: Vec::new(), ..full.clone() };
         let reply = AppendEntriesReply { term: 1, success: true, ..Default::default() };
-        let leads = moments(&mut armed, &wire(0, 1, true, Said::AppendEntries(&empty)));
+        let leads = moments(&mut armed, &wire(0, 1, true, RaftMessage::AppendEntries(&empty)));
         assert_eq!(leads, [(Moment::TermRises, 0), (Moment::Leads, 0)]);
         for (args, expected) in [(&empty, vec![]), (&full, vec![(Moment::AckLeaves, 1)])] {
-            assert_eq!(moments(&mut armed, &wire(0, 1, true, Said::AppendEntries(args))), []);
-            moments(&mut armed, &wire(0, 1, false, Said::AppendEntries(args)));
-            assert_eq!(moments(&mut armed, &wire(1, 0, true, Said::Appended(&reply))), expected);
+            assert_eq!(moments(&mut armed, &wire(0, 1, true, RaftMessage::AppendEntries(args))), []);
+            moments(&mut armed, &wire(0, 1, false, RaftMessage::AppendEntries(args)));
+            assert_eq!(moments(&mut armed, &wire(1, 0, true, RaftMessage::Appended(&reply))), expected);
         }
     }
 
     #[test]
     fn a_trigger_causes_a_limited_number_of_faults() {
         let mut armed = Armed::new(3);
-        let trigger = Trigger { at: Moment::Cuts, deed: Deed::Crash(5), p: 1.0, times: 2 };
+        let trigger = Trigger { at: Moment::Cuts, deed: FaultAction::Crash(5), p: 1.0, times: 2 };
         armed.arm(vec![(trigger, Dice::of_trigger(1, 0, 0))]);
-        let cut = Happening::Writes { server: 2, is_cut: true };
-        let whole = Happening::Writes { server: 2, is_cut: false };
+        let cut = ServerEvent::Writes { server: 2, is_cut: true };
+        let whole = ServerEvent::Writes { server: 2, is_cut: false };
         assert_eq!(armed.due(&whole), []);
-        assert_eq!(armed.due(&cut), [(2, Deed::Crash(5))]);
-        assert_eq!(armed.due(&cut), [(2, Deed::Crash(5))]);
+        assert_eq!(armed.due(&cut), [(2, FaultAction::Crash(5))]);
+        assert_eq!(armed.due(&cut), [(2, FaultAction::Crash(5))]);
         assert_eq!(armed.due(&cut), []);
     }
 }

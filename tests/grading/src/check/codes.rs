@@ -1,8 +1,6 @@
 //! The catalogue of findings: for each code its rule, its class, its exit code, and its text.
 //!
 //! `tests/docs/rules.md` has the reason for each class. `text.rs` explains the marks in the texts.
-//!
-//! Boundary: a table. A code's name is stored in files, and never changes.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,4 @@
 //! The older views of findings and rules: a message with the id of a rule, and lists of such ids.
-//!
-//! Boundary: converts. Tests that were written with these names go on working.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -50,7 +48,7 @@ pub type Id = &'static str;
 
 /// A [`Finding`] as a message, with the id of its rule.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Broken {
+pub struct Violation {
     /// The sort of failure.
     pub kind: Kind,
     /// The id of the promise or rule.
@@ -75,7 +73,7 @@ fn known_id<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Id>, D::Error> 
     Ok(id.and_then(|id| IDS.iter().find(|known| **known == id).copied()))
 }
 
-impl Broken {
+impl Violation {
     /// A breach of the promise `rule`.
     ///
     /// # Panics

@@ -1,16 +1,16 @@
 //! A finding: what a watcher or a test has seen, as data.
 //!
-//! Boundary: plain data. `text.rs` puts it into words; nothing reads those words again.
+//! `text.rs` puts it into words; nothing reads those words again.
 
 use std::panic::Location;
 use std::time::Duration;
 
 use labsim::watch::{Hazard, HazardKind};
 use labsim::{Failure, FailureKind};
-use raft::{EntryId, Index, ServerId, Term};
+use raft_interface::{EntryId, Index, ServerId, Term};
 use serde::{Deserialize, Serialize};
 
-use super::{Broken, Class, Code, Kind, Rule};
+use super::{Class, Code, Kind, Rule, Violation};
 
 /// A violation of a rule, a missed goal or a warning.
 ///
@@ -105,11 +105,6 @@ impl Finding {
         }
     }
 
-    /// A finding about a server at a moment.
-    pub(crate) fn of(code: Code, server: ServerId, at: Duration) -> Self {
-        Self { node: Some(server.0), at, ..Self::new(code) }
-    }
-
     /// A finding whose message comes from elsewhere. Its first line is the subject.
     pub fn quoting(code: Code, message: impl Into<String>) -> Self {
         let message = message.into();
@@ -117,7 +112,7 @@ impl Finding {
         Self { subject, quoted: Some(message), ..Self::new(code) }
     }
 
-    /// A failure that labsim has found, or that was raised with a [`Broken`].
+    /// A failure that labsim has found, or that was raised with a [`Violation`].
     pub fn from_failure(failure: &Failure) -> Self {
         let code = match failure.kind {
             FailureKind::Panic => Code::Panic,
@@ -132,7 +127,7 @@ impl Finding {
             }
             FailureKind::Raised => Code::HarnessFault,
         };
-        let raised = failure.payload.as_ref().and_then(|payload| payload.downcast_ref::<Broken>());
+        let raised = failure.payload.as_ref().and_then(|payload| payload.downcast_ref::<Violation>());
         let finding = raised.map_or_else(|| Self::quoting(code, &failure.message), Self::from);
         let figure = (code == Code::MachineLimit).then(|| failure.kind.to_string());
         let (thread, place) = (Some(failure.thread.clone()), failure.place.clone());
@@ -157,63 +152,72 @@ impl Finding {
     pub fn signature(&self) -> Signature {
         Signature { code: self.code, rule: self.rule, place: self.place.clone(), figure: self.figure.clone() }
     }
+}
 
-    pub(crate) fn rule(self, rule: Rule) -> Self {
+/// The setters of the fields, for the watchers and for the tests of stories.
+#[doc(hidden)]
+impl Finding {
+    /// A finding about a server at a moment.
+    pub fn of(code: Code, server: ServerId, at: Duration) -> Self {
+        Self { node: Some(server.0), at, ..Self::new(code) }
+    }
+
+    pub fn rule(self, rule: Rule) -> Self {
         Self { rule: Some(rule), ..self }
     }
 
-    pub(crate) fn peer(self, peer: ServerId) -> Self {
+    pub fn peer(self, peer: ServerId) -> Self {
         Self { peer: Some(peer.0), ..self }
     }
 
-    pub(crate) fn term(self, term: Term) -> Self {
+    pub fn term(self, term: Term) -> Self {
         Self { term: Some(term), ..self }
     }
 
-    pub(crate) fn index(self, index: Index) -> Self {
+    pub fn index(self, index: Index) -> Self {
         Self { index: Some(index), ..self }
     }
 
-    pub(crate) fn actual(self, actual: u64) -> Self {
+    pub fn actual(self, actual: u64) -> Self {
         Self { actual: Some(actual), ..self }
     }
 
-    pub(crate) fn expected(self, expected: u64) -> Self {
+    pub fn expected(self, expected: u64) -> Self {
         Self { expected: Some(expected), ..self }
     }
 
     /// The entry that is due: its index, and its term as the expected value.
-    pub(crate) fn due_entry(self, id: EntryId) -> Self {
+    pub fn due_entry(self, id: EntryId) -> Self {
         self.index(id.index).expected(id.term)
     }
 
     /// The entry that was seen: its index, and its term as the actual value.
-    pub(crate) fn seen_entry(self, id: EntryId) -> Self {
+    pub fn seen_entry(self, id: EntryId) -> Self {
         self.index(id.index).actual(id.term)
     }
 
-    pub(crate) fn figure(self, figure: impl ToString) -> Self {
+    pub fn figure(self, figure: impl ToString) -> Self {
         Self { figure: Some(figure.to_string()), ..self }
     }
 
-    pub(crate) fn subject(self, subject: impl ToString) -> Self {
+    pub fn subject(self, subject: impl ToString) -> Self {
         Self { subject: subject.to_string(), ..self }
     }
 
-    pub(crate) fn detail(self, detail: impl AsRef<str>) -> Self {
+    pub fn detail(self, detail: impl AsRef<str>) -> Self {
         Self { detail: self.detail + detail.as_ref(), ..self }
     }
 
-    pub(crate) fn since(self, since: Duration) -> Self {
+    pub fn since(self, since: Duration) -> Self {
         Self { since: Some(since), ..self }
     }
 
-    pub(crate) fn evidence(self, moments: impl IntoIterator<Item = Duration>) -> Self {
+    pub fn evidence(self, moments: impl IntoIterator<Item = Duration>) -> Self {
         Self { moments: moments.into_iter().collect(), ..self }
     }
 
     /// A place in the framework is of no use to a student, and is left out.
-    pub(crate) fn place(self, place: Option<&Location<'_>>) -> Self {
+    pub fn place(self, place: Option<&Location<'_>>) -> Self {
         const FRAMEWORK: [&str; 4] = ["labsim", "labrpc", "tests/grading", "tests/src"];
         let is_given = |place: &&Location<'_>| {
             FRAMEWORK.iter().any(|folder| std::path::Path::new(place.file()).starts_with(folder))
@@ -221,27 +225,27 @@ impl Finding {
         Self { place: place.filter(|place| !is_given(place)).map(ToString::to_string), ..self }
     }
 
-    pub(crate) fn by_omission(self) -> Self {
+    pub fn by_omission(self) -> Self {
         Self { is_omission: true, ..self }
     }
 }
 
-/// The verdict of a test that was written with [`Broken`]. It has no facts but its message.
-impl From<&Broken> for Finding {
-    fn from(broken: &Broken) -> Self {
+/// The verdict of a test that was written with [`Violation`]. It has no facts but its message.
+impl From<&Violation> for Finding {
+    fn from(broken: &Violation) -> Self {
         let code = match broken.kind {
             Kind::Safety | Kind::NotLinearizable | Kind::PromisedBeforePersisted => Code::TestFindsViolation,
             Kind::NotDeterministic => Code::NotDeterministic,
             Kind::Harness => Code::HarnessFault,
             _ => Code::TestFails,
         };
-        let Broken { kind, sent_since, waited_since, is_omission, .. } = *broken;
+        let Violation { kind, sent_since, waited_since, is_omission, .. } = *broken;
         let (rule, moments) = (broken.rule.and_then(Rule::from_id), broken.moments.clone());
         Self { rule, kind, moments, sent_since, waited_since, is_omission, ..Self::quoting(code, &broken.message) }
     }
 }
 
-impl From<&Finding> for Broken {
+impl From<&Finding> for Violation {
     fn from(finding: &Finding) -> Self {
         let Finding { kind, sent_since, waited_since, is_omission, .. } = *finding;
         let (rule, message, moments) = (finding.rule.map(Rule::id), finding.message(), finding.moments.clone());
@@ -249,7 +253,7 @@ impl From<&Finding> for Broken {
     }
 }
 
-impl From<Finding> for Broken {
+impl From<Finding> for Violation {
     fn from(finding: Finding) -> Self {
         Self::from(&finding)
     }

@@ -7,7 +7,7 @@
 
 mod codes;
 mod compat;
-pub(crate) mod figures;
+pub mod figures;
 mod finding;
 mod rule;
 mod text;
@@ -15,7 +15,7 @@ mod text;
 use serde::{Deserialize, Serialize};
 
 pub use self::codes::{Class, Code};
-pub use self::compat::{Broken, IDS, Id, MEMBERSHIP, PROMISES, RULES, often, says, section};
+pub use self::compat::{IDS, Id, MEMBERSHIP, PROMISES, RULES, Violation, often, says, section};
 pub use self::finding::{Finding, Signature};
 pub use self::rule::{Rule, sections};
 pub(crate) use self::text::at;
@@ -86,7 +86,7 @@ impl Kind {
 
 /// How much a run used of something that has a limit ([`PROMISES`]: `Economy`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Spent {
+pub struct ResourceUsage {
     /// The most that it used.
     pub most: u64,
     /// The most that is allowed.
@@ -96,7 +96,7 @@ pub struct Spent {
     pub is_usual: bool,
 }
 
-impl Spent {
+impl ResourceUsage {
     /// Keeps the greater amount of two runs.
     pub fn merge(&mut self, other: Self) {
         self.most = self.most.max(other.most);

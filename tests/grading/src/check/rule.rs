@@ -1,6 +1,6 @@
 //! The rules that a report can name, with their places in the paper and their texts.
 //!
-//! Boundary: names. `tests/docs/rules.md` says what each rule means.
+//! `tests/docs/rules.md` says what each rule means.
 
 use serde::{Deserialize, Serialize};
 

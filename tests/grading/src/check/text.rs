@@ -8,8 +8,6 @@
 //! | `[ at {at}]` | only the message has this part: it is a time, or an explanation |
 //! | `< and>` | only the headline has this part |
 //! | <code>one&#124;, and &#124;other</code> | two facts, and the words that join them |
-//!
-//! Boundary: fills in texts. Takes none apart but the catalogue's own.
 
 use std::time::Duration;
 
@@ -100,7 +98,7 @@ pub(crate) fn at(moment: Duration) -> impl std::fmt::Display {
 
 #[cfg(test)]
 mod tests {
-    use raft::ServerId;
+    use raft_interface::ServerId;
 
     use super::*;
     use crate::check::Code;

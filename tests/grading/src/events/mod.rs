@@ -1,20 +1,7 @@
-//! The part of a run's record that is about Raft.
+//! Writes the part of a run's record that is about Raft.
 //!
-//! labsim and labrpc record what threads, machines and messages do. The recorder here adds the
-//! contents of messages, and the changes of each server's state since its last view. So a reader
-//! that takes the events in order can have every server's state at any moment ([`Fold`]), and can
-//! trace each change back to its cause.
-//!
-//! | file | is |
-//! |---|---|
-//! | `recorder.rs` | views and messages into events |
-//! | `complete.rs` | fields that are known only when the run is over |
-//! | `typed.rs` | events into types |
-//! | `state.rs`, `fold.rs` | events into states, and the public view of those |
-//! | `words.rs` | an event as a line to read |
-//! | `why.rs` | each change of one thing, and its cause |
-//! | `ndjson.rs`, `read.rs` | the whole record as lines of JSON, and back |
-//! | `logs.rs` | the whole record as lines that other tools read |
+//! labsim and labrpc record what threads, machines and messages do. The recorder adds the contents of messages, and
+//! the changes of each server's state since its last view. The crate `story` reads these events.
 //!
 //! For one of Raft's messages, an event has its fields; for any other, it has `says`, the message
 //! as `Debug` prints it. Further kinds, besides those of [`labsim::record`] and of labrpc's
@@ -39,49 +26,16 @@
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
-//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](crate::check::Finding) | a finding ends the run |
+//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](grading::check::Finding) | a finding ends the run |
 //! | `warning` | the same | a warning is given for the first time |
 //!
-//! [`complete()`] adds these fields:
-//!
-//! | to | field | says |
-//! |---|---|---|
-//! | the last `cut`, `heal` or `link` of a moment | `groups` | which servers reach each other, if that has changed |
-//! | `timer` | `led_to` | the number of the first message or change of state that it caused, or null |
-//! | `result` | `answered_by`, `entry` | the server that answered, and the entry that it appended for the request, or null |
-//!
-//! Boundary: reads and writes events. Judges nothing.
+//! Boundary: writes events, and only while a run is recorded. Judges nothing, and reads no record.
 
-pub(crate) mod complete;
-mod fold;
-mod logs;
-mod ndjson;
-mod read;
 mod recorder;
-mod state;
-#[cfg(test)]
-pub(crate) mod testing;
-pub(crate) mod typed;
-pub(crate) mod why;
-pub(crate) mod words;
+pub mod values;
 
-pub use self::complete::complete;
-pub use self::fold::{Fold, Life};
-pub use self::logs::{LogFormat, write_log};
-pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
-pub(crate) use self::read::finding_of;
-pub use self::read::{Recorded, read_ndjson};
+pub(crate) use self::recorder::members;
 pub use self::recorder::{
-    Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,
-    violation,
+    Recorder, amend, applies, calls, checks, explains, finding, installs, invokes, kills, results, returns,
+    short_digest, violation, warning,
 };
-pub(crate) use self::recorder::{finding, members, warning};
-pub(crate) use self::state::{ClusterState, ServerState};
-pub use self::typed::node_of;
-pub(crate) use self::typed::{Body, Message, RaftEvent, Trace, TypedEvent};
-pub use self::why::{chain, why};
-pub use self::words::words;
-
-/// What happened in a run.
-#[deprecated(note = "it is in `story`")]
-pub type Story = crate::story::Story;

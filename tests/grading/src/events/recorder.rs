@@ -1,18 +1,15 @@
 //! Views and messages into events.
-//!
-//! Boundary: records. It exists only while a run is recorded.
 
-use labrpc::Passing;
+use labrpc::ObservedMessage;
 use std::time::Duration;
 
 use labsim::record::{self, Class, Field, Value};
 use labsim::time::Instant;
-use raft::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 use raft_config::{Configuration, Servers};
+use raft_interface::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use super::read::valued;
-use super::typed::role_name;
-use crate::check::{Broken, Finding, Rule};
+use super::values::{from_json, role_name};
+use crate::check::{Finding, Rule, Violation};
 use crate::model::Log;
 use crate::student::Contents;
 
@@ -220,9 +217,9 @@ fn progress(progress: &[PeerProgress]) -> Vec<Field> {
 }
 
 /// Adds the contents of a message to its event.
-pub fn amend(passing: &Passing<'_>, contents: Option<&Contents>) {
-    if passing.event != 0 {
-        record::amend(passing.event, || contents.map_or_else(|| other(passing), said));
+pub fn amend(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
+    if observed.event != 0 {
+        record::amend(observed.event, || contents.map_or_else(|| other(observed), said));
     }
 }
 
@@ -261,8 +258,8 @@ fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> Vec<Fiel
 }
 
 /// A message that is not one of Raft's.
-fn other(passing: &Passing<'_>) -> Vec<Field> {
-    let mut says = format!("{:?}", passing.value);
+fn other(observed: &ObservedMessage<'_>) -> Vec<Field> {
+    let mut says = format!("{:?}", observed.value);
     if let Some((end, _)) = says.char_indices().nth(SAYS_CHARS_MAX) {
         says.truncate(end);
         says += " ..";
@@ -339,17 +336,17 @@ pub fn checks(what: impl FnOnce() -> String) {
 }
 
 /// A promise is broken.
-pub fn violation(broken: &Broken) {
+pub fn violation(broken: &Violation) {
     finding(&broken.into());
 }
 
 /// A finding ends the run.
-pub(crate) fn finding(finding: &Finding) {
+pub fn finding(finding: &Finding) {
     record::emit_as(Class::Milestone, "violation", || finding_fields(finding));
 }
 
 /// A warning is given for the first time, and the run goes on.
-pub(crate) fn warning(finding: &Finding) {
+pub fn warning(finding: &Finding) {
     record::emit_as(Class::Milestone, "warning", || finding_fields(finding));
 }
 
@@ -364,7 +361,7 @@ fn finding_fields(finding: &Finding) -> Vec<Field> {
         ("is_omission", finding.is_omission.into()),
         ("code", finding.code.name().into()),
         ("class", finding.class().name().into()),
-        ("finding", serde_json::to_value(finding).map_or(Value::Nothing, valued)),
+        ("finding", serde_json::to_value(finding).map_or(Value::Nothing, from_json)),
     ]
 }
 

@@ -1,9 +1,7 @@
 //! Commands, and whether they are committed, as far as a client can see.
-//!
-//! Boundary: asks services which commands they have received. Finds leaders only by trying.
 
 use labsim::time::{Duration, Instant};
-use raft::{Bytes, Index, ServerId, Term};
+use raft_interface::{Bytes, Index, ServerId, Term};
 
 use super::{BatchAllowance, Lab};
 use crate::check::{Code, Finding};
@@ -178,21 +176,21 @@ mod tests {
     use labsim::{Config, simulate};
 
     use super::*;
-    use crate::check::Broken;
-    use crate::harness::{Setup, Trail};
+    use crate::check::Violation;
+    use crate::harness::{RunArtifacts, Setup};
 
     #[test]
     fn a_test_can_set_its_own_time_limit_2b() {
         let waits = |budget: Option<u64>| {
             let outcome = simulate(Config::seed(3), move || {
-                let lab = Lab::new(&Setup::reliable(3), Trail::default());
+                let lab = Lab::new(&Setup::reliable(3), RunArtifacts::default());
                 (0..3).for_each(|server| lab.disconnect(server));
                 match budget.map(Duration::from_secs) {
                     Some(budget) => lab.one_within(budget, "a", 3, Retry::Yes),
                     None => lab.one("a", 3, Retry::Yes),
                 };
             });
-            Broken::from_failure(&outcome.result.unwrap_err()).message
+            Violation::from_failure(&outcome.result.unwrap_err()).message
         };
         assert!(waits(None).starts_with("3 servers have not applied `a` in 10.0 s"), "{}", waits(None));
         assert!(waits(Some(30)).starts_with("3 servers have not applied `a` in 30.0 s"), "{}", waits(Some(30)));

@@ -4,12 +4,12 @@
 //! their results are recorded. That is the history, which must be one that a single store, handling
 //! one call at a time, could have produced (Linearizable).
 //!
-//! Boundary: calls, and their history. The clients' tasks are in `suites`.
+//! The clients' tasks are in `suites`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use labrpc::Moment;
+use labrpc::CallPhase;
 use labsim::channel::{self, Receiver, RecvTimeoutError};
 use labsim::links::{self, Link};
 use labsim::node::Node;
@@ -61,7 +61,7 @@ impl Clients {
 }
 
 /// A client that has been given a task.
-pub struct Working<T> {
+pub struct ClientHandle<T> {
     number: u64,
     done: Receiver<T>,
 }
@@ -81,7 +81,7 @@ impl Lab {
         &self,
         servers: &[usize],
         body: impl FnOnce(&mut Client) -> T + Send + 'static,
-    ) -> Working<T> {
+    ) -> ClientHandle<T> {
         let (node, number) = {
             let mut nodes = self.shared.clients.nodes.lock();
             let number = nodes.len();
@@ -99,7 +99,7 @@ impl Lab {
             let mut client = Client { lab, number, clerk: student().clerk(ends), draws };
             let _ = done_tx.send(body(&mut client)); // The test may not wait for it.
         });
-        Working { number, done: done_rx }
+        ClientHandle { number, done: done_rx }
     }
 
     /// As [`client`](Self::client), for a client that can reach all servers; waits until it is
@@ -131,7 +131,7 @@ impl Lab {
 
     /// Waits for a client whose servers are well now. Ends the run if one of its calls takes long;
     /// the total time of its calls is for the test to judge.
-    pub fn finish<T>(&self, client: Working<T>) -> T {
+    pub fn finish<T>(&self, client: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         loop {
             match client.done.recv_timeout(CHECK_INTERVAL) {
@@ -176,7 +176,7 @@ impl Lab {
     pub(super) fn note_methods(&self) {
         let (clients, servers) = (Arc::clone(&self.shared.clients.methods), self.count());
         self.network().observe(move |passing| {
-            if passing.moment == Moment::RequestLeaves && passing.caller.id().0 as usize >= servers {
+            if passing.moment == CallPhase::RequestLeaves && passing.caller.id().0 as usize >= servers {
                 clients.lock().insert(passing.method);
             }
         });

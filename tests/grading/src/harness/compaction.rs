@@ -3,13 +3,11 @@
 //! A service encodes its commands as it likes, and estimates the size of its log. So no number of calls is sure to
 //! cause a snapshot. A test writes until the log on a disk is shorter than the values that it has written: then some of
 //! those entries are only in a snapshot.
-//!
-//! Boundary: sizes of files, and their limits. Does not look into a snapshot.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use labrpc::Moment;
+use labrpc::CallPhase;
 use parking_lot::Mutex;
 
 use super::servers::server_id;
@@ -26,9 +24,10 @@ pub(super) type Receivers = Arc<Mutex<BTreeSet<usize>>>;
 impl Lab {
     /// Records which servers get a snapshot from a leader.
     pub(super) fn note_snapshots(&self) {
-        let (receivers, sights) = (Arc::clone(&self.shared.snapshot_receivers), Arc::clone(&self.shared.trail.sights));
+        let (receivers, sights) =
+            (Arc::clone(&self.shared.snapshot_receivers), Arc::clone(&self.shared.artifacts.sights));
         self.network().observe(move |passing| {
-            if passing.moment == Moment::ReplyLeaves && passing.method == "InstallSnapshot" {
+            if passing.moment == CallPhase::ReplyLeaves && passing.method == "InstallSnapshot" {
                 receivers.lock().insert(passing.server.id().0 as usize);
                 sights.lock().see(Goal::SnapshotInstalled);
             }
@@ -76,7 +75,7 @@ impl Lab {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::{Setup, Trail};
+    use crate::harness::{RunArtifacts, Setup};
     use crate::watch::FindingLog;
     use labsim::{Config, simulate};
 
@@ -86,7 +85,7 @@ mod tests {
         let installed = findings.clone();
         let outcome = simulate(Config::seed(1), move || {
             installed.install();
-            let lab = Lab::new(&Setup::reliable(3).key_value(Some(100)), Trail::default());
+            let lab = Lab::new(&Setup::reliable(3).key_value(Some(100)), RunArtifacts::default());
             files.iter().for_each(|(name, bytes)| lab.node(1).disk().append(name, &vec![0; *bytes]));
             check(&lab);
         });

@@ -2,8 +2,6 @@
 //!
 //! A program chooses its election timeouts, and the tests choose how many entries one AppendEntries may have. A Raft that
 //! sends one batch with each heartbeat is right, and needs a heartbeat interval for each full batch.
-//!
-//! Boundary: durations. The tests decide what they wait for.
 
 use labsim::time::Duration;
 

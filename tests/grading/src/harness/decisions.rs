@@ -4,8 +4,6 @@
 //! faults: "there is no leader now" is wrong if the cut before it is left out. So once a fault is calmed, the test's
 //! own verdicts are *excused*: they end the run, and do not fail it. The watchers' verdicts always count, and so do all of
 //! a test whose setup is [flexible](super::Setup::flexible).
-//!
-//! Boundary: names decisions. Which of them are kept is the choice of the run's caller.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -71,7 +69,7 @@ impl Lab {
         let is_kept = decision::keeps(name, text);
         if kind == Kind::Fault && !is_kept {
             self.shared.names.lock().lacks_a_fault = true;
-            self.shared.trail.is_off_script.store(!self.shared.is_flexible, Ordering::Relaxed);
+            self.shared.artifacts.is_off_script.store(!self.shared.is_flexible, Ordering::Relaxed);
         }
         is_kept
     }

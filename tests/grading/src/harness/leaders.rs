@@ -1,9 +1,7 @@
 //! Leaders, as far as a client can see.
-//!
-//! Boundary: asks servers for their status. Knows no commands.
 
 use labsim::time::Duration;
-use raft::Term;
+use raft_interface::Term;
 
 use super::Lab;
 use super::servers::server_id;

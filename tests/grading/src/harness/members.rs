@@ -1,10 +1,8 @@
 //! Changes of members (§6), as an operator asks for them.
-//!
-//! Boundary: offers configurations, and reads those that were applied. Needs the recording service.
 
 use labsim::time::Duration;
-use raft::{Index, Term};
 use raft_config::Configuration;
+use raft_interface::{Index, Term};
 
 use super::Lab;
 use super::servers::server_id;

@@ -5,12 +5,10 @@
 //! made, and not a copy. So a test can see when the last owner drops it.
 //!
 //! The copies of other servers came over the network, and are not counted.
-//!
-//! Boundary: counts. The limit is for a test to set.
 
 use std::sync::Arc;
 
-use raft::Bytes;
+use raft_interface::Bytes;
 
 use super::Lab;
 

@@ -22,9 +22,9 @@ use labsim::rand::Stream;
 use labsim::thread;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft::{Bytes, Index, ServerId, Settings, StartError, Term};
+use raft_interface::{Bytes, Index, ServerId, Settings, StartError, Term};
 
-use crate::check::Spent;
+use crate::check::ResourceUsage;
 use crate::watch::{self, Applies, Coverage, FindingLog, Watchers};
 use crate::{events, student};
 
@@ -38,24 +38,24 @@ mod clients;
 mod compaction;
 mod deadlines;
 mod decisions;
+mod faults;
 mod leaders;
 mod members;
 mod memory;
 mod observer;
 mod servers;
 mod setup;
-mod thrift;
+mod soft_limits;
 mod verdicts;
 mod waiting;
-mod ways;
 
 pub use self::agreement::Retry;
-pub use self::clients::{Client, Working};
+pub use self::clients::{Client, ClientHandle};
 pub(crate) use self::deadlines::{BatchAllowance, for_declared_timeouts};
 pub(crate) use self::decisions::{Timetable, listed};
-pub use self::observer::{Events, Happening, Reports, WeakLab};
+pub use self::observer::{Events, Reports, ServerEvent, WeakLab};
 pub use self::setup::{Service, Setup, Watching};
-pub use self::thrift::advice;
+pub use self::soft_limits::advice;
 
 /// The time limit of every test: virtual time, or real time on OS threads.
 pub const TIME_LIMIT: Duration = Duration::from_secs(120);
@@ -79,7 +79,7 @@ const SNAPSHOT_FILE: &str = "snapshot";
 
 /// The results that a run leaves to its caller, even if it failed.
 #[derive(Clone, Debug, Default)]
-pub struct Trail {
+pub struct RunArtifacts {
     /// The coverage goals that the run has reached.
     pub sights: Arc<Mutex<Coverage>>,
     /// The messages that its network has carried.
@@ -89,7 +89,7 @@ pub struct Trail {
     /// The faults of its servers, one per line.
     pub faults: Arc<Mutex<Vec<String>>>,
     /// How much it used of things that have a limit, by their names.
-    pub spent: Arc<Mutex<BTreeMap<String, Spent>>>,
+    pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
     /// When all of its servers were killed, if they were.
     pub killed: Arc<Mutex<Option<Duration>>>,
     /// The number of its servers.
@@ -137,7 +137,7 @@ struct Shared {
     is_reliable: bool,
     /// A server has crashed, or a link was changed.
     is_disturbed: AtomicBool,
-    trail: Trail,
+    artifacts: RunArtifacts,
 }
 
 struct Server {
@@ -150,15 +150,15 @@ struct Server {
 
 impl Lab {
     /// Makes the servers, starts them and connects them all. Must be called in a world.
-    pub fn new(setup: &Setup, trail: Trail) -> Self {
-        Self::with_first_members(setup.servers, setup, trail)
+    pub fn new(setup: &Setup, artifacts: RunArtifacts) -> Self {
+        Self::with_first_members(setup.servers, setup, artifacts)
     }
 
     /// The same, where only the first servers are members (§6). The others wait until they are added.
-    pub fn with_first_members(first_members: usize, setup: &Setup, trail: Trail) -> Self {
+    pub fn with_first_members(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
         let network = Network::new();
         network.set_reliable(setup.reliable);
-        *trail.traffic.lock() = network.traffic();
+        *artifacts.traffic.lock() = network.traffic();
         let seed = labsim::seed().expect("a lab is set up in a world");
         let mut weather = Stream::new(seed, "weather", 0, 0);
         let mut any_of = |choices: usize| usize::try_from(weather.below(choices as u64)).expect("a few choices");
@@ -176,21 +176,21 @@ impl Lab {
         let servers: Vec<_> = (0..setup.servers).map(server).collect();
         let settings = Settings { batch_entries };
         let slack = labsim::is_simulated().then(|| Duration::from_micros(start_us));
-        let findings = FindingLog::installed_or_copying_to(&trail.warnings);
-        let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&trail.sights));
+        let findings = FindingLog::installed_or_copying_to(&artifacts.warnings);
+        let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&artifacts.sights));
         let watchers = watchers.with_first_members(first_members);
         let watchers = if setup.volatile { watchers.without_disks() } else { watchers };
         let watchers = if setup.watching == Watching::Promises { watchers.thorough() } else { watchers };
         let observer = Arc::new(Observer::default());
         let (shown, shown_written) = (Arc::clone(&observer), Arc::clone(&observer));
         let watchers = Arc::new(Mutex::new(watchers));
-        let _ = trail.watchers.set(Arc::clone(&watchers)); // A run has one lab.
-        let _ = trail.servers.set(setup.servers);
+        let _ = artifacts.watchers.set(Arc::clone(&watchers)); // A run has one lab.
+        let _ = artifacts.servers.set(setup.servers);
         if setup.watching != Watching::Nothing {
             watch::install(
                 &watchers,
                 &network,
-                move |wire| shown.show(&Happening::Message(wire)),
+                move |wire| shown.show(&ServerEvent::Message(wire)),
                 move |server, change| shown_written.show_written(server, change),
             );
         }
@@ -217,7 +217,7 @@ impl Lab {
                 streams: AtomicU64::new(0),
                 is_reliable: setup.reliable,
                 is_disturbed: AtomicBool::new(false),
-                trail,
+                artifacts,
             }),
         };
         if !is_recorded {
@@ -340,7 +340,7 @@ impl Lab {
         let taken = match self.ask(server, |raft| raft.start(command)) {
             Some(Ok(id)) => {
                 self.shared.applies.lock().offer(id.index);
-                self.shared.observer.show(&Happening::Takes { server });
+                self.shared.observer.show(&ServerEvent::Takes { server });
                 Some((id.index, id.term))
             }
             Some(Err(StartError::NotLeader | StartError::Killed)) | None => None,
@@ -393,12 +393,12 @@ impl Lab {
 
     /// Records something worth a mention that is no failure.
     pub fn warn(&self, message: impl Into<String>) {
-        self.shared.trail.warnings.lock().push(message.into());
+        self.shared.artifacts.warnings.lock().push(message.into());
     }
 
     /// Records a fault of the servers: a report shows the last of these.
     pub fn note_fault(&self, line: impl Into<String>) {
-        self.shared.trail.faults.lock().push(line.into());
+        self.shared.artifacts.faults.lock().push(line.into());
     }
 }
 

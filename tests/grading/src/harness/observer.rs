@@ -2,23 +2,21 @@
 //!
 //! An observer is called on the very thread that causes the event, before that thread goes on. So a
 //! fault can occur at a moment that no clock could hit.
-//!
-//! Boundary: reports events. Does not know how they are used.
 
 use std::sync::{Arc, OnceLock, Weak};
 
 use labsim::disk::Change;
-use raft::ServerId;
+use raft_interface::ServerId;
 
 use super::{Lab, Shared};
-use crate::watch::Wire;
+use crate::watch::MessageEvent;
 
 /// Something that a server does; `server` is its number.
 #[derive(Clone, Copy, Debug)]
 #[expect(missing_docs, reason = "`server` means the same in all of them")]
-pub enum Happening<'a> {
+pub enum ServerEvent<'a> {
     /// It sends a message, or receives one.
-    Message(&'a Wire<'a>),
+    Message(&'a MessageEvent<'a>),
     /// It has accepted a command.
     Takes { server: usize },
     /// Its service has applied a command.
@@ -45,30 +43,30 @@ pub trait Events: 'static {
     type Event<'a>;
 
     /// Calls `callback` with this event, if there is a form of it.
-    fn report(happening: &Happening<'_>, callback: &dyn Fn(&Self::Event<'_>));
+    fn report(event: &ServerEvent<'_>, callback: &dyn Fn(&Self::Event<'_>));
 }
 
 /// Implemented for [`Lab`] once in a program, so that the compiler infers `E`, and with it the type of a closure's
 /// argument.
 pub trait Reports<E: Events> {}
 
-type Callback = Box<dyn Fn(&Happening<'_>) + Send + Sync>;
+type Callback = Box<dyn Fn(&ServerEvent<'_>) + Send + Sync>;
 
 /// The observer, if there is one.
 #[derive(Default)]
 pub(super) struct Observer(OnceLock<Callback>);
 
 impl Observer {
-    pub(super) fn show(&self, happening: &Happening<'_>) {
+    pub(super) fn show(&self, event: &ServerEvent<'_>) {
         if let Some(callback) = self.0.get() {
-            callback(happening);
+            callback(event);
         }
     }
 
     /// Reports a step of a server on its disk.
     pub(super) fn show_written(&self, server: ServerId, change: &Change<'_>) {
         let is_cut = matches!(change, Change::File { before, after, .. } if after < before);
-        self.show(&Happening::Writes { server: server.0 as usize, is_cut });
+        self.show(&ServerEvent::Writes { server: server.0 as usize, is_cut });
     }
 }
 
@@ -100,7 +98,7 @@ impl Lab {
     where
         Self: Reports<E>,
     {
-        self.on_event(move |happening| E::report(happening, &callback));
+        self.on_event(move |event| E::report(event, &callback));
     }
 
     /// The former name of [`observe`](Self::observe).
@@ -113,7 +111,7 @@ impl Lab {
     }
 
     /// [`observe`](Self::observe) with the types that the tests know.
-    pub(crate) fn on_event(&self, callback: impl Fn(&Happening<'_>) + Send + Sync + 'static) {
+    pub(crate) fn on_event(&self, callback: impl Fn(&ServerEvent<'_>) + Send + Sync + 'static) {
         let set = self.shared.observer.0.set(Box::new(callback));
         assert!(set.is_ok(), "there is an observer already");
     }

@@ -2,15 +2,13 @@
 //!
 //! Each server has a service, which records the commands that it receives, and makes a snapshot of
 //! them now and then.
-//!
-//! Boundary: one server at a time. A test decides which server crashes, and when.
 
 use std::sync::Arc;
 
 use labsim::time::Duration;
-use raft::{ApplyMsg, Bytes, EntryId, Index, ServerId};
+use raft_interface::{ApplyMsg, Bytes, EntryId, Index, ServerId};
 
-use super::observer::Happening;
+use super::observer::ServerEvent;
 use super::{Lab, Service};
 use crate::check::{Code, Finding};
 use crate::events;
@@ -79,7 +77,7 @@ impl Lab {
         self.note_fault(format!("{:.3}s all servers are killed, and their threads should end", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
         self.shared.findings.note_kill();
-        *self.shared.trail.killed.lock() = Some(begun);
+        *self.shared.artifacts.killed.lock() = Some(begun);
         for server in 0..self.count() {
             crate::events::kills(server);
             self.ask(server, |raft| raft.kill());
@@ -174,7 +172,7 @@ impl Lab {
     /// then.
     fn serve(&self, me: ServerId, raft: &dyn Server, message: &ApplyMsg) {
         let (at, server) = (labsim::elapsed(), me.0 as usize);
-        let (judged, happening) = match message {
+        let (judged, event) = match message {
             ApplyMsg::Command { index, term, command, .. } => {
                 self.restore_snapshot(me, Some(index.saturating_sub(1)));
                 events::applies(*index, command);
@@ -184,33 +182,33 @@ impl Lab {
                 };
                 let id = EntryId { term: *term, index: *index };
                 let judged = if judged.is_ok() { self.shared.watchers.lock().judge_apply(at, me, id) } else { judged };
-                (judged, Happening::Applies { server, is_first })
+                (judged, ServerEvent::Applies { server, is_first })
             }
             ApplyMsg::Snapshot { index, data, .. } => {
                 events::installs(*index);
                 let mut applies = self.shared.applies.lock();
                 if applies.last(me) > 0 {
-                    self.shared.trail.sights.lock().see(Goal::SnapshotInstalled);
+                    self.shared.artifacts.sights.lock().see(Goal::SnapshotInstalled);
                 }
-                (applies.install(at, me, *index, data), Happening::SnapshotTold { server })
+                (applies.install(at, me, *index, data), ServerEvent::SnapshotTold { server })
             }
         };
         // After `kill` only the end of a server's threads is judged.
-        let is_killed = self.shared.trail.killed.lock().is_some();
+        let is_killed = self.shared.artifacts.killed.lock().is_some();
         if let Err(finding) = judged
             && !is_killed
         {
             let finding = self.shared.watchers.lock().at_applier(me, finding);
             self.end_in_any_case(finding);
         }
-        self.shared.observer.show(&happening);
+        self.shared.observer.show(&event);
         if let (ApplyMsg::Command { index, .. }, Some(every)) = (message, self.snapshot_every())
             && (index + 1) % every == 0
         {
             let snapshot = self.shared.applies.lock().write_snapshot(me);
             self.shared.applies.lock().note_snapshot(me);
             raft.snapshot(*index, Bytes::from(snapshot));
-            self.shared.observer.show(&Happening::SnapshotSaved { server });
+            self.shared.observer.show(&ServerEvent::SnapshotSaved { server });
         }
     }
 }

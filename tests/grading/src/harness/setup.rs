@@ -1,9 +1,9 @@
 //! The cluster that a test asks for.
 //!
-//! Boundary: plain data. `mod.rs` builds a lab of it.
+//! `mod.rs` builds a lab of it.
 
 use labsim::decision::{self, Kind, Name};
-use raft::Index;
+use raft_interface::Index;
 
 /// The setup of a test.
 #[derive(Clone, Copy, Debug)]

@@ -1,25 +1,23 @@
 //! How a test ends a run that has failed.
-//!
-//! Boundary: the test's own verdicts. Those of the watchers are in `watch`.
 
 use std::sync::atomic::Ordering;
 
 use labsim::time::Duration;
 
 use super::Lab;
-use crate::check::{Broken, Code, Finding, Rule, Spent};
+use crate::check::{Code, Finding, ResourceUsage, Rule, Violation};
 use crate::watch;
 
 impl Lab {
     /// Ends the run.
-    pub fn fail(&self, broken: Broken) -> ! {
+    pub fn fail(&self, broken: Violation) -> ! {
         self.end(Finding::from(&broken))
     }
 
     /// Ends the run with a verdict of the test.
     pub(crate) fn end(&self, finding: Finding) -> ! {
-        if self.shared.trail.is_off_script.load(Ordering::Relaxed) {
-            self.shared.trail.is_excused.store(true, Ordering::Relaxed);
+        if self.shared.artifacts.is_off_script.load(Ordering::Relaxed) {
+            self.shared.artifacts.is_excused.store(true, Ordering::Relaxed);
             watch::end_run_quietly(
                 finding,
                 "the test ends here: what it expects needs a fault that this run leaves out",
@@ -65,8 +63,8 @@ impl Lab {
     }
 
     fn limit(&self, code: Code, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
-        let spent = Spent { most, allowed, is_usual: false };
-        self.shared.trail.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
+        let spent = ResourceUsage { most, allowed, is_usual: false };
+        self.shared.artifacts.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         if most > allowed {
             self.report(Finding {
                 sent_since: begun,

@@ -1,12 +1,12 @@
 //! How a test ends a run in which it has waited in vain: with the watchers' diagnosis, and the threads that are blocked.
 //!
-//! Boundary: puts a finding together. `watch/liveness.rs` says what the servers did meanwhile.
+//! `watch/liveness.rs` says what the servers did meanwhile.
 
 use std::collections::BTreeSet;
 
 use labsim::time::Duration;
 use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
-use raft::{Index, ServerId};
+use raft_interface::{Index, ServerId};
 
 use super::servers::server_id;
 use super::{Lab, Service};
@@ -99,51 +99,5 @@ impl Lab {
         });
         let mut places = BTreeSet::new();
         all.into_iter().filter(|(_, thread)| places.insert(thread.place)).take(THREADS_NAMED).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use labsim::{Config, channel, simulate};
-
-    use super::*;
-    use crate::harness::{Setup, Trail};
-    use crate::story::Story;
-    use crate::watch::FindingLog;
-
-    /// A thread of the leader or of a follower blocks in a send, and later the test gives up.
-    fn waited(setup: Setup, at_leader: bool) -> (Finding, Story) {
-        let findings = FindingLog::default();
-        let installed = findings.clone();
-        let outcome = simulate(Config::seed(1).record(true), move || {
-            installed.install();
-            let lab = Lab::new(&setup, Trail::default());
-            let server = (lab.check_one_leader() + usize::from(!at_leader)) % 3;
-            let (answer, _kept) = channel::bounded(0);
-            lab.node(server).spawn("worker", move || _ = answer.send(()));
-            lab.run_for(Duration::from_secs(2));
-            lab.fail_waiting("NoProgress", Duration::from_secs(1), &[0, 1, 2], "no answer")
-        });
-        let finding = findings.cause_of(&outcome.result.err().expect("the test gives up"));
-        let story = Story::of_finding(&outcome.record, 3, Some(&finding));
-        (finding, story)
-    }
-
-    #[test]
-    fn a_blocked_thread_is_named_with_its_line_and_since_when() {
-        let (finding, story) = waited(Setup::reliable(3).key_value(None), true);
-        let line = &finding.notes[0];
-        assert!(line.starts_with("`worker` of S") && line.contains(file!()) && line.contains("since"), "{line}");
-        let wait =
-            story.steps.iter().find(|step| step.text.contains("begins to wait in a send")).expect("it is a step");
-        assert!(wait.place.as_ref().is_some_and(|place| place.starts_with(file!())), "{wait:?}");
-        assert_eq!((Some(wait.at), finding.thread.as_deref()), (finding.since, Some("worker")));
-    }
-
-    #[test]
-    fn a_blocked_thread_that_need_not_be_the_cause_is_listed_and_not_blamed() {
-        let (finding, story) = waited(Setup::reliable(3).key_value(None), false);
-        assert!(finding.notes.last().is_some_and(|line| line.starts_with("`worker` of S")), "{:?}", finding.notes);
-        assert_eq!((finding.thread, &*story.headline), (None, "No answer"));
     }
 }

@@ -1,8 +1,6 @@
 //! A mirror of a server's log, which follows the server's views or the events of a record.
-//!
-//! Boundary: entries, by index. Accepts any change, right or wrong.
 
-use raft::{EntryId, Index, Shown, Term, View};
+use raft_interface::{EntryId, Index, Shown, Term, View};
 
 /// A server's log, from the entry after its snapshot on.
 #[derive(Clone, Default, Debug)]
@@ -10,7 +8,7 @@ pub struct Log {
     /// The last entry in the snapshot.
     pub base: EntryId,
     /// The term and the digest of each entry.
-    pub(crate) entries: Vec<(Term, u64)>,
+    pub entries: Vec<(Term, u64)>,
 }
 
 impl Log {
@@ -43,7 +41,7 @@ impl Log {
     }
 
     /// Applies a view. Returns the entries that were removed, other than into a snapshot, and the first one's index.
-    pub(crate) fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
+    pub fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
         let from = view.changed_from.max(view.base.index + 1).max(self.base.index + 1);
         let removed = self.truncate(from);
         self.compact(view.base);
@@ -52,18 +50,18 @@ impl Log {
     }
 
     /// Removes the entries from an index on, and returns them.
-    pub(crate) fn truncate(&mut self, from: Index) -> Vec<Shown> {
+    pub fn truncate(&mut self, from: Index) -> Vec<Shown> {
         self.entries.drain(self.count_before(from)..).map(|entry| shown(&entry)).collect()
     }
 
     /// Makes `base` the last entry of the snapshot, and forgets the entries up to there.
-    pub(crate) fn compact(&mut self, base: EntryId) {
+    pub fn compact(&mut self, base: EntryId) {
         self.entries.drain(..self.count_before(base.index + 1));
         self.base = base;
     }
 
     /// Adds entries at the end.
-    pub(crate) fn extend(&mut self, entries: &[Shown]) {
+    pub fn extend(&mut self, entries: &[Shown]) {
         self.entries.extend(entries.iter().map(|entry| (entry.term, entry.digest)));
     }
 
@@ -78,6 +76,6 @@ fn shown(&(term, digest): &(Term, u64)) -> Shown {
 }
 
 /// The item of an index in a list that begins after the index `base`.
-pub(crate) fn item_after<T>(items: &[T], base: Index, index: Index) -> Option<&T> {
+pub fn item_after<T>(items: &[T], base: Index, index: Index) -> Option<&T> {
     items.get(usize::try_from(index.checked_sub(base + 1)?).ok()?)
 }

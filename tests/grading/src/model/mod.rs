@@ -10,7 +10,7 @@
 //! Boundary: data and arithmetic. It shares no code with the solution, which it helps to judge.
 
 mod log;
-pub(crate) mod quorum;
+pub mod quorum;
 
 pub use self::log::Log;
-pub(crate) use self::log::item_after;
+pub use self::log::item_after;

@@ -1,6 +1,4 @@
 //! The adversary's test of each part.
-//!
-//! Boundary: seven entries of the registry. Their scenarios are in [`crate::adversary`].
 
 use super::part_3b::MAX_RAFT_STATE;
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};

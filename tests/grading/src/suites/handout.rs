@@ -14,7 +14,7 @@
 //! | 2 | thrift: each figure above the usual one costs a tenth of its test |
 //! | 3 | warnings, thrift among them, and safety violations, by the weights in `tests/course.toml` |
 //!
-//! Boundary: reads the workspace. `report` counts the points.
+//! `report` counts the points.
 
 use std::fs;
 use std::io::ErrorKind;

@@ -8,7 +8,6 @@
 
 mod adversary;
 mod handout;
-mod only;
 mod part_2a;
 mod part_2b;
 mod part_2c;
@@ -16,10 +15,11 @@ mod part_2d;
 mod part_2e;
 mod part_3a;
 mod part_3b;
+mod single_scenario;
 mod workload;
 
 pub use self::handout::{Scoring, Weights, demands_thrift};
-use crate::harness::{Lab, Trail};
+use crate::harness::{Lab, RunArtifacts};
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
 
@@ -104,10 +104,10 @@ impl LabTest {
     }
 
     /// Starts its cluster, with its setup under the seed of this world.
-    pub fn lab(&self, setup: &Setup, trail: Trail) -> Lab {
+    pub fn lab(&self, setup: &Setup, artifacts: RunArtifacts) -> Lab {
         let setup = &setup.kept();
         if self.part != PART_2E {
-            return Lab::new(setup, trail);
+            return Lab::new(setup, artifacts);
         }
         // Under every other seed, a Raft that reads its limits sends snapshots in several pieces.
         if labsim::seed().is_some_and(|seed| seed % 2 == 1) {
@@ -115,7 +115,7 @@ impl LabTest {
             limits.piece_bytes = 200;
             labsim::environment::set(limits);
         }
-        Lab::with_first_members(part_2e::FIRST.len().min(setup.servers), setup, trail)
+        Lab::with_first_members(part_2e::FIRST.len().min(setup.servers), setup, artifacts)
     }
 
     /// False for a test of the bonus if the student has not begun that: it runs only when it is asked for by name.

@@ -1,6 +1,4 @@
 //! Part 2A: leader election and heartbeats (§5.1, §5.2).
-//!
-//! Boundary: three tests. Their functions are in `harness`.
 
 use super::{LabTest, PART_2A, Setup, test};
 use crate::harness::{ELECTION_TIME, Lab};

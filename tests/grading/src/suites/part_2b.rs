@@ -1,6 +1,4 @@
 //! Part 2B: the log, and agreement on it (§5.3, §5.4.1).
-//!
-//! Boundary: ten tests. Their functions are in `harness`.
 
 use super::part_2a::IDLE_CALLS_MAX;
 use super::{LabTest, PART_2B, Setup, test};
@@ -8,7 +6,7 @@ use crate::harness::{ELECTION_TIME, Lab, Retry, command};
 use crate::watch::Goal;
 use labsim::thread;
 use labsim::time::Duration;
-use raft::Bytes;
+use raft_interface::Bytes;
 
 const THREE: Setup = Setup::reliable(3).volatile();
 const FIVE: Setup = Setup::reliable(5).volatile();

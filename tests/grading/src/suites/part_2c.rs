@@ -1,6 +1,4 @@
 //! Part 2C: the data that survives crashes, and bad networks (Figure 2's first box, §5.4).
-//!
-//! Boundary: eight tests. Their functions are in `harness`.
 
 use super::{LabTest, PART_2C, Setup, test};
 use crate::check::Code;
@@ -10,7 +8,7 @@ use labsim::decision::Kind;
 use labsim::thread;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft::Bytes;
+use raft_interface::Bytes;
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;

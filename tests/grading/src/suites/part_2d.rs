@@ -1,6 +1,4 @@
 //! Part 2D: log compaction (§7).
-//!
-//! Boundary: seven tests. Their functions are in `harness`.
 
 use labsim::decision::Kind;
 

@@ -1,8 +1,6 @@
 //! Part 2E, a bonus: membership changes (§6).
 //!
 //! S0, S1 and S2 are the first configuration. The other servers run from the start, and wait until they are added.
-//!
-//! Boundary: six tests. Their functions are in `harness`.
 
 use labsim::time::Duration;
 use raft_config::Configuration;

@@ -1,7 +1,6 @@
 //! Part 3A: a key-value service on Raft (§8).
 //!
-//! Boundary: fourteen tests. The work of most clients is in `workload.rs`, and their functions are
-//! in `harness`.
+//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
 
 use labsim::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Part 3B: the key-value service with snapshots (§7).
 //!
-//! Boundary: nine tests. The work of most clients is in `workload.rs`, and their functions are in
-//! `harness`.
+//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
 
 use super::part_3a::speed;
 use super::workload::With::Crashes;

@@ -1,8 +1,6 @@
 //! The work of clients in most tests of the key-value service: they write and read for a while, as
 //! fast as they get answers. Whatever happens to servers and network meanwhile, the answers are
 //! those of one store.
-//!
-//! Boundary: the course's `GenericTest`. Individual tests are in the files of the parts.
 
 use std::sync::Arc;
 

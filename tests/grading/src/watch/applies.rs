@@ -4,13 +4,11 @@
 //! The first server that applies an index decides, as far as can be seen from outside, what is
 //! committed there. Every other server must apply the same command, always, restarts included. Each
 //! must apply in order, and a snapshot must be the result of exactly those commands.
-//!
-//! Boundary: tables of what was applied. Knows no terms and no leaders.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use raft::{Bytes, Index, ServerId};
+use raft_interface::{Bytes, Index, ServerId};
 
 use super::at;
 use crate::check::{Code, Finding};
@@ -203,7 +201,7 @@ pub fn show(command: &Bytes) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Broken;
+    use crate::check::Violation;
 
     const A: ServerId = ServerId(0);
     const B: ServerId = ServerId(1);
@@ -221,7 +219,7 @@ mod tests {
         applies
     }
 
-    fn rule(result: Result<(), Broken>) -> Option<&'static str> {
+    fn rule(result: Result<(), Violation>) -> Option<&'static str> {
         result.err().and_then(|broken| broken.rule)
     }
 

@@ -1,9 +1,7 @@
 //! Economy: an AppendEntries has at most `Settings::batch_entries` entries.
-//!
-//! Boundary: counts the entries of requests.
 
 use super::watcher::Watcher;
-use super::{Known, Said, Wire};
+use super::{ClusterModel, MessageEvent, RaftMessage};
 use crate::check::{Code, Finding};
 
 /// The most entries in one AppendEntries.
@@ -11,11 +9,11 @@ use crate::check::{Code, Finding};
 pub(super) struct BatchLimit(pub(super) usize);
 
 impl Watcher for BatchLimit {
-    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        match wire.said {
-            Said::AppendEntries(args) if wire.leaves && args.entries.len() > self.0 => {
-                let finding = Finding::of(Code::BatchTooLong, wire.from, wire.at).peer(wire.to).term(args.term);
-                Err(finding.actual(args.entries.len() as u64).expected(self.0 as u64).evidence([wire.at]))
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        match event.said {
+            RaftMessage::AppendEntries(args) if event.leaves && args.entries.len() > self.0 => {
+                let finding = Finding::of(Code::BatchTooLong, event.from, event.at).peer(event.to).term(args.term);
+                Err(finding.actual(args.entries.len() as u64).expected(self.0 as u64).evidence([event.at]))
             }
             _ => Ok(()),
         }

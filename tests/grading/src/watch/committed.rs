@@ -6,16 +6,15 @@
 //! other servers must have the same entry when they commit the index. So a wrong commit is reported
 //! when it is made, and not when a server has applied another command.
 //!
-//! Boundary: the right to commit. Whether an entry that is committed could still be lost is in
-//! `electable.rs`.
+//! Whether an entry that is committed could still be lost is in `commit_safety.rs`.
 
 use std::time::Duration;
 
-use raft::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
+use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use super::members::InForce;
+use super::configurations::ActiveConfiguration;
 use super::watcher::Watcher;
-use super::{Asked, Commit, Known, LastView, ViewDiff, Wire, of_term};
+use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDiff, of_term};
 use crate::check::{Code, Finding, Rule};
 use crate::model::item_after;
 
@@ -24,7 +23,7 @@ use crate::model::item_after;
 pub struct Committed;
 
 impl Watcher for Committed {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, base, commit_index, last, .. } = *view;
         if commit_index > last.index {
             let finding = Finding::of(Code::CommitPastLog, me, moment).term(view.term).index(commit_index);
@@ -36,30 +35,30 @@ impl Watcher for Committed {
         }
         // After a restart the first view starts with the snapshot, which was committed earlier.
         let from = diff.before.map_or(base.index, |before| before.commit_index);
-        let log = &known.server(me).log;
-        for index in from + 1..=commit_index.min(known.highest_commit()) {
-            let (Some(own), Some(first)) = (log.at(index), item_after(&known.commits, 0, index)) else { continue };
+        let log = &model.server(me).log;
+        for index in from + 1..=commit_index.min(model.highest_commit()) {
+            let (Some(own), Some(first)) = (log.at(index), item_after(&model.commits, 0, index)) else { continue };
             if own != first.entry {
-                return Err(differs(moment, known, view, index, own, first));
+                return Err(differs(moment, model, view, index, own, first));
             }
         }
-        if known.commits_first(diff, view) { judge_right(moment, known, me, commit_index) } else { Ok(()) }
+        if model.commits_first(diff, view) { judge_right(moment, model, me, commit_index) } else { Ok(()) }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        let Some(commit_index) = known.announces(wire) else { return Ok(()) }; // Nearly always.
-        judge_right(wire.at, known, wire.from, commit_index)
-            .map_err(|finding| finding.detail(format!("; it says so to {}, and has not shown it yet", wire.to)))
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let Some(commit_index) = model.announces(event) else { return Ok(()) }; // Nearly always.
+        judge_right(event.at, model, event.from, commit_index)
+            .map_err(|finding| finding.detail(format!("; it says so to {}, and has not shown it yet", event.to)))
     }
 }
 
-fn differs(moment: Duration, known: &Known, view: &View, index: Index, own: Shown, first: &Commit) -> Finding {
+fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, own: Shown, first: &Commit) -> Finding {
     let (code, why) = if own.term == first.entry.term {
         (Code::CommandCommittedDiffers, ": another command, though index and term are the same".to_owned())
     } else if view.role == RoleName::Leader {
         (Code::LeaderCommitsOtherEntry, String::new())
     } else {
-        why_a_follower(known, view)
+        why_a_follower(model, view)
     };
     let finding = Finding::of(code, view.server, moment).peer(first.by).term(view.term).index(index).since(first.at);
     finding.actual(own.term).expected(first.entry.term).detail(why).evidence([first.at, moment])
@@ -67,9 +66,9 @@ fn differs(moment: Duration, known: &Known, view: &View, index: Index, own: Show
 
 /// The rule that a follower breaks if it commits an entry that it should not: the narrowest that
 /// fits the message which it is answering.
-fn why_a_follower(known: &Known, view: &View) -> (Code, String) {
-    for open in known.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
-        let Asked::Append { prev, last, .. } = open.asked else { continue };
+fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
+    for open in model.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
+        let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
         let (code, what, lacks) = if !open.could_accept {
             (Code::CommitAfterGap, "comes after", prev)
         } else if open.had_last.is_none() {
@@ -85,21 +84,27 @@ fn why_a_follower(known: &Known, view: &View) -> (Code, String) {
 }
 
 /// Whether a server may be the first to commit the entries up to `index`.
-fn judge_right(moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Finding> {
-    let (before, now) = (known.in_force_before(me), known.in_force(me));
+fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Finding> {
+    let (before, now) = (model.in_force_before(me), model.in_force(me));
     // In one critical section it may commit a configuration, append the next, and count again.
-    judge_by(before, moment, known, me, index).or_else(|broken| {
+    judge_by(before, moment, model, me, index).or_else(|broken| {
         let may_go_on =
-            before.index <= known.highest_commit() || judge_by(before, moment, known, me, before.index).is_ok();
-        if before != now && may_go_on { judge_by(now, moment, known, me, index) } else { Err(broken) }
+            before.index <= model.highest_commit() || judge_by(before, moment, model, me, before.index).is_ok();
+        if before != now && may_go_on { judge_by(now, moment, model, me, index) } else { Err(broken) }
     })
 }
 
 /// The same, by the majorities of one configuration.
-fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, index: Index) -> Result<(), Finding> {
-    let server = known.server(me);
+fn judge_by(
+    members: &ActiveConfiguration,
+    moment: Duration,
+    model: &ClusterModel,
+    me: ServerId,
+    index: Index,
+) -> Result<(), Finding> {
+    let server = model.server(me);
     let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
-    if !known.has_heard() && known.count() > 1 {
+    if !model.has_heard() && model.count() > 1 {
         return Ok(()); // Its messages are of its own types, and cannot be read.
     }
     // A leader steps down as it commits its own removal.
@@ -108,16 +113,16 @@ fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, in
     if role != RoleName::Leader && !has_left {
         return Err(finding(Code::FollowerCommitsFirst));
     }
-    let stored = |peer| server.confirmed(term, peer).max(known_otherwise(known, me, peer, index));
+    let stored = |peer| server.confirmed(term, peer).max(known_otherwise(model, me, peer, index));
     // With its own copy, a majority has the log up to here.
     let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
     if majority < index {
-        if let Some((rule, how)) = known.miscount(me, members, |member| member == me || stored(member) >= index) {
+        if let Some((rule, how)) = model.miscount(me, members, |member| member == me || stored(member) >= index) {
             return Err(finding(Code::WrongMajority).rule(rule).subject(format!("commits index {index} {how}")));
         }
-        let mut confirmed: Vec<(Index, ServerId)> = known.peers(me).map(|peer| (stored(peer), peer)).collect();
+        let mut confirmed: Vec<(Index, ServerId)> = model.peers(me).map(|peer| (stored(peer), peer)).collect();
         confirmed.sort_unstable_by(|a, b| b.cmp(a));
-        let (code, why) = why_no_majority(known, me, term, index);
+        let (code, why) = why_no_majority(model, me, term, index);
         let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} {stored}")).collect();
         let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
         let needed = members.configuration.old_and_new().0.len() / 2 + 1;
@@ -132,7 +137,7 @@ fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, in
     // The leader's own copy counts only if it is on its disk, and is not needed if the others are enough.
     let own = EntryId { term: server.log.term_at(index).unwrap_or_default(), index };
     if !server.has_on_disk(own) && !members.by_majority(|member| member != me && stored(member) >= index) {
-        let others = known.peers(me).filter(|peer| stored(*peer) >= index).count();
+        let others = model.peers(me).filter(|peer| stored(*peer) >= index).count();
         return Err(finding(Code::OwnUnsavedEntryCounted)
             .actual(others as u64)
             .detail(": nothing was synced since it was appended"));
@@ -143,9 +148,9 @@ fn judge_by(members: &InForce, moment: Duration, known: &Known, me: ServerId, in
 /// The last entry that a leader rightly believes to be on a peer's disk, whichever way it learned
 /// that. A leader that does not publish its beliefs is assumed to know everything that is on that
 /// disk.
-fn known_otherwise(known: &Known, me: ServerId, peer: ServerId, commit_index: Index) -> Index {
-    let server = known.server(me);
-    let is_stored = |index: &Index| known.is_stored(me, peer, *index);
+fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_index: Index) -> Index {
+    let server = model.server(me);
+    let is_stored = |index: &Index| model.is_stored(me, peer, *index);
     if server.progress.is_empty() {
         return (commit_index..=server.log.last().index).rev().find(is_stored).unwrap_or(0);
     }
@@ -154,11 +159,11 @@ fn known_otherwise(known: &Known, me: ServerId, peer: ServerId, commit_index: In
 }
 
 /// Which mistake in counting would give a leader a majority: the rule that it breaks.
-fn why_no_majority(known: &Known, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
-    let server = known.server(me);
+fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
+    let server = model.server(me);
     let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {
         let counts = |of: &&PeerProgress| of.server != me && (server.confirmed(term, of.server) >= index || counts(of));
-        known
+        model
             .in_force(me)
             .by_majority(|member| member == me || server.progress.iter().filter(counts).any(|of| of.server == member))
     };
@@ -177,14 +182,14 @@ fn why_no_majority(known: &Known, me: ServerId, term: Term, index: Index) -> (Co
 
 #[cfg(test)]
 mod tests {
-    use raft::AppendEntriesArgs;
+    use raft_interface::AppendEntriesArgs;
 
     use super::*;
-    use crate::check::Broken;
+    use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
-    use crate::watch::wire::Said;
-    use raft::Term;
+    use crate::watch::messages::RaftMessage;
+    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, message_event, view};
+    use raft_interface::Term;
 
     /// S0 leads term 2 among three servers, and has entries of terms 1, 2, 2. The first `saved` of them
     /// are on its disk, and S1 has confirmed the entries up to `confirmed`.
@@ -200,7 +205,7 @@ mod tests {
     fn judged(cluster: &mut Cluster, after: &View) -> Result<(), (&'static str, String)> {
         let judged = cluster.show(&mut Committed, after);
         judged
-            .map(|()| cluster.known.commit(after.server, after.commit_index, cluster.moment))
+            .map(|()| cluster.model.commit(after.server, after.commit_index, cluster.moment))
             .map_err(|broken| (broken.rule.unwrap(), broken.message))
     }
 
@@ -243,19 +248,19 @@ mod tests {
 
         judged(&mut cluster, &leads.commits(3)).unwrap();
         assert_eq!(
-            cluster.known.commits.iter().map(|commit| (commit.by, commit.in_term)).collect::<Vec<_>>(),
+            cluster.model.commits.iter().map(|commit| (commit.by, commit.in_term)).collect::<Vec<_>>(),
             [(S0, 2); 3]
         );
-        cluster.known.begin_life(S1);
+        cluster.model.begin_life(S1);
         cluster.publish(&view(S1, 2, &[1, 2, 2]));
         judged(&mut cluster, &follows(&[1, 2, 2], 3)).unwrap();
-        cluster.known.begin_life(S1);
+        cluster.model.begin_life(S1);
         let mut another = view(S1, 2, &[1, 2, 2]);
         another.changed[1].digest = 77;
         cluster.publish(&another);
         let other = judged(&mut cluster, &View { commit_index: 3, ..another }).unwrap_err();
         assert_eq!(other.0, "Figure3.LogMatching", "{}", other.1);
-        cluster.known.begin_life(S1);
+        cluster.model.begin_life(S1);
         cluster.publish(&view(S1, 2, &[1, 1, 1]));
         let other = judged(&mut cluster, &follows(&[1, 1, 1], 3)).unwrap_err();
         assert_eq!(other.0, "AppendEntries.5", "{}", other.1);
@@ -269,18 +274,23 @@ mod tests {
         for (confirmed, expected) in [(3, None), (1, Some("Leaders.4"))] {
             let mut cluster = cluster(3, confirmed);
             let says = AppendEntriesArgs { leader_commit: 3, ..append(2, S0, id(2, 3), &[]) };
-            let wire = |cluster: &Cluster, leaves| cluster.wire(9, S0, S1, leaves, Said::AppendEntries(&says));
-            assert!(cluster.known.announces(&wire(&cluster, false)).is_none(), "it has arrived before it left");
-            let judged = Committed.hear(&cluster.known, &wire(&cluster, true));
+            let event =
+                |cluster: &Cluster, leaves| cluster.message_event(9, S0, S1, leaves, RaftMessage::AppendEntries(&says));
+            assert!(
+                cluster.model.announces(&message_event(&cluster, false)).is_none(),
+                "it has arrived before it left"
+            );
+            let judged = Committed.hear(&cluster.model, &message_event(&cluster, true));
             assert_eq!(judged.as_ref().err().and_then(|broken| broken.rule), expected);
-            let says_why = |broken: &Broken| broken.message.ends_with("; it says so to S1, and has not shown it yet");
+            let says_why =
+                |broken: &Violation| broken.message.ends_with("; it says so to S1, and has not shown it yet");
             assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
             if judged.is_ok() {
-                let shown = cluster.known.announces(&wire(&cluster, true)).expect("it is news");
-                cluster.known.commit(S0, shown, cluster.moment);
+                let shown = cluster.model.announces(&message_event(&cluster, true)).expect("it is news");
+                cluster.model.commit(S0, shown, cluster.moment);
                 let follows = view(S1, 2, &[1, 2, 2]).commits(3);
                 self::judged(&mut cluster, &follows).unwrap();
-                assert_eq!(cluster.known.commits[2].by, S0);
+                assert_eq!(cluster.model.commits[2].by, S0);
             }
         }
     }
@@ -291,9 +301,9 @@ mod tests {
         let mut cluster = cluster(3, 3);
         judged(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(3)).unwrap();
         for (prev, terms, rule) in [(id(2, 3), &[][..], "AppendEntries.2"), (id(1, 1), &[2, 2], "AppendEntries.3")] {
-            cluster.known.begin_life(S1);
+            cluster.model.begin_life(S1);
             cluster.publish(&view(S1, 2, &[1, 1, 1]));
-            cluster.ask(S0, S1, Said::AppendEntries(&append(2, S0, prev, terms)));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(2, S0, prev, terms)));
             let broken = judged(&mut cluster, &view(S1, 2, &[1, 1, 1]).commits(3)).unwrap_err();
             assert_eq!(broken.0, rule, "{}", broken.1);
         }

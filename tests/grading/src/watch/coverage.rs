@@ -2,12 +2,10 @@
 //!
 //! A test of elections in which no vote was ever split has tested little. So a test lists its
 //! coverage goals, and a sweep over seeds reports those that it never reached.
-//!
-//! Boundary: counts events. Judges nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raft::{EntryId, RoleName, ServerId, Term, View};
+use raft_interface::{EntryId, RoleName, ServerId, Term, View};
 use serde::{Deserialize, Serialize};
 
 /// A coverage goal.

@@ -1,16 +1,14 @@
 //! Election Safety (Figure 3, §5.2): at most one leader is elected in a term.
 //!
 //! Sees every election of a run, including those of leaders that no test has ever called.
-//!
-//! Boundary: one table, term by term. Knows no votes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{RoleName, ServerId, Term, View};
+use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::watcher::Watcher;
-use super::{Known, ViewDiff, Wire, at};
+use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 
 /// The leader of each term, and when it was first seen.
@@ -20,12 +18,18 @@ pub struct ElectionSafety {
 }
 
 impl Watcher for ElectionSafety {
-    fn observe(&mut self, _known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        _model: &ClusterModel,
+        _diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
         if view.role == RoleName::Leader { self.leads(moment, view.server, view.term) } else { Ok(()) }
     }
 
-    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        if wire.leaves && wire.is_a_leaders() { self.leads(wire.at, wire.from, wire.term()) } else { Ok(()) }
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term()) } else { Ok(()) }
     }
 }
 

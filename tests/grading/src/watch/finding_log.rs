@@ -1,6 +1,4 @@
 //! The findings of one run: its warnings, after which it goes on, and the finding that ends it.
-//!
-//! Boundary: decides by a finding's class whether the run goes on. Judges nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +8,7 @@ use labsim::watch::Hazard;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::check::{Broken, Class, Code, Finding};
+use crate::check::{Class, Code, Finding, Violation};
 use crate::events;
 
 /// How many distinct warnings of one run are kept, besides the first of each code.
@@ -115,7 +113,7 @@ impl FindingLog {
     fn tolerates_hazard(&self, hazard: &Hazard) -> bool {
         let mut finding = Finding::from_hazard(hazard);
         // A call under a lock is reported at its line, and then waits inside of labrpc: that is the same mistake.
-        let is_reported = |known: &Finding| known.code == Code::WaitUnderLock;
+        let is_reported = |model: &Finding| model.code == Code::WaitUnderLock;
         if is_reported(&finding) && finding.place.is_none() && self.entries.lock().warnings.iter().any(is_reported) {
             return true;
         }
@@ -144,7 +142,7 @@ pub(crate) fn end_run(finding: Finding) {
 
 /// As [`end_run`], with another message for labsim, and without an event in the record.
 pub(crate) fn end_run_quietly(finding: Finding, message: &str) {
-    let broken = Broken::from(&finding);
+    let broken = Violation::from(&finding);
     if let Some(log) = FindingLog::installed().filter(|_| !labsim::record::is_dying()) {
         log.entries.lock().fatal.get_or_insert(finding);
     }

@@ -4,17 +4,17 @@
 //! A leader that waits for an answer before it sends again leaves a follower without
 //! heartbeats when that answer is lost. The follower starts an election, and deposes it.
 //!
-//! Boundary: silence. The first messages of a *new* leader are judged in `prompt.rs`.
+//! The first messages of a *new* leader are judged in `send_deadline.rs`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use labsim::sync::last_section;
-use raft::{RoleName, ServerId, Term, View};
+use raft_interface::{RoleName, ServerId, Term, View};
 
-use super::sections::Section;
+use super::source_lines::Section;
 use super::watcher::Watcher;
-use super::{Known, ViewDiff, Wire, at};
+use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 use crate::student::student;
 
@@ -38,14 +38,21 @@ struct Leads {
     section: Section,
 }
 
-fn limit(known: &Known) -> Duration {
-    student().election_timeout().start + LATE + 3 * known.slack()
+fn limit(model: &ClusterModel) -> Duration {
+    student().election_timeout().start + LATE + 3 * model.slack()
 }
 
-fn silent(known: &Known, leader: ServerId, term: Term, peer: ServerId, sent: Duration, moment: Duration) -> Finding {
-    let server = known.server(leader);
-    let finding = if known.has_changes() && server.progress.iter().all(|of| of.server != peer) {
-        let (rule, why) = known.other_configuration(leader);
+fn silent(
+    model: &ClusterModel,
+    leader: ServerId,
+    term: Term,
+    peer: ServerId,
+    sent: Duration,
+    moment: Duration,
+) -> Finding {
+    let server = model.server(leader);
+    let finding = if model.has_changes() && server.progress.iter().all(|of| of.server != peer) {
+        let (rule, why) = model.other_configuration(leader);
         let subject = format!("leads, and sends {peer} nothing");
         Finding::of(Code::MemberNeglected, leader, moment)
             .rule(rule)
@@ -66,18 +73,18 @@ impl Watcher for Heartbeats {
         self.leaders.remove(&server);
     }
 
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         if moment < self.due {
             return Ok(()); // Nearly always.
         }
-        let limit = limit(known);
+        let limit = limit(model);
         self.due = moment + limit;
         let mut first = None;
         for (leader, Leads { term, sent, section }) in &mut self.leaders {
             for (peer, sent) in sent {
                 if moment >= *sent + limit {
                     let since = std::mem::replace(sent, moment);
-                    first.get_or_insert_with(|| silent(known, *leader, *term, *peer, since, moment).place(*section));
+                    first.get_or_insert_with(|| silent(model, *leader, *term, *peer, since, moment).place(*section));
                 }
                 self.due = self.due.min(*sent + limit);
             }
@@ -85,28 +92,34 @@ impl Watcher for Heartbeats {
         first.map_or(Ok(()), Err)
     }
 
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        _diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
-        if role != RoleName::Leader || known.server(me).is_down {
+        if role != RoleName::Leader || model.server(me).is_down {
             self.leaders.remove(&me);
         } else if self.leaders.get(&me).is_none_or(|leads| leads.term != term) {
-            let sent = known.peers(me).map(|peer| (peer, moment)).collect();
+            let sent = model.peers(me).map(|peer| (peer, moment)).collect();
             self.leaders.insert(me, Leads { term, sent, section: last_section() });
-            self.due = self.due.min(moment + limit(known));
-        } else if let Some(Leads { sent, .. }) = self.leaders.get_mut(&me).filter(|_| known.has_changes()) {
-            *sent = known.peers(me).map(|peer| (peer, sent.get(&peer).copied().unwrap_or(moment))).collect();
+            self.due = self.due.min(moment + limit(model));
+        } else if let Some(Leads { sent, .. }) = self.leaders.get_mut(&me).filter(|_| model.has_changes()) {
+            *sent = model.peers(me).map(|peer| (peer, sent.get(&peer).copied().unwrap_or(moment))).collect();
         }
-        self.check_due(known, moment)
+        self.check_due(model, moment)
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        let late = self.check_due(known, wire.at);
-        if wire.leaves
-            && wire.is_a_leaders()
-            && let Some(leads) = self.leaders.get_mut(&wire.from)
-            && let Some(sent) = leads.sent.get_mut(&wire.to)
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let late = self.check_due(model, event.at);
+        if event.leaves
+            && event.is_a_leaders()
+            && let Some(leads) = self.leaders.get_mut(&event.from)
+            && let Some(sent) = leads.sent.get_mut(&event.to)
         {
-            (*sent, leads.section) = (wire.at, last_section());
+            (*sent, leads.section) = (event.at, last_section());
         }
         late
     }
@@ -116,8 +129,8 @@ impl Watcher for Heartbeats {
 mod tests {
     use super::*;
     use crate::watch::Watcher;
+    use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
-    use crate::watch::wire::Said;
 
     /// S0 leads term 3 of three servers from 0 on, and sends a heartbeat to each peer in `sends` at
     /// that millisecond. When is its silence reported, and towards which peer?
@@ -127,14 +140,17 @@ mod tests {
         let (begun, heartbeat) = (cluster.moment, append(3, S0, id(0, 0), &[]));
         for millis in 0..2000 {
             cluster.moment = begun + Duration::from_millis(millis);
-            let judged = watcher.repeats(&cluster.known, &view(S1, 3, &[]), cluster.moment);
+            let judged = watcher.repeats(&cluster.model, &view(S1, 3, &[]), cluster.moment);
             if let Err(broken) = judged {
                 assert_eq!(broken.rule, Some("Leaders.1"));
                 return Some((millis, broken.message));
             }
             for (_, peer) in sends.iter().filter(|(at, _)| *at == millis) {
                 watcher
-                    .hear(&cluster.known, &cluster.wire(1, S0, *peer, true, Said::AppendEntries(&heartbeat)))
+                    .hear(
+                        &cluster.model,
+                        &cluster.message_event(1, S0, *peer, true, RaftMessage::AppendEntries(&heartbeat)),
+                    )
                     .unwrap();
             }
             if let Some(view) = then.as_ref().filter(|_| millis == 200) {
@@ -161,10 +177,10 @@ mod tests {
     fn a_crashed_leader_need_not_send_heartbeats_2c() {
         let (mut cluster, mut watcher) = (Cluster::new(3), Heartbeats::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
-        cluster.known.crashes(S0);
+        cluster.model.crashes(S0);
         watcher.crashes(S0);
         cluster.show(&mut watcher, &view(S0, 3, &[3]).leads()).unwrap(); // One of its threads still runs.
         cluster.moment += Duration::from_secs(9);
-        watcher.repeats(&cluster.known, &view(S1, 3, &[]), cluster.moment).unwrap();
+        watcher.repeats(&cluster.model, &view(S1, 3, &[]), cluster.moment).unwrap();
     }
 }

@@ -1,14 +1,12 @@
 //! Figure3.LeaderCompleteness (§5.4): an entry that is committed in a term is in the log of every
 //! leader of a later term.
-//!
-//! Boundary: checks each leader once, when it first shows that role.
 
 use std::time::Duration;
 
-use raft::{EntryId, Index, RoleName, View};
+use raft_interface::{EntryId, Index, RoleName, View};
 
 use super::watcher::Watcher;
-use super::{Known, ViewDiff, at};
+use super::{ClusterModel, ViewDiff, at};
 use crate::check::{Code, Finding};
 
 /// See above.
@@ -16,14 +14,14 @@ use crate::check::{Code, Finding};
 pub(super) struct LeaderCompleteness;
 
 impl Watcher for LeaderCompleteness {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {
             return Ok(());
         }
         // Nearly always the last commit: the leader of a term commits after those of earlier terms.
-        let Some(slot) = known.commits.iter().rposition(|commit| commit.in_term < term) else { return Ok(()) };
-        let (index, commit, log) = (slot as Index + 1, known.commits[slot], &known.server(me).log);
+        let Some(slot) = model.commits.iter().rposition(|commit| commit.in_term < term) else { return Ok(()) };
+        let (index, commit, log) = (slot as Index + 1, model.commits[slot], &model.server(me).log);
         let committed = commit.entry.term;
         if log.contains(EntryId { term: committed, index }) || committed == 0 {
             return Ok(());
@@ -57,7 +55,7 @@ mod tests {
             cluster.confirm(S0, S1, 2, id(2, 2));
             let commits = view(S0, 2, &[1, 2]).leads().commits(2);
             cluster.publish(&commits);
-            cluster.known.commit(S0, 2, cluster.moment);
+            cluster.model.commit(S0, 2, cluster.moment);
 
             let after = view(S1, term, log).leads();
             let judged = cluster.show(&mut LeaderCompleteness, &after);

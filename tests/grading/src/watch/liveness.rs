@@ -2,18 +2,15 @@
 //!
 //! This is the only diagnosis of such a wait, and needs no record. It has only facts that views and messages prove. A
 //! recorded run adds a table of the servers, and the steps to which the diagnosis points.
-//!
-//! Boundary: keeps moments, and puts them into words on request. Judges nothing: a test decides
-//! that something took too long.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
-use raft::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
+use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
-use super::candidacies::Candidacies;
-use super::{Asked, Known, LastView, Said, Wire, at, of_term};
+use super::election_history::Candidacies;
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, at, of_term};
 use crate::check::Rule;
 
 /// If one wait has this number of leaders, none of them has lasted.
@@ -137,7 +134,7 @@ impl Liveness {
     /// Records a view.
     pub fn observe(&mut self, moment: Duration, view: &View) {
         let indexes = self.indexes.entry(view.server).or_default();
-        let since = |known: (Index, Duration), now: Index| if known.0 == now { known } else { (now, moment) };
+        let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
         indexes.last = since(indexes.last, view.last.index);
         indexes.commit = since(indexes.commit, view.commit_index);
         let applied = since(indexes.lagging.unwrap_or((view.last_applied, moment)), view.last_applied);
@@ -145,17 +142,17 @@ impl Liveness {
     }
 
     /// Records a message.
-    pub fn hear(&mut self, known: &Known, wire: &Wire<'_>) {
-        let Wire { at, from, to, call, .. } = *wire;
-        self.candidacies.hear(known, wire);
-        match wire.said {
-            Said::AppendEntries(_) | Said::InstallSnapshot(_) if wire.leaves => {
-                self.led.entry(wire.term()).or_insert((at, from));
+    pub fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let MessageEvent { at, from, to, call, .. } = *event;
+        self.candidacies.hear(model, event);
+        match event.said {
+            RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) if event.leaves => {
+                self.led.entry(event.term()).or_insert((at, from));
                 self.sent.insert((from, to), at);
                 if let Some(catch_up) = self.catch_ups.get_mut(&(from, to)) {
                     catch_up.pause = catch_up.pause.max(at - catch_up.until);
                 }
-                if let Some(Asked::Append { term, prev, last }) = known.asked(call)
+                if let Some(RequestSummary::Append { term, prev, last }) = model.asked(call)
                     && last.index > prev.index
                 {
                     let carriers = self.carriers.entry((from, to)).or_default();
@@ -169,21 +166,22 @@ impl Liveness {
                     });
                 }
             }
-            Said::Appended(_) | Said::Installed(_) if !wire.leaves => {
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) if !event.leaves => {
                 let mut carriers = self.carriers.get_mut(&(to, from)).into_iter().flatten();
                 if let Some(carrier) = carriers.find(|carrier| carrier.call <= call) {
                     carrier.is_answered |= carrier.call == call;
                 }
-                self.note_answer(known, wire);
+                self.note_answer(model, event);
             }
             _ => {}
         }
     }
 
     /// An answer has reached the leader: which entries has its sender stored?
-    fn note_answer(&mut self, known: &Known, wire: &Wire<'_>) {
-        let (both, at) = ((wire.to, wire.from), wire.at);
-        let (Said::Appended(reply), Some(Asked::Append { term, prev, last })) = (wire.said, known.asked(wire.call))
+    fn note_answer(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let (both, at) = ((event.to, event.from), event.at);
+        let (RaftMessage::Appended(reply), Some(RequestSummary::Append { term, prev, last })) =
+            (event.said, model.asked(event.call))
         else {
             self.catch_ups.remove(&both);
             return;
@@ -192,7 +190,7 @@ impl Liveness {
         if refused && reply.term > term {
             return; // Its receiver is asked to step down.
         }
-        if !refused && last.index >= known.server(wire.to).log.last().index {
+        if !refused && last.index >= model.server(event.to).log.last().index {
             self.catch_ups.remove(&both);
             return;
         }
@@ -218,12 +216,16 @@ impl Liveness {
 
     /// A server among those that has skipped an entry which its service should have received.
     /// `received` is the last index that each service has received.
-    pub fn skipped_entry(known: &Known, among: &[ServerId], received: &[Index]) -> Option<Reason> {
-        Self::find_skipped_entry(known, among, received).map(Reason::from)
+    pub fn skipped_entry(model: &ClusterModel, among: &[ServerId], received: &[Index]) -> Option<Reason> {
+        Self::find_skipped_entry(model, among, received).map(Reason::from)
     }
 
-    pub(super) fn find_skipped_entry(known: &Known, among: &[ServerId], received: &[Index]) -> Option<Diagnosis> {
-        let mut services = known.servers().zip(received).filter(|((name, _), _)| among.contains(name));
+    pub(super) fn find_skipped_entry(
+        model: &ClusterModel,
+        among: &[ServerId],
+        received: &[Index],
+    ) -> Option<Diagnosis> {
+        let mut services = model.servers().zip(received).filter(|((name, _), _)| among.contains(name));
         services.find_map(|((name, server), received)| {
             let LastView { last_applied, at, .. } = server.last_view.filter(|view| view.last_applied > *received)?;
             let text = format!(
@@ -235,18 +237,24 @@ impl Liveness {
     }
 
     /// What those servers did from `since` to `now` instead of agreeing.
-    pub fn why(&self, known: &Known, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
-        self.diagnose(known, since, now, among).into()
+    pub fn why(&self, model: &ClusterModel, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
+        self.diagnose(model, since, now, among).into()
     }
 
-    pub(super) fn diagnose(&self, known: &Known, since: Duration, now: Duration, among: &[ServerId]) -> Diagnosis {
+    pub(super) fn diagnose(
+        &self,
+        model: &ClusterModel,
+        since: Duration,
+        now: Duration,
+        among: &[ServerId],
+    ) -> Diagnosis {
         let led = self.led.iter().filter(|(_, (when, by))| *when >= since && among.contains(by));
         let led: Vec<(Term, Duration)> = led.map(|(term, (when, _))| (*term, *when)).collect();
-        match self.leads_now(known, among) {
+        match self.leads_now(model, among) {
             Some(leader) if led.len() < LEADERS_MANY || self.has_had_time(leader, now) => {
-                self.about_leader(known, leader, now, among)
+                self.about_leader(model, leader, now, among)
             }
-            leader => self.about_elections(known, &led, leader.is_some(), (since, now), among),
+            leader => self.about_elections(model, &led, leader.is_some(), (since, now), among),
         }
     }
 
@@ -260,12 +268,12 @@ impl Liveness {
 
     /// The leader of the highest term, by the servers' views, or by their messages if they publish
     /// nothing.
-    fn leads_now(&self, known: &Known, among: &[ServerId]) -> Option<(ServerId, Term)> {
-        if known.servers().all(|(_, server)| server.last_view.is_none()) {
+    fn leads_now(&self, model: &ClusterModel, among: &[ServerId]) -> Option<(ServerId, Term)> {
+        if model.servers().all(|(_, server)| server.last_view.is_none()) {
             let (term, (_, by)) = self.led.last_key_value()?;
             return among.contains(by).then_some((*by, *term));
         }
-        let leads = |server: &ServerId| known.server(*server).last_view.filter(|view| view.role == RoleName::Leader);
+        let leads = |server: &ServerId| model.server(*server).last_view.filter(|view| view.role == RoleName::Leader);
         let leaders = among.iter().filter_map(|server| Some((*server, leads(server)?.term)));
         leaders.max_by_key(|(_, term)| *term)
     }
@@ -273,7 +281,7 @@ impl Liveness {
     /// No server leads, or no leader lasts.
     fn about_elections(
         &self,
-        known: &Known,
+        model: &ClusterModel,
         led: &[(Term, Duration)],
         leads_now: bool,
         (since, now): (Duration, Duration),
@@ -286,22 +294,28 @@ impl Liveness {
             let now = if leads_now { "" } else { ", and none leads now" };
             diagnosis.facts.insert(1, format!("{leaders} elected, the last at {} for term {term}{now}", at(*when)));
         }
-        let silent = silent_timers(known, now, among);
+        let silent = silent_timers(model, now, among);
         diagnosis.is_idle &= silent.is_empty();
         diagnosis.facts.extend(silent);
         Diagnosis { rule: led.is_empty().then_some(Rule::NoLeader), ..diagnosis }
     }
 
     /// One server leads, and the commands that it has received are not committed everywhere.
-    fn about_leader(&self, known: &Known, leads: (ServerId, Term), now: Duration, among: &[ServerId]) -> Diagnosis {
+    fn about_leader(
+        &self,
+        model: &ClusterModel,
+        leads: (ServerId, Term),
+        now: Duration,
+        among: &[ServerId],
+    ) -> Diagnosis {
         let (leader, term) = leads;
-        let server = known.server(leader);
+        let server = model.server(leader);
         let facts = vec![format!("{leader} leads term {term}")];
         let mut found = Diagnosis { facts, server: Some(leader), term: Some(term), ..Diagnosis::default() };
-        let followers = || among.iter().copied().filter(|peer| *peer != leader && !known.server(*peer).is_down);
-        let followers = || followers().filter(|peer| known.peers(leader).any(|member| member == *peer));
+        let followers = || among.iter().copied().filter(|peer| *peer != leader && !model.server(*peer).is_down);
+        let followers = || followers().filter(|peer| model.peers(leader).any(|member| member == *peer));
         for peer in followers() {
-            let last = self.sent.get(&(leader, peer)).max(known.other_calls.get(&(leader, peer)));
+            let last = self.sent.get(&(leader, peer)).max(model.other_calls.get(&(leader, peer)));
             if let Some(last) = last.filter(|last| now >= **last + SILENT) {
                 found.add(peer, format!("it has sent {peer} nothing since {}", at(*last)), Some(*last));
             }
@@ -309,7 +323,7 @@ impl Liveness {
         let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(&leader)) else {
             return found;
         };
-        if let Some(stuck) = among.iter().find_map(|server| self.not_applying(known, *server, now)) {
+        if let Some(stuck) = among.iter().find_map(|server| self.not_applying(model, *server, now)) {
             return stuck;
         }
 
@@ -318,13 +332,13 @@ impl Liveness {
         let has = |peer: ServerId| if peer == leader { end.index } else { server.confirmed(term, peer) };
         for peer in followers().filter(|peer| has(*peer) < end.index) {
             let catch_up = self.catch_ups.get(&(leader, peer)).filter(|catch_up| catch_up.term == term);
-            if let Some((index, sent)) = self.not_sent_again(known, leads, peer, now) {
+            if let Some((index, sent)) = self.not_sent_again(model, leads, peer, now) {
                 let lost =
                     format!("the AppendEntries that carried entry {index} to {peer} at {} got no reply", at(sent));
                 found.add(peer, format!("{lost}, and {leader} has not sent that entry again"), Some(sent));
                 (found.peer, found.index) = (Some(peer), Some(index));
             } else if let Some(catch_up) = catch_up {
-                found.add(peer, catch_up.words(known, leader, peer), Some(catch_up.until));
+                found.add(peer, catch_up.words(model, leader, peer), Some(catch_up.until));
             } else {
                 found.add(
                     peer,
@@ -333,7 +347,7 @@ impl Liveness {
                 );
             }
         }
-        let majority = known.in_force(leader).by_majority(has);
+        let majority = model.in_force(leader).by_majority(has);
         if majority > commit_index {
             let of = server.log.term_at(majority).unwrap_or_default();
             found.facts.push(if of == term {
@@ -347,7 +361,7 @@ impl Liveness {
                 format!("a majority has entry {majority}, of term {of}, but no entry of term {term} (Leaders.4)")
             });
         } else if commit_index == end.index && found.facts.len() == 1 {
-            let commits = |peer| Some((peer, known.server(peer).last_view?.commit_index));
+            let commits = |peer| Some((peer, model.server(peer).last_view?.commit_index));
             if let Some((peer, commits)) = followers().filter_map(commits).find(|(_, commits)| *commits < end.index) {
                 let fact = format!(
                     "{peer} has all of its log, and commits up to {commits}, where {leader} commits {commit_index}"
@@ -365,9 +379,9 @@ impl Liveness {
     }
 
     /// A server that has long known of a committed entry, and does not apply it.
-    fn not_applying(&self, known: &Known, server: ServerId, now: Duration) -> Option<Diagnosis> {
+    fn not_applying(&self, model: &ClusterModel, server: ServerId, now: Duration) -> Option<Diagnosis> {
         let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(&server)?;
-        let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !known.server(server).is_down)?;
+        let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
         let fact = format!(
             "{server} knows that index {commit} is committed, and its service was given nothing after index {applied}"
         );
@@ -383,14 +397,14 @@ impl Liveness {
     /// The next entry that a follower needs, and when it was last sent, if that was long ago and got no reply.
     fn not_sent_again(
         &self,
-        known: &Known,
+        model: &ClusterModel,
         (leader, term): (ServerId, Term),
         peer: ServerId,
         now: Duration,
     ) -> Option<(Index, Duration)> {
-        let (own, confirmed) = (&known.server(leader).log, known.server(leader).confirmed(term, peer));
+        let (own, confirmed) = (&model.server(leader).log, model.server(leader).confirmed(term, peer));
         let lacks = |(index, entry): &(Index, Shown)| {
-            !known.server(peer).log.contains(EntryId { index: *index, term: entry.term })
+            !model.server(peer).log.contains(EntryId { index: *index, term: entry.term })
         };
         let lacking = own.entries().filter(|(index, _)| *index > confirmed).find(lacks);
         // Only the reply may have been lost. An entry in the leader's snapshot is sent in another way.
@@ -411,9 +425,9 @@ impl Diagnosis {
 }
 
 /// The election timers that start no election: off, or expired without effect.
-fn silent_timers(known: &Known, now: Duration, among: &[ServerId]) -> Vec<String> {
+fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec<String> {
     let one = |name: &ServerId| {
-        let server = known.server(*name);
+        let server = model.server(*name);
         let timer = server.timer.filter(|_| server.last_view.is_some_and(|view| view.role != RoleName::Leader))?;
         let Some(due) = timer else { return Some(format!("{name} does not lead, and its election timer is off")) };
         let due = at(due.since_start().filter(|due| *due + SILENT < now)?);
@@ -423,9 +437,9 @@ fn silent_timers(known: &Known, now: Duration, among: &[ServerId]) -> Vec<String
 }
 
 impl CatchUp {
-    fn words(&self, known: &Known, leader: ServerId, peer: ServerId) -> String {
+    fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId) -> String {
         let Self { refused, times, first, last, since, pause, .. } = *self;
-        let (log, other, since) = (&known.server(leader).log, &known.server(peer).log, at(since));
+        let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
         let next = format!("the next request follows up to {} ms after an answer", pause.as_millis());
         if !refused {
             let (taken, left) = (last.index - first.index, log.last().index - last.index);
@@ -481,32 +495,36 @@ mod tests {
         }
 
         fn shows(&mut self, view: &View) {
-            self.cluster.known.is_repeated(view);
+            self.cluster.model.is_repeated(view);
             self.cluster.publish(view);
             self.liveness.observe(self.cluster.moment, view);
         }
 
-        fn says(&mut self, call: u64, from: ServerId, to: ServerId, leaves: bool, said: Said<'_>) {
+        fn says(&mut self, call: u64, from: ServerId, to: ServerId, leaves: bool, said: RaftMessage<'_>) {
             self.cluster.moment += Duration::from_millis(50);
-            let wire = self.cluster.wire(call, from, to, leaves, said);
-            self.cluster.known.hear(&wire);
-            self.liveness.hear(&self.cluster.known, &wire);
+            let event = self.cluster.message_event(call, from, to, leaves, said);
+            self.cluster.model.hear(&event);
+            self.liveness.hear(&self.cluster.model, &event);
         }
 
         /// A candidate asks S2 for its vote.
         fn campaigns(&mut self, server: ServerId, term: Term) {
-            self.says(term, server, S2, true, Said::RequestVote(&request_vote(term, server, id(1, 1))));
+            self.says(term, server, S2, true, RaftMessage::RequestVote(&request_vote(term, server, id(1, 1))));
         }
 
         /// S0 sends S2 entries after `prev`, and receives its answer.
         fn replicates(&mut self, call: u64, prev: EntryId, terms: &[Term], takes: bool) {
             let (asked, answer) = (append(1, S0, prev, terms), if takes { yes(1) } else { no(1) });
-            [true, false].into_iter().for_each(|leaves| self.says(call, S0, S2, leaves, Said::AppendEntries(&asked)));
-            [true, false].into_iter().for_each(|leaves| self.says(call, S2, S0, leaves, Said::Appended(&answer)));
+            [true, false]
+                .into_iter()
+                .for_each(|leaves| self.says(call, S0, S2, leaves, RaftMessage::AppendEntries(&asked)));
+            [true, false]
+                .into_iter()
+                .for_each(|leaves| self.says(call, S2, S0, leaves, RaftMessage::Appended(&answer)));
         }
 
         fn why(&self) -> (&'static str, String) {
-            let reason = self.liveness.why(&self.cluster.known, Duration::ZERO, self.cluster.moment, &ALL);
+            let reason = self.liveness.why(&self.cluster.model, Duration::ZERO, self.cluster.moment, &ALL);
             (reason.rule, reason.text)
         }
 
@@ -528,7 +546,7 @@ mod tests {
             "S1 asked for votes in term 1: no vote has reached it, and no server has refused",
         );
         run.expect_reason("NoLeader", &[count, last, "S0 and S1 both ask for votes every 100 ms"]);
-        let reason = run.liveness.why(&run.cluster.known, run.cluster.moment, run.cluster.moment, &ALL);
+        let reason = run.liveness.why(&run.cluster.model, run.cluster.moment, run.cluster.moment, &ALL);
         assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has asked for votes since 0.303s", true));
     }
 
@@ -547,10 +565,10 @@ mod tests {
             run.shows(&shows(S2, due(200)));
             run.shows(&View { role: RoleName::Leader, ..shows(S2, None) });
             run.cluster.moment += Duration::from_secs(1);
-            let silent = silent_timers(&run.cluster.known, run.cluster.moment, &ALL);
-            run.cluster.known.begin_life(S0);
-            run.cluster.known.begin_life(S1);
-            assert_eq!(silent_timers(&run.cluster.known, run.cluster.moment, &ALL), Vec::<String>::new());
+            let silent = silent_timers(&run.cluster.model, run.cluster.moment, &ALL);
+            run.cluster.model.begin_life(S0);
+            run.cluster.model.begin_life(S1);
+            assert_eq!(silent_timers(&run.cluster.model, run.cluster.moment, &ALL), Vec::<String>::new());
             silent
         });
         let expected = [
@@ -571,7 +589,7 @@ mod tests {
                 let call = 10 * term + u64::from(peer.0);
                 [true, false]
                     .into_iter()
-                    .for_each(|leaves| run.says(call, leader, peer, leaves, Said::AppendEntries(&heartbeat)));
+                    .for_each(|leaves| run.says(call, leader, peer, leaves, RaftMessage::AppendEntries(&heartbeat)));
             }
         }
         run.expect_reason(
@@ -672,15 +690,15 @@ mod tests {
         run.shows(&view(S2, 1, &[1]));
         run.replicates(10, id(0, 0), &[1], true);
         let lost = append(1, S0, id(1, 1), &[1, 1]);
-        run.says(11, S0, S2, true, Said::AppendEntries(&lost));
+        run.says(11, S0, S2, true, RaftMessage::AppendEntries(&lost));
         let is_named = |run: &Run| run.why().1.contains("carried entry 2 to S2 at 0.25");
         assert!(!is_named(&run), "its reply may yet come");
         run.cluster.moment += STALLED;
         run.replicates(12, id(1, 1), &[], true);
         assert!(is_named(&run) && run.why().1.contains("S0 has not sent that entry again"), "{}", run.why().1);
-        let found = run.liveness.diagnose(&run.cluster.known, Duration::ZERO, run.cluster.moment, &ALL);
+        let found = run.liveness.diagnose(&run.cluster.model, Duration::ZERO, run.cluster.moment, &ALL);
         assert_eq!((found.server, found.peer, found.index), (Some(S0), Some(S2), Some(2)));
-        run.says(13, S0, S2, true, Said::AppendEntries(&lost));
+        run.says(13, S0, S2, true, RaftMessage::AppendEntries(&lost));
         assert!(!run.why().1.contains("again"), "{}", run.why().1);
     }
 
@@ -690,9 +708,11 @@ mod tests {
         run.shows(&view(S2, 2, &[1, 1]));
         for (call, voter) in [(1, S1), (2, S2)] {
             let (asked, reply) =
-                (request_vote(2, S0, id(1, 1)), raft::RequestVoteReply { term: 2, granted: voter == S1 });
-            [true, false].into_iter().for_each(|leaves| run.says(call, S0, voter, leaves, Said::RequestVote(&asked)));
-            [true, false].into_iter().for_each(|leaves| run.says(call, voter, S0, leaves, Said::Vote(&reply)));
+                (request_vote(2, S0, id(1, 1)), raft_interface::RequestVoteReply { term: 2, granted: voter == S1 });
+            [true, false]
+                .into_iter()
+                .for_each(|leaves| run.says(call, S0, voter, leaves, RaftMessage::RequestVote(&asked)));
+            [true, false].into_iter().for_each(|leaves| run.says(call, voter, S0, leaves, RaftMessage::Vote(&reply)));
         }
         let last = "S0 asked for votes in term 2: S1 votes for it; S2 refuses it, having a more up-to-date log";
         run.expect_reason("NoLeader", &["a server became a candidate once, in term 2", last]);
@@ -702,7 +722,7 @@ mod tests {
     fn a_silent_leader_is_reported_2a() {
         let mut run = Run::new();
         run.shows(&view(S0, 1, &[]).leads());
-        run.says(1, S0, S1, true, Said::AppendEntries(&append(1, S0, id(0, 0), &[])));
+        run.says(1, S0, S1, true, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
         assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None);
         run.cluster.moment += Duration::from_secs(1);
         let silent = run.liveness.why_silent(S0, run.cluster.moment);
@@ -716,7 +736,7 @@ mod tests {
     fn an_applied_entry_that_the_service_did_not_receive_is_reported_2b() {
         let mut run = Run::new();
         run.shows(&view(S1, 1, &[1, 1]).commits(2).applied(2));
-        let reason = |received: &[Index]| Liveness::skipped_entry(&run.cluster.known, &[S0, S1], received);
+        let reason = |received: &[Index]| Liveness::skipped_entry(&run.cluster.model, &[S0, S1], received);
         assert_eq!(reason(&[0, 2, 0]), None);
         let reason = reason(&[0, 1, 0]).expect("index 2 was skipped");
         assert_eq!(reason.rule, "AllServers.1");

@@ -4,16 +4,14 @@
 //! Leaders show their logs by the entries that they send. So it is enough that for one index and
 //! term no two AppendEntries have different commands, or entries of different terms before it. For
 //! all earlier entries the rest follows by induction, as in the paper's proof.
-//!
-//! Boundary: one table of entries that were sent.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{Bytes, EntryId, Index, ServerId, Term};
+use raft_interface::{Bytes, EntryId, Index, ServerId, Term};
 
 use super::watcher::Watcher;
-use super::{Known, Said, Wire, at, show};
+use super::{ClusterModel, MessageEvent, RaftMessage, at, show};
 use crate::check::{Code, Finding};
 
 /// No log of a run is this long: a greater number is an error.
@@ -35,24 +33,24 @@ struct Sent {
 }
 
 impl Watcher for LogMatching {
-    fn hear(&mut self, _known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        let Said::AppendEntries(args) = wire.said else { return Ok(()) };
-        if !wire.leaves {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let RaftMessage::AppendEntries(args) = event.said else { return Ok(()) };
+        if !event.leaves {
             return Ok(());
         }
         let mut before = args.prev;
         if before.index > INDEX_MAX {
             let subject =
-                format!("{} sends entries after index {}, which no log of a run reaches", wire.from, before.index);
-            return Err(Finding::of(Code::MachineLimit, wire.from, wire.at)
+                format!("{} sends entries after index {}, which no log of a run reaches", event.from, before.index);
+            return Err(Finding::of(Code::MachineLimit, event.from, event.at)
                 .figure("index")
                 .actual(before.index)
                 .subject(subject));
         }
         // Most entries are sent again and again. They lie side by side in the table, where one search finds them all.
         let Some(first) = args.entries.first() else { return Ok(()) };
-        let known = self.sent.range(EntryId { term: first.term, index: before.index + 1 }..);
-        for (entry, (id, sent)) in args.entries.iter().zip(known) {
+        let model = self.sent.range(EntryId { term: first.term, index: before.index + 1 }..);
+        for (entry, (id, sent)) in args.entries.iter().zip(model) {
             let is_next = *id == EntryId { term: entry.term, index: before.index + 1 };
             if !is_next || sent.term_before != before.term || sent.command != entry.command {
                 break;
@@ -65,8 +63,8 @@ impl Watcher for LogMatching {
                 // A copy: the code that started the command uses the original to see which servers still hold it.
                 command: Bytes::copy_from_slice(&entry.command),
                 term_before: before.term,
-                by: wire.from,
-                at: wire.at,
+                by: event.from,
+                at: event.at,
             };
             let first = self.sent.entry(id).or_insert_with(new);
             if first.command != entry.command || first.term_before != before.term {
@@ -93,8 +91,8 @@ mod tests {
     use super::*;
     use crate::check::Kind;
     use crate::watch::Watcher;
-    use crate::watch::testing::wire;
-    use raft::{AppendEntriesArgs, Entry, Index};
+    use crate::watch::testing::message_event;
+    use raft_interface::{AppendEntriesArgs, Entry, Index};
 
     fn sends(prev: (Term, Index), entries: &[(Term, &str)]) -> AppendEntriesArgs {
         let entry =
@@ -112,8 +110,9 @@ mod tests {
     fn then(args: &AppendEntriesArgs) -> Option<String> {
         let mut watcher = LogMatching::default();
         let first = sends((0, 0), &[(1, "x"), (1, "y"), (2, "z")]);
-        watcher.hear(&Known::new(3), &wire(0, 1, true, Said::AppendEntries(&first))).unwrap();
-        let broken = watcher.hear(&Known::new(3), &wire(2, 1, true, Said::AppendEntries(args))).err()?;
+        watcher.hear(&ClusterModel::new(3), &message_event(0, 1, true, RaftMessage::AppendEntries(&first))).unwrap();
+        let broken =
+            watcher.hear(&ClusterModel::new(3), &message_event(2, 1, true, RaftMessage::AppendEntries(args))).err()?;
         assert_eq!(broken.rule, Some("Figure3.LogMatching"));
         Some(broken.message)
     }
@@ -131,8 +130,9 @@ mod tests {
     #[test]
     fn an_impossible_index_allocates_no_memory_2b() {
         let args = sends((1, u64::MAX), &[(1, "y")]);
-        let broken =
-            LogMatching::default().hear(&Known::new(3), &wire(0, 1, true, Said::AppendEntries(&args))).unwrap_err();
+        let broken = LogMatching::default()
+            .hear(&ClusterModel::new(3), &message_event(0, 1, true, RaftMessage::AppendEntries(&args)))
+            .unwrap_err();
         assert_eq!(broken.kind, Kind::Limit);
     }
 }

@@ -4,15 +4,13 @@
 //! Entries are replaced by a leader's where the two differ, and nowhere else. New entries come from a leader, or are
 //! the leader's own. A leader's own log only ever grows. When a snapshot is installed, the entries after it stay if the
 //! log had the snapshot's last entry, and are removed if it had another entry there.
-//!
-//! Boundary: compares each view with the one before.
 
 use std::time::Duration;
 
-use raft::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
+use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::watcher::Watcher;
-use super::{Asked, Known, Open, ViewDiff};
+use super::{ClusterModel, PendingRequest, RequestSummary, ViewDiff};
 use crate::check::{Code, Finding};
 use crate::model::item_after;
 
@@ -21,30 +19,30 @@ use crate::model::item_after;
 pub(super) struct LogRules;
 
 impl Watcher for LogRules {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
-        snapshot(known, diff, view, moment)?;
-        removes(known, diff, view, moment)?;
-        adds(known, diff, view, moment)?;
-        keeps(known, diff, view, moment)?;
-        stale_snapshot(known, diff, view, moment)
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        snapshot(model, diff, view, moment)?;
+        removes(model, diff, view, moment)?;
+        adds(model, diff, view, moment)?;
+        keeps(model, diff, view, moment)?;
+        stale_snapshot(model, diff, view, moment)
     }
 }
 
 /// Entries were removed that no message allowed to remove.
-fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
     let (first, last) = (*first, *first + removed.len() as Index - 1);
-    let open = || known.server(me).open.iter();
+    let open = || model.server(me).open.iter();
     let (code, why) = if role == RoleName::Leader && before.role != RoleName::Follower && term == before.term {
         (Code::LeaderRemovesEntries, format!("it leads term {term}"))
-    } else if !known.has_heard() || sent(known, me).any(|open| allows(open, term, first, removed)) {
+    } else if !model.has_heard() || sent(model, me).any(|open| allows(open, term, first, removed)) {
         return Ok(());
     } else if base.index > diff.base_before.index {
         // If the snapshot ends just before the removed entries, was its last entry in the log?
-        let was_here = |open: &Open| {
-            matches!(open.asked, Asked::Install { last, .. } if last == base)
-                && open.had_last.is_some_and(|had| had < known.server(me).views)
+        let was_here = |open: &PendingRequest| {
+            matches!(open.asked, RequestSummary::Install { last, .. } if last == base)
+                && open.had_last.is_some_and(|had| had < model.server(me).views)
         };
         if base.index + 1 == first && diff.was_at_base != Some(base.term) && !open().any(was_here) {
             return Ok(());
@@ -52,7 +50,7 @@ fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Res
         (Code::SuffixDropped, format!("the log had entry {}, with which the snapshot ends", base.index))
     } else {
         let asked = open().rev().find_map(|open| match open.asked {
-            Asked::Append { term, prev, .. } => Some((term, prev.index, open.terms.len())),
+            RequestSummary::Append { term, prev, .. } => Some((term, prev.index, open.terms.len())),
             _ => None,
         });
         let why = match asked {
@@ -74,9 +72,9 @@ fn removes(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Res
 }
 
 /// An entry is new, no server has sent it, and this server had no right to add it.
-fn adds(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     // If messages cannot be read, one of them may have brought the entry; but none can bring one of term 0.
-    let can_judge = known.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
+    let can_judge = model.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
     let Some(before) = diff.before.filter(|_| !view.changed.is_empty() && can_judge) else { return Ok(()) };
     let View { server: me, role, term, .. } = *view;
     let is_explained = |(index, entry): &(Index, &Shown)| {
@@ -85,14 +83,14 @@ fn adds(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result
         was_here
             || role == RoleName::Leader && entry.term == term
             || before.leads(entry.term)
-            || sent(known, me).any(|open| open.brings(EntryId { term: entry.term, index: *index }))
+            || sent(model, me).any(|open| open.brings(EntryId { term: entry.term, index: *index }))
     };
     let Some((index, entry)) = (view.changed_from..).zip(&view.changed).find(|entry| !is_explained(entry)) else {
         return Ok(());
     };
     // Only an AppendEntries has terms.
-    let of_leader = |open: &&Open| open.asked.term() == term && !open.terms.is_empty();
-    let (code, why) = match (role, known.server(me).open.iter().rfind(of_leader)) {
+    let of_leader = |open: &&PendingRequest| open.asked.term() == term && !open.terms.is_empty();
+    let (code, why) = match (role, model.server(me).open.iter().rfind(of_leader)) {
         (RoleName::Leader, _) => {
             (Code::EntryNotOfLeader, "it leads, and what a leader adds is of its own term".to_owned())
         }
@@ -116,17 +114,18 @@ fn adds(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result
 }
 
 /// The requests that a server is answering, and those that it has refused lately and whose entries it may have kept.
-fn sent(known: &Known, me: ServerId) -> impl Iterator<Item = &Open> {
-    let server = known.server(me);
+fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequest> {
+    let server = model.server(me);
     server.open.iter().chain(&server.refused)
 }
 
 /// A snapshot was installed although its leader's term is over.
-fn stale_snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
-    let server = known.server(me);
+    let server = model.server(me);
     if diff.before.is_some_and(|before| before.commit_index.max(diff.base_before.index) < base.index) {
-        let brings = |open: &&Open| matches!(open.asked, Asked::Install { last, .. } if last == base);
+        let brings =
+            |open: &&PendingRequest| matches!(open.asked, RequestSummary::Install { last, .. } if last == base);
         let newest = server.open.iter().filter(brings).max_by_key(|open| open.asked.term());
         // It was in a later term already when the newest of them came.
         if let Some(old) = newest.filter(|open| open.asked.term() < open.term_before) {
@@ -138,11 +137,11 @@ fn stale_snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration)
 }
 
 /// A snapshot ends with another entry than the log had there, and no server has sent that snapshot.
-fn snapshot(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
-    let server = known.server(me);
+    let server = model.server(me);
     let Some(was) = conflict_at_base(diff, view) else { return Ok(()) };
-    if !known.has_heard() || server.snapshots.contains(&base) {
+    if !model.has_heard() || server.snapshots.contains(&base) {
         return Ok(());
     }
     Err(Finding::of(Code::SnapshotHasOtherTerm, me, moment)
@@ -159,16 +158,16 @@ fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
 }
 
 /// Entries were kept although the snapshot has another entry in place of the one that they followed.
-fn keeps(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
     let Some(was) = conflict_at_base(diff, view).filter(|_| first <= last) else { return Ok(()) };
     // A leader may have sent exactly these entries, in the same critical section.
-    let brings = |open: &Open| match open.asked {
-        Asked::Append { prev, last: brought, .. } => prev.index < first && last <= brought.index,
+    let brings = |open: &PendingRequest| match open.asked {
+        RequestSummary::Append { prev, last: brought, .. } => prev.index < first && last <= brought.index,
         _ => false,
     };
-    if known.server(me).open.iter().any(brings) {
+    if model.server(me).open.iter().any(brings) {
         return Ok(());
     }
     let finding = Finding::of(Code::SuffixKept, me, moment).term(view.term).due_entry(base).actual(was);
@@ -177,16 +176,16 @@ fn keeps(known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Resul
 
 /// True if `open` conflicts with an entry at `first` or before, so that all entries from `first` on
 /// may be removed.
-fn allows(open: &Open, term: Term, first: Index, removed: &[Shown]) -> bool {
+fn allows(open: &PendingRequest, term: Term, first: Index, removed: &[Shown]) -> bool {
     let at = |index| item_after(removed, first - 1, index);
     match open.asked {
-        Asked::Append { term: asked, prev, .. } if asked == term => {
+        RequestSummary::Append { term: asked, prev, .. } if asked == term => {
             // Entries before `first` are still there: a conflict with one of them does not count.
             let conflicts = |id: EntryId| at(id.index).is_some_and(|entry| entry.term != id.term);
             // The removed entries begin at the conflict.
             std::iter::once(prev).chain(open.brought()).filter(|id| id.index <= first).any(conflicts)
         }
-        Asked::Install { term: asked, last } if asked == term => {
+        RequestSummary::Install { term: asked, last } if asked == term => {
             last.index >= first && at(last.index).is_none_or(|entry| entry.term != last.term)
         }
         _ => false,
@@ -196,35 +195,35 @@ fn allows(open: &Open, term: Term, first: Index, removed: &[Shown]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
-    use crate::watch::wire::Said;
-    use raft::EntryId;
+    use raft_interface::EntryId;
 
     /// S1 has entries of terms 1, 1, 2, 2, receives `said` from S0, and then shows `after`.
-    fn judged(said: Said<'_>, after: &View) -> Option<&'static str> {
+    fn judged(said: RaftMessage<'_>, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));
         cluster.ask(S0, S1, said);
         let diff = cluster.publish(after);
-        removes(&cluster.known, &diff, after, cluster.moment).err().and_then(rule_id)
+        removes(&cluster.model, &diff, after, cluster.moment).err().and_then(rule_id)
     }
 
     #[test]
     fn a_conflict_removes_the_entries_from_there_on_and_no_others_2b() {
         let conflict = append(3, S0, id(1, 2), &[3]);
-        assert_eq!(judged(Said::AppendEntries(&conflict), &view(S1, 3, &[1, 1, 3])), None);
+        assert_eq!(judged(RaftMessage::AppendEntries(&conflict), &view(S1, 3, &[1, 1, 3])), None);
         let at_prev = append(3, S0, id(3, 3), &[]);
-        assert_eq!(judged(Said::AppendEntries(&at_prev), &view(S1, 3, &[1, 1])), None, "prev conflicts already");
+        assert_eq!(judged(RaftMessage::AppendEntries(&at_prev), &view(S1, 3, &[1, 1])), None, "prev conflicts already");
         let late = append(3, S0, id(1, 1), &[1]);
-        assert_eq!(judged(Said::AppendEntries(&late), &view(S1, 3, &[1, 1])), Some("AppendEntries.3"));
+        assert_eq!(judged(RaftMessage::AppendEntries(&late), &view(S1, 3, &[1, 1])), Some("AppendEntries.3"));
         let stale = append(2, S0, id(1, 2), &[3]);
         assert_eq!(
-            judged(Said::AppendEntries(&stale), &view(S1, 3, &[1, 1])),
+            judged(RaftMessage::AppendEntries(&stale), &view(S1, 3, &[1, 1])),
             Some("AppendEntries.3"),
             "of another term"
         );
         assert_eq!(
-            judged(Said::AppendEntries(&conflict), &view(S1, 3, &[1])),
+            judged(RaftMessage::AppendEntries(&conflict), &view(S1, 3, &[1])),
             Some("AppendEntries.3"),
             "more than that"
         );
@@ -239,7 +238,7 @@ mod tests {
         {
             let after = view(S0, term, log).leads();
             let diff = cluster.publish(&after);
-            let finding = removes(&cluster.known, &diff, &after, cluster.moment).err();
+            let finding = removes(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule);
         }
         // Nor may its first log as leader be shorter than its log as a candidate.
@@ -247,7 +246,7 @@ mod tests {
         cluster.publish(&View { role: RoleName::Candidate, ..view(S0, 2, &[1, 1]) });
         let after = view(S0, 2, &[1]).leads();
         let diff = cluster.publish(&after);
-        let finding = removes(&cluster.known, &diff, &after, cluster.moment).unwrap_err();
+        let finding = removes(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
         assert_eq!(finding.code, Code::LeaderRemovesEntries);
     }
 
@@ -255,15 +254,19 @@ mod tests {
     fn entries_after_a_matching_snapshot_stay_2d() {
         let fits = install(3, S0, id(1, 2));
         let whole = view(S1, 3, &[1, 1, 2, 2]);
-        assert_eq!(judged(Said::InstallSnapshot(&fits), &whole.clone().with_snapshot(id(1, 2))), None);
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&fits), &whole.clone().with_snapshot(id(1, 2))), None);
         let nothing_left = view(S1, 3, &[1, 1]).with_snapshot(id(1, 2));
-        assert_eq!(judged(Said::InstallSnapshot(&fits), &nothing_left), Some("InstallSnapshot.6"));
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&fits), &nothing_left), Some("InstallSnapshot.6"));
         let cut_first = view(S1, 3, &[]);
-        assert_eq!(judged(Said::InstallSnapshot(&fits), &cut_first), Some("AppendEntries.3"));
-        assert_eq!(judged(Said::InstallSnapshot(&install(3, S0, id(3, 3))), &cut_first), None, "then the snapshot");
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&fits), &cut_first), Some("AppendEntries.3"));
+        assert_eq!(
+            judged(RaftMessage::InstallSnapshot(&install(3, S0, id(3, 3))), &cut_first),
+            None,
+            "then the snapshot"
+        );
         let another = install(3, S0, id(3, 3));
         let nothing_left = view(S1, 3, &[1, 1, 3]).with_snapshot(id(3, 3));
-        assert_eq!(judged(Said::InstallSnapshot(&another), &nothing_left), None, "it had another entry there");
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&another), &nothing_left), None, "it had another entry there");
     }
 
     #[test]
@@ -273,11 +276,11 @@ mod tests {
             let before = view(S1, 3, &[1, 1]).commits(if was_committed { 2 } else { 1 });
             cluster.publish(&before);
             for term in sent {
-                cluster.ask(S0, S1, Said::InstallSnapshot(&install(*term, S0, id(1, 2))));
+                cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(*term, S0, id(1, 2))));
             }
             let after = before.with_snapshot(id(1, 2)).commits(2);
             let diff = cluster.publish(&after);
-            stale_snapshot(&cluster.known, &diff, &after, cluster.moment).err().and_then(rule_id)
+            stale_snapshot(&cluster.model, &diff, &after, cluster.moment).err().and_then(rule_id)
         };
         assert_eq!((takes(&[3], false), takes(&[2], true), takes(&[2, 3], false)), (None, None, None));
         assert_eq!(takes(&[2], false), Some("InstallSnapshot.1"));
@@ -303,14 +306,14 @@ mod tests {
         let judged = |sent: Sent, installs, base, log| {
             let mut cluster = Cluster::new(2);
             cluster.publish(&view(S1, 5, &as_before));
-            cluster.ask(S0, S1, Said::InstallSnapshot(&install(5, S0, installs)));
+            cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(5, S0, installs)));
             if let Some((prev, terms)) = sent {
-                cluster.ask(S0, S1, Said::AppendEntries(&append(5, S0, prev, terms)));
+                cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(5, S0, prev, terms)));
             }
             let after = view(S1, 5, log).with_snapshot(base);
             let diff = cluster.publish(&after);
-            let judged = snapshot(&cluster.known, &diff, &after, cluster.moment);
-            judged.and_then(|()| keeps(&cluster.known, &diff, &after, cluster.moment)).err().and_then(rule_id)
+            let judged = snapshot(&cluster.model, &diff, &after, cluster.moment);
+            judged.and_then(|()| keeps(&cluster.model, &diff, &after, cluster.moment)).err().and_then(rule_id)
         };
         for (sent, base, log, rule) in rows {
             assert_eq!(judged(sent, base, base, log), rule, "{sent:?}, then {log:?} after {base:?}");
@@ -340,25 +343,25 @@ mod tests {
             let mut cluster = Cluster::new(2);
             cluster.publish(&before);
             let (prev, terms) = sent.map_or((id(0, 0), Vec::new()), |(prev, terms)| (prev, terms.to_vec()));
-            cluster.ask(S0, S1, Said::AppendEntries(&append(3, S0, prev, &terms)));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, prev, &terms)));
             let diff = cluster.publish(&after);
             // As servers publish it: without the entries that have not changed.
             let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
-            let finding = adds(&cluster.known, &diff, &after, cluster.moment).err();
+            let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule, "{sent:?}, then {after:?} after {before:?}");
         }
         // Entries that came too early, and were refused, may have been kept.
         for (term, rule) in [(3, None), (4, Some("AppendEntries.4"))] {
             let mut cluster = Cluster::new(2);
             cluster.publish(&follows(3, &[1, 1]));
-            let early = cluster.ask(S0, S1, Said::AppendEntries(&append(3, S0, id(3, 3), &[3])));
-            cluster.answer(early, S1, S0, Said::Appended(&no(3)));
+            let early = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(3, 3), &[3])));
+            cluster.answer(early, S1, S0, RaftMessage::Appended(&no(3)));
             cluster.publish(&follows(term, &[1, 1]));
-            cluster.ask(S0, S1, Said::AppendEntries(&append(term, S0, id(1, 2), &[3])));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(term, S0, id(1, 2), &[3])));
             let after = follows(term, &[1, 1, 3, 3]);
             let diff = cluster.publish(&after);
             let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
-            let finding = adds(&cluster.known, &diff, &after, cluster.moment).err();
+            let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule);
         }
         for (term, rule) in [(0, Some("Leaders.2")), (1, None)] {
@@ -366,7 +369,7 @@ mod tests {
             cluster.publish(&follows(term, &[]));
             let after = follows(term, &[term]);
             let diff = cluster.publish(&after);
-            let finding = adds(&cluster.known, &diff, &after, cluster.moment).err();
+            let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule, "it has sent and heard nothing");
         }
     }

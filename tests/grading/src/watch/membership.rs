@@ -3,17 +3,17 @@
 //! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
 //! no member yet begins no election.
 //!
-//! Boundary: when servers act. The watchers of votes and commits count the majorities, with `members.rs`.
+//! The watchers of votes and commits count the majorities, with `configurations.rs`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{EntryId, Index, RoleName, ServerId, View};
 use raft_config::Configuration;
+use raft_interface::{EntryId, Index, RoleName, ServerId, View};
 
-use super::members::InForce;
+use super::configurations::ActiveConfiguration;
 use super::watcher::Watcher;
-use super::{Known, ViewDiff, Wire, at};
+use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 
 /// A leader that is removed may stay this long, to tell the others of the commit.
@@ -32,59 +32,59 @@ impl Watcher for Membership {
         self.removed.remove(&server);
     }
 
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         let is_late =
-            |(_, since): &(_, &Duration)| known.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
+            |(_, since): &(_, &Duration)| model.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
         let Some((&me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
         self.removed.remove(&me);
-        let finding = Finding::of(Code::RemovedLeaderStays, me, moment).subject(&known.in_force(me).configuration);
-        Err(finding.since(since).place(known.server(me).sections.commit).evidence([since]).by_omission())
+        let finding = Finding::of(Code::RemovedLeaderStays, me, moment).subject(&model.in_force(me).configuration);
+        Err(finding.since(since).place(model.server(me).sections.commit).evidence([since]).by_omission())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
-        let (me, own) = (view.server, known.in_force(view.server));
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let (me, own) = (view.server, model.in_force(view.server));
         if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
             self.removed.entry(me).or_insert(moment);
         } else {
             self.removed.remove(&me);
         }
         if diff.before.is_none() || view.base != diff.base_before {
-            judge_snapshot(known, view, moment)?;
+            judge_snapshot(model, view, moment)?;
         }
         if view.role == RoleName::Candidate && diff.before.is_none_or(|before| before.term < view.term) {
-            may_campaign(known, view, moment)?;
+            may_campaign(model, view, moment)?;
         }
-        self.judge_steps(known, me, moment)?;
-        self.check_due(known, moment)
+        self.judge_steps(model, me, moment)?;
+        self.check_due(model, moment)
     }
 
     /// A configuration that no test has asked for is known only when it is sent.
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        self.judge_steps(known, wire.from, wire.at)
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        self.judge_steps(model, event.from, event.at)
     }
 }
 
 impl Membership {
     /// Judges the configurations that a leader has appended since this was last called.
-    fn judge_steps(&mut self, known: &Known, me: ServerId, moment: Duration) -> Result<(), Finding> {
-        let server = known.server(me);
-        let Some(view) = server.last_view.filter(|view| known.has_changes() && view.role == RoleName::Leader) else {
+    fn judge_steps(&mut self, model: &ClusterModel, me: ServerId, moment: Duration) -> Result<(), Finding> {
+        let server = model.server(me);
+        let Some(view) = server.last_view.filter(|view| model.has_changes() && view.role == RoleName::Leader) else {
             return Ok(());
         };
-        let id = |step: &InForce| EntryId {
+        let id = |step: &ActiveConfiguration| EntryId {
             term: server.log.at(step.index).map_or(0, |entry| entry.term),
             index: step.index,
         };
-        let judged = self.judged.insert(me, id(known.in_force(me))).unwrap_or_default();
-        let steps = known.configurations(me).take_while(|step| id(step).term == view.term && id(step) > judged);
-        for (step, before) in steps.zip(known.configurations(me).skip(1)) {
+        let judged = self.judged.insert(me, id(model.in_force(me))).unwrap_or_default();
+        let steps = model.configurations(me).take_while(|step| id(step).term == view.term && id(step) > judged);
+        for (step, before) in steps.zip(model.configurations(me).skip(1)) {
             let finding =
                 |code| Finding::of(code, me, moment).term(view.term).subject(&step.configuration).evidence([moment]);
             let is_committed = before.index <= server.highest_commit;
             if let Some(why) = out_of_turn(&before, &step.configuration, is_committed) {
                 return Err(finding(Code::ChangeOutOfTurn).index(step.index).detail(format!("; {why}")));
             }
-            if let Some(behind) = newcomer_behind(known, me, &before, &step.configuration) {
+            if let Some(behind) = newcomer_behind(model, me, &before, &step.configuration) {
                 return Err(finding(Code::NewcomerBehind).peer(behind).index(before.index));
             }
         }
@@ -93,8 +93,8 @@ impl Membership {
 }
 
 /// Why `step` must not follow `before` now.
-fn out_of_turn(before: &InForce, step: &Configuration, is_committed: bool) -> Option<String> {
-    let InForce { index, configuration: last } = before;
+fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed: bool) -> Option<String> {
+    let ActiveConfiguration { index, configuration: last } = before;
     match step {
         _ if *step == **last => None, // A new leader may repeat one, to have an entry of its term.
         Configuration::CatchingUp { old, .. } if last.voters().eq([old]) => None,
@@ -105,11 +105,16 @@ fn out_of_turn(before: &InForce, step: &Configuration, is_committed: bool) -> Op
 }
 
 /// A server that gets a vote by `step`, and lacks the entry that began the change.
-fn newcomer_behind(known: &Known, me: ServerId, before: &InForce, step: &Configuration) -> Option<ServerId> {
+fn newcomer_behind(
+    model: &ClusterModel,
+    me: ServerId,
+    before: &ActiveConfiguration,
+    step: &Configuration,
+) -> Option<ServerId> {
     let (Configuration::Joint { old, new }, index) = (step, before.index) else { return None };
-    let term = known.server(me).log.term_at(index);
+    let term = model.server(me).log.term_at(index);
     let lacks = |added: &ServerId| {
-        let log = &known.server(*added).log;
+        let log = &model.server(*added).log;
         *step != *before.configuration
             && term.map_or(log.last().index < index, |term| !log.contains(EntryId { term, index }))
     };
@@ -117,12 +122,12 @@ fn newcomer_behind(known: &Known, me: ServerId, before: &InForce, step: &Configu
 }
 
 /// A snapshot that a server has just started from, or installed, has the configuration as of its last entry.
-fn judge_snapshot(known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
+fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
     let (me, base) = (view.server, view.base.index);
-    let is_judged = |(index, _): &&(Index, Configuration)| *index == base && base <= known.highest_commit();
-    let Some((_, read)) = known.server(me).base_configuration.as_ref().filter(is_judged) else { return Ok(()) };
-    let due = known.configurations(me).find(|step| step.index <= base).expect("there is a first configuration");
-    if !known.has_changes() || *read == *due.configuration {
+    let is_judged = |(index, _): &&(Index, Configuration)| *index == base && base <= model.highest_commit();
+    let Some((_, read)) = model.server(me).base_configuration.as_ref().filter(is_judged) else { return Ok(()) };
+    let due = model.configurations(me).find(|step| step.index <= base).expect("there is a first configuration");
+    if !model.has_changes() || *read == *due.configuration {
         return Ok(());
     }
     let finding = Finding::of(Code::SnapshotHasOtherConfiguration, me, moment).term(view.term).index(base);
@@ -133,22 +138,22 @@ fn judge_snapshot(known: &Known, view: &View, moment: Duration) -> Result<(), Fi
 }
 
 /// A candidate is a member, or was one: §6 expects removed servers to begin elections.
-fn may_campaign(known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
+fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, term, .. } = *view;
-    if known.configurations(me).any(|step| step.configuration.is_member(me.0)) {
+    if model.configurations(me).any(|step| step.configuration.is_member(me.0)) {
         return Ok(());
     }
-    let (_, why) = known.other_configuration(me);
+    let (_, why) = model.other_configuration(me);
     Err(Finding::of(Code::NonMemberCampaigns, me, moment).term(term).detail(format!("; {why}")).evidence([moment]))
 }
 
 #[cfg(test)]
 mod tests {
-    use raft::{Entry, Index, Shown};
+    use raft_interface::{Entry, Index, Shown};
 
     use super::*;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, view};
-    use crate::watch::{Said, servers_of};
+    use crate::watch::{RaftMessage, servers_of};
 
     /// S0 leads, and removes S2. Its log has these steps of the change, which only a message has shown.
     fn judged(steps: &[usize], commit_index: Index) -> Option<&'static str> {
@@ -157,7 +162,7 @@ mod tests {
         let mut sent = append(1, S0, id(0, 0), &[]);
         sent.entries.extend(steps.iter().map(|step| Entry { term: 1, command: all[*step].to_command().into() }));
         let mut cluster = Cluster::new(3);
-        cluster.ask(S0, S1, Said::AppendEntries(&sent));
+        cluster.ask(S0, S1, RaftMessage::AppendEntries(&sent));
         let changed = sent.entries.iter().map(Shown::of).collect();
         let shown = View { changed, ..view(S0, 1, &vec![1; steps.len()]).leads().commits(commit_index) };
         cluster.show(&mut Membership::default(), &shown).err()?.rule

@@ -9,36 +9,36 @@
 //!
 //! | file | reports when | rules |
 //! |---|---|---|
-//! | `known.rs`, `held.rs`, `asked.rs` | | each server's views, the possible data on its disk, and its open requests |
+//! | `cluster_model.rs`, `disk_bound.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
 //! | `pre_votes.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
-//! | `members.rs` | | the configuration by which each server has to count |
-//! | `sections.rs` | | the source lines that have changed each server's state |
+//! | `configurations.rs` | | the configuration by which each server has to count |
+//! | `source_lines.rs` | | the source lines that have changed each server's state |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
 //! | `log_rules.rs` | entries are removed, kept or added that must not be | AppendEntries.3, AppendEntries.4, Leaders.2, InstallSnapshot.1, InstallSnapshot.6, InstallSnapshot.7, SnapshotMatches, Figure3.LeaderAppendOnly |
 //! | `leader_completeness.rs` | a new leader lacks a committed entry | Figure3.LeaderCompleteness |
-//! | `electable.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
+//! | `commit_safety.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
 //! | `committed.rs` | something is committed without the right to | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
-//! | `match_true.rs` | a leader believes more than its followers have confirmed | Leaders.3, StaleReply |
-//! | `claims.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
-//! | `persisted.rs`, `shadow.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
+//! | `match_index.rs` | a leader believes more than its followers have confirmed | Leaders.3, StaleReply |
+//! | `message_rules.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
+//! | `persisted.rs`, `recovery_check.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
 //! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
 //! | `quorum.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
 //! | `membership.rs` | a step of a change of members comes out of turn, or a snapshot has a wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
 //! | `monotone.rs`, `terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
 //! | `refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
-//! | `figure4.rs` | a role changes in a way that is not allowed | Figure4 |
+//! | `role_transitions.rs` | a role changes in a way that is not allowed | Figure4 |
 //! | `heartbeats.rs` | a leader leaves a peer without heartbeats | Leaders.1 |
 //! | `timers.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
-//! | `heeded.rs` | a higher term in an answer changes nothing | AllServers.2, Candidates.1 |
-//! | `prompt.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
+//! | `step_down.rs` | a higher term in an answer changes nothing | AllServers.2, Candidates.1 |
+//! | `send_deadline.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
 //! | `batches.rs` | an AppendEntries has too many entries | Economy |
-//! | `campaigns.rs` | a server becomes a candidate too early or too late | Followers.2 |
+//! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `applies.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `panics.rs` | (asked when a server has panicked) | AllServers.1 |
-//! | `stuck.rs` | a service receives no commands | Stuck |
-//! | `liveness.rs`, `candidacies.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
+//! | `apply_progress.rs` | a service receives no commands | Stuck |
+//! | `liveness.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
 //!
 //! After a warning the run goes on (`finding_log.rs`). If several promises are broken, the report has the one that broke first; if they broke at the
 //! same moment, the one that explains the others.
@@ -52,40 +52,41 @@
 #![expect(clippy::result_large_err, reason = "nearly every result is `Ok`, which writes none of those bytes")]
 
 mod applies;
-mod asked;
+mod apply_progress;
 mod batches;
-mod campaigns;
-mod candidacies;
-mod claims;
+mod cluster_model;
+mod commit_safety;
 mod committed;
 mod compat;
+mod configurations;
 mod coverage;
-mod electable;
+mod disk_bound;
+mod election_history;
 mod election_safety;
-mod figure4;
+mod election_timeout;
 mod finding_log;
 mod heartbeats;
-mod heeded;
-mod held;
-mod known;
 mod leader_completeness;
 mod liveness;
 mod log_matching;
 mod log_rules;
-mod match_true;
-mod members;
+mod match_index;
 mod membership;
+mod message_rules;
+mod messages;
 mod monotone;
 mod one_vote_per_term;
 mod panics;
+mod pending_requests;
 mod persisted;
 mod pre_votes;
-mod prompt;
 mod quorum;
+mod recovery_check;
 mod refusals;
-mod sections;
-mod shadow;
-mod stuck;
+mod role_transitions;
+mod send_deadline;
+mod source_lines;
+mod step_down;
 mod terms;
 #[cfg(test)]
 mod testing;
@@ -94,44 +95,42 @@ mod tests;
 pub mod threads;
 mod timers;
 mod watcher;
-mod wire;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labrpc::{Moment, Network, Passing};
+use labrpc::{CallPhase, Network, ObservedMessage};
 use labsim::disk::{self, Change};
 use labsim::node::Node;
 use parking_lot::Mutex;
-use raft::{EntryId, Index, ServerId, Settings, Term, View};
 use raft_config::Configuration;
+use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
 
 pub use self::applies::{Applies, show};
-pub use self::asked::{Asked, Open};
-pub use self::campaigns::Campaigns;
+pub use self::apply_progress::ApplyProgress;
+pub use self::cluster_model::{ClusterModel, Commit, LastView, Server, ViewDiff};
 pub use self::committed::Committed;
-#[expect(deprecated, reason = "programs may use them")]
-pub use self::compat::{Face, Sight, Sights, Step, Watcher};
+pub use self::compat::Watcher;
 pub use self::coverage::{Coverage, Goal};
+pub use self::disk_bound::OnDisk;
 pub use self::election_safety::ElectionSafety;
+pub use self::election_timeout::ElectionTimeout;
 pub use self::finding_log::{FindingLog, Strictness};
 pub(crate) use self::finding_log::{end_run, end_run_quietly};
-pub use self::heeded::Heeded;
-pub use self::held::OnDisk;
-pub use self::known::{Commit, Known, LastView, Server, ViewDiff};
 pub(crate) use self::liveness::Diagnosis;
 pub use self::liveness::{Liveness, Reason};
 pub use self::log_matching::LogMatching;
+pub use self::messages::{MessageEvent, RaftMessage};
 pub use self::one_vote_per_term::OneVotePerTerm;
+pub use self::pending_requests::{PendingRequest, RequestSummary};
 pub use self::persisted::{Persisted, Promise};
 use self::pre_votes::{PreVotes, Sorted};
-pub use self::prompt::Prompt;
 pub use self::quorum::Quorum;
-pub use self::shadow::Shadows;
-pub use self::stuck::Applying;
+pub use self::recovery_check::RecoveryCheck;
+pub use self::send_deadline::SendDeadline;
+pub use self::step_down::StepDown;
 pub use self::terms::Terms;
-pub use self::wire::{Said, Wire};
 pub(crate) use crate::check::at;
 use crate::check::{Code, Finding};
 use crate::events::{self, Recorder};
@@ -143,7 +142,7 @@ use crate::student::student;
 #[derive(Debug)]
 pub struct Watchers {
     coverage: Arc<Mutex<Coverage>>,
-    known: Known,
+    model: ClusterModel,
     batch_entries: Index,
     /// In the order in which they are asked.
     watchers: Vec<Box<dyn watcher::Watcher>>,
@@ -163,26 +162,26 @@ pub struct Watchers {
 impl Watchers {
     /// By how many entries the longest AppendEntries exceeded `Settings::batch_entries`.
     pub fn excess_entries(&self) -> u64 {
-        self.known.entries_max().saturating_sub(self.batch_entries)
+        self.model.entries_max().saturating_sub(self.batch_entries)
     }
 
     /// How many commands were committed, and the most snapshots that one server's service has made.
     pub fn commands_and_snapshots(&self) -> (u64, u64) {
-        let snapshots = self.known.servers().map(|(_, server)| server.snapshots_made).max();
-        (self.known.highest_commit(), snapshots.unwrap_or(0))
+        let snapshots = self.model.servers().map(|(_, server)| server.snapshots_made).max();
+        (self.model.highest_commit(), snapshots.unwrap_or(0))
     }
 
     /// For a cluster of this number of servers. `coverage` collects the coverage goals that the run
     /// reaches, and can be read when it is over. `slack` is the allowed lateness of threads and
     /// disks; without it nothing is judged by its time.
     pub fn new(servers: usize, slack: Option<Duration>, settings: Settings, coverage: Arc<Mutex<Coverage>>) -> Self {
-        let mut known = Known::new(servers);
-        known.slack = slack;
+        let mut model = ClusterModel::new(servers);
+        model.slack = slack;
         Self {
             coverage,
             batch_entries: settings.batch_entries as Index,
-            watchers: watcher::all(&known, settings),
-            known,
+            watchers: watcher::all(&model, settings),
+            model,
             liveness: Liveness::default(),
             recorder: Recorder::new(servers),
             log: FindingLog::installed(),
@@ -194,23 +193,23 @@ impl Watchers {
 
     /// For a run whose first configuration has only the first `count` servers.
     pub(crate) fn with_first_members(mut self, count: usize) -> Self {
-        self.known.members = members::Members::new(count);
+        self.model.members = configurations::Members::new(count);
         self.recorder.iter_mut().for_each(|recorder| recorder.first_members = count);
         self
     }
 
     /// A command is about to be offered to a server.
     pub(crate) fn offers(&mut self, command: &[u8]) {
-        self.known.read_command(command);
+        self.model.read_command(command);
     }
 
     pub(crate) fn has_changes(&self) -> bool {
-        self.known.has_changes()
+        self.model.has_changes()
     }
 
     /// The latest configuration in a server's log, if it shows that.
     pub(crate) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
-        self.known.server(server).last_view.map(|_| Configuration::clone(&self.known.in_force(server).configuration))
+        self.model.server(server).last_view.map(|_| Configuration::clone(&self.model.in_force(server).configuration))
     }
 
     /// How many AppendEntries of the greatest size have brought each server new entries.
@@ -220,24 +219,24 @@ impl Watchers {
 
     /// The end of the snapshot with which a server has started, and its applied index now. None if it shows no views.
     pub(crate) fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
-        let server = self.known.server(server);
+        let server = self.model.server(server);
         Some((server.first_base, server.last_view?.last_applied))
     }
 
     pub(crate) fn commit_index_of(&self, server: ServerId) -> Option<Index> {
-        self.known.server(server).last_view.map(|view| view.commit_index)
+        self.model.server(server).last_view.map(|view| view.commit_index)
     }
 
     /// Gives a finding about a server's service the line that has last changed the server's applied index.
     pub(crate) fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
-        finding.place(self.known.server(server).sections.applied)
+        finding.place(self.model.server(server).sections.applied)
     }
 
     /// Reports a warning about a server's applier, as soon as the applier's line is known. A Raft that counts an entry
     /// as applied only after the send has not shown that line when its service receives the first command.
     pub(crate) fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
-        let known = self.known.server(server);
-        if known.last_view.is_some() && known.sections.applied.is_none() && labsim::is_simulated() {
+        let model = self.model.server(server);
+        if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
             self.unplaced.entry(server).or_insert(warning);
             return Ok(());
         }
@@ -247,7 +246,7 @@ impl Watchers {
     /// For a run without crashes: what is promised need not be on a disk.
     #[must_use]
     pub fn without_disks(mut self) -> Self {
-        self.known.is_volatile = true;
+        self.model.is_volatile = true;
         self
     }
 
@@ -261,14 +260,14 @@ impl Watchers {
     /// Threads and disks may be this late, if that is more than before. This holds for the rest of
     /// the run, since the delayed events come later.
     pub fn allow(&mut self, slack: Duration) {
-        self.known.allow(slack);
+        self.model.allow(slack);
     }
 
     /// A server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
         // This cannot end the run, but the restart shows a promise that the server has forgotten.
         let _ = self.judge_postponed(server, None);
-        self.known.crashes(server);
+        self.model.crashes(server);
         self.watchers.iter_mut().for_each(|watcher| watcher.crashes(server));
     }
 
@@ -279,9 +278,9 @@ impl Watchers {
 
     /// A server starts, for the first time or again.
     pub fn begin_life(&mut self, moment: Duration, server: ServerId) {
-        let known = &self.known;
-        self.watchers.iter_mut().for_each(|watcher| watcher.begin_life(known, server, moment));
-        self.known.begin_life(server);
+        let model = &self.model;
+        self.watchers.iter_mut().for_each(|watcher| watcher.begin_life(model, server, moment));
+        self.model.begin_life(server);
         self.liveness.begin_life(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.begin_life(server);
@@ -291,7 +290,7 @@ impl Watchers {
     /// A server publishes.
     fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
         // A call of the test goes on after a crash, and its syncs are void.
-        if self.known.server(view.server).is_down {
+        if self.model.server(view.server).is_down {
             return Ok(());
         }
         self.judge_postponed(view.server, Some(view.term))?;
@@ -299,37 +298,37 @@ impl Watchers {
             recorder.observe(view);
         }
         self.liveness.observe(moment, view);
-        if self.known.is_repeated(view) {
-            return self.ask(|watcher, known| watcher.repeats(known, view, moment));
+        if self.model.is_repeated(view) {
+            return self.ask(|watcher, model| watcher.repeats(model, view, moment));
         }
         self.coverage.lock().note(view);
-        if self.known.server(view.server).last_view.is_none() {
-            self.ask(|watcher, known| watcher.begins(known, view, moment))?;
+        if self.model.server(view.server).last_view.is_none() {
+            self.ask(|watcher, model| watcher.begins(model, view, moment))?;
         }
-        let diff = self.known.take(moment, view);
-        let own = self.known.in_force(view.server);
-        if self.recorder.is_some() && own != self.known.in_force_before(view.server) {
+        let diff = self.model.take(moment, view);
+        let own = self.model.in_force(view.server);
+        if self.recorder.is_some() && own != self.model.in_force_before(view.server) {
             events::members(view.server, own.index, &own.configuration);
         }
-        self.ask(|watcher, known| watcher.observe(known, &diff, view, moment))?;
-        if self.known.commits_first(&diff, view) {
-            self.known.commit(view.server, view.commit_index, moment);
+        self.ask(|watcher, model| watcher.observe(model, &diff, view, moment))?;
+        if self.model.commits_first(&diff, view) {
+            self.model.commit(view.server, view.commit_index, moment);
         }
         self.unplaced.remove(&view.server).map_or(Ok(()), |warning| self.warn_of_applier(view.server, warning))
     }
 
     /// A message leaves or arrives.
-    fn judge_message(&mut self, wire: &Wire<'_>) -> Result<(), Finding> {
-        match self.pre_votes.sort(&self.known, wire) {
-            Sorted::Real => self.judge_real_message(wire),
+    fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        match self.pre_votes.sort(&self.model, event) {
+            Sorted::Real => self.judge_real_message(event),
             Sorted::Doubtful => {
-                self.known.hear(wire);
-                self.note_other_call(wire.from);
+                self.model.hear(event);
+                self.note_other_call(event.from);
                 Ok(())
             }
             Sorted::PreVote(warning) => {
-                self.known.close(wire);
-                self.note_other_call(if wire.leaves { wire.from } else { wire.to });
+                self.model.close(event);
+                self.note_other_call(if event.leaves { event.from } else { event.to });
                 warning.map_or(Ok(()), |warning| self.warn(*warning))
             }
         }
@@ -344,7 +343,7 @@ impl Watchers {
                     self.note_other_call(server);
                     self.warn(warning)?;
                 }
-                None => self.judge_real_message(&request.wire())?,
+                None => self.judge_real_message(&request.message_event())?,
             }
         }
         Ok(())
@@ -356,38 +355,41 @@ impl Watchers {
     }
 
     /// A message that belongs to no pre-vote leaves or arrives.
-    fn judge_real_message(&mut self, wire: &Wire<'_>) -> Result<(), Finding> {
-        if let Said::AppendEntries(args) = wire.said
-            && !wire.leaves
+    fn judge_real_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if let RaftMessage::AppendEntries(args) = event.said
+            && !event.leaves
             && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
         {
-            let log = &self.known.server(wire.to).log;
+            let log = &self.model.server(event.to).log;
             let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
-            let fits = log.contains(args.prev) || self.known.server(wire.to).last_view.is_none();
-            self.full_batches[wire.to.0 as usize] += u32::from(is_new && fits);
+            let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
+            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits);
         }
-        self.known.hear(wire);
-        self.liveness.hear(&self.known, wire);
-        self.ask(|watcher, known| watcher.hear(known, wire))?;
-        if let Some(commit_index) = self.known.announces(wire) {
-            self.known.commit(wire.from, commit_index, wire.at);
+        self.model.hear(event);
+        self.liveness.hear(&self.model, event);
+        self.ask(|watcher, model| watcher.hear(model, event))?;
+        if let Some(commit_index) = self.model.announces(event) {
+            self.model.commit(event.from, commit_index, event.at);
         }
-        self.known.close(wire);
+        self.model.close(event);
         Ok(())
     }
 
     /// Asks one watcher after the other, until a finding ends the run.
-    fn ask(&mut self, judge: impl Fn(&mut dyn watcher::Watcher, &Known) -> Result<(), Finding>) -> Result<(), Finding> {
-        let (known, log) = (&self.known, self.log.as_ref());
+    fn ask(
+        &mut self,
+        judge: impl Fn(&mut dyn watcher::Watcher, &ClusterModel) -> Result<(), Finding>,
+    ) -> Result<(), Finding> {
+        let (model, log) = (&self.model, self.log.as_ref());
         self.watchers
             .iter_mut()
-            .try_for_each(|watcher| judge(&mut **watcher, known).or_else(|finding| admit(log, finding)))
+            .try_for_each(|watcher| judge(&mut **watcher, model).or_else(|finding| admit(log, finding)))
     }
 
     /// A server takes part in a call with another server that is not in the paper.
     fn note_other_call(&mut self, server: ServerId) {
         let moment = labsim::elapsed();
-        self.watchers.iter_mut().for_each(|watcher| watcher.other_call(&self.known, server, moment));
+        self.watchers.iter_mut().for_each(|watcher| watcher.other_call(&self.model, server, moment));
     }
 
     /// What those servers have been doing since that moment instead of agreeing. `received` is the
@@ -397,8 +399,8 @@ impl Watchers {
     }
 
     pub(crate) fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
-        let skipped = Liveness::find_skipped_entry(&self.known, among, received);
-        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.known, since, labsim::elapsed(), among))
+        let skipped = Liveness::find_skipped_entry(&self.model, among, received);
+        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, labsim::elapsed(), among))
     }
 
     /// Why a leader sends nothing, if it waits for an answer meanwhile.
@@ -410,28 +412,28 @@ impl Watchers {
     /// message is about some index, and names no rule.
     pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
         // A test may have made further nodes of its own.
-        let (server, shown) = self.known.servers().find(|(id, _)| id.to_string() == node)?;
+        let (server, shown) = self.model.servers().find(|(id, _)| id.to_string() == node)?;
         panics::below_its_snapshot(shown, server, message)
     }
 
     /// A server gives its service a command, of `id`'s term according to the server.
     pub(crate) fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
-        self.ask(|watcher, known| watcher.applies(known, server, id, moment))
+        self.ask(|watcher, model| watcher.applies(model, server, id, moment))
     }
 
     /// A server's disk was written. `trims`: a file is shorter now.
     pub fn written(&mut self, server: ServerId, trims: bool) {
-        self.known.written(server, trims);
+        self.model.written(server, trims);
     }
 
     /// A server's disk was synced.
     fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
         self.judge_postponed(server, None)?;
-        self.known.synced(server);
+        self.model.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);
         }
-        self.ask(|watcher, known| watcher.synced(known, server, moment))
+        self.ask(|watcher, model| watcher.synced(model, server, moment))
     }
 }
 
@@ -441,7 +443,7 @@ impl Watchers {
 pub fn install(
     watchers: &Arc<Mutex<Watchers>>,
     network: &Network,
-    then: impl Fn(&Wire<'_>) + Send + Sync + 'static,
+    then: impl Fn(&MessageEvent<'_>) + Send + Sync + 'static,
     then_written: impl Fn(ServerId, &Change<'_>) + Send + Sync + 'static,
 ) {
     let views = Arc::clone(watchers);
@@ -452,10 +454,10 @@ pub fn install(
     let bases = Arc::clone(watchers);
     labsim::watch::subscribe(move |seen, base: &raft_config::Base| {
         if let Some(node) = seen.node {
-            bases.lock().known.note_base(ServerId(node.0), base.index, &base.configuration);
+            bases.lock().model.note_base(ServerId(node.0), base.index, &base.configuration);
         }
     });
-    let (disks, servers) = (Arc::clone(watchers), watchers.lock().known.count());
+    let (disks, servers) = (Arc::clone(watchers), watchers.lock().model.count());
     disk::observe(move |written| {
         // A lab makes its servers before any other node.
         if (written.node.0 as usize) >= servers {
@@ -472,42 +474,44 @@ pub fn install(
         then_written(server, &written.change);
     });
     let messages = Arc::clone(watchers);
-    network.observe(move |passing| {
-        let contents = student().read(passing.value);
-        events::amend(passing, contents.as_ref());
-        if passing.moment == Moment::RequestLeaves && labsim::is_simulated() {
-            end_if(made_by_its_own(passing));
+    network.observe(move |observed| {
+        let contents = student().read(observed.value);
+        events::amend(observed, contents.as_ref());
+        if observed.moment == CallPhase::RequestLeaves && labsim::is_simulated() {
+            end_if(made_by_its_own(observed));
         }
-        if let Some(wire) = contents.as_ref().and_then(|contents| Wire::read(labsim::elapsed(), passing, contents)) {
-            let judged = messages.lock().judge_message(&wire);
+        if let Some(event) =
+            contents.as_ref().and_then(|contents| MessageEvent::read(labsim::elapsed(), observed, contents))
+        {
+            let judged = messages.lock().judge_message(&event);
             end_if(judged);
-            then(&wire);
-        } else if [passing.caller, passing.server].iter().all(|node| (node.id().0 as usize) < servers) {
-            let (from, to) = (ServerId(passing.from().id().0), ServerId(passing.to().id().0));
+            then(&event);
+        } else if [observed.caller, observed.server].iter().all(|node| (node.id().0 as usize) < servers) {
+            let (from, to) = (ServerId(observed.from().id().0), ServerId(observed.to().id().0));
             let mut watchers = messages.lock();
-            if passing.moment == Moment::RequestLeaves {
-                watchers.known.other_calls.insert((from, to), labsim::elapsed());
+            if observed.moment == CallPhase::RequestLeaves {
+                watchers.model.other_calls.insert((from, to), labsim::elapsed());
             }
-            if passing.moment == Moment::RequestArrives && passing.method == "TimeoutNow" {
+            if observed.moment == CallPhase::RequestArrives && observed.method == "TimeoutNow" {
                 watchers.watchers.iter_mut().for_each(|watcher| watcher.timeout_now(to));
             }
-            watchers.note_other_call(if passing.leaves() { from } else { to });
+            watchers.note_other_call(if observed.leaves() { from } else { to });
         }
     });
 }
 
 /// A call is made by a thread of the node that makes it. A thread of another node, or of the test, outlives a crash,
 /// and would send messages for a server that has forgotten all of its promises.
-fn made_by_its_own(passing: &Passing<'_>) -> Result<(), Finding> {
-    if Node::current() == Some(passing.caller) {
+fn made_by_its_own(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
+    if Node::current() == Some(observed.caller) {
         return Ok(());
     }
-    let (caller, owner) = (passing.caller.name(), Node::current().map_or("the test".into(), Node::name));
+    let (caller, owner) = (observed.caller.name(), Node::current().map_or("the test".into(), Node::name));
     let finding = Finding::new(Code::CallFromOtherNode).subject(format!("{caller} is made by a thread of {owner}")).detail(format!(
         ", where that thread was spawned: it would outlive a crash of {caller}. Spawn the thread in a constructor or a \
          method of {caller}, and share no thread between nodes"
     ));
-    Err(located(Finding { node: Some(passing.caller.id().0), ..finding }))
+    Err(located(Finding { node: Some(observed.caller.id().0), ..finding }))
 }
 
 /// Gives a finding the calling thread and its last critical section, unless other code is to blame.

@@ -4,15 +4,13 @@
 //!
 //! A server may go back because it installs a snapshot that ends before its last committed entry.
 //! That breaks InstallSnapshot.5 (Figure 13), which discards the snapshot with the "smaller index".
-//!
-//! Boundary: compares each view with the one before.
 
 use std::time::Duration;
 
-use raft::{EntryId, ServerId, View};
+use raft_interface::{EntryId, ServerId, View};
 
 use super::watcher::Watcher;
-use super::{Asked, Known, ViewDiff};
+use super::{ClusterModel, RequestSummary, ViewDiff};
 use crate::check::{Class, Code, Finding, Rule};
 
 /// See above.
@@ -20,10 +18,10 @@ use crate::check::{Class, Code, Finding, Rule};
 pub(super) struct Monotone;
 
 impl Watcher for Monotone {
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let Some(before) = diff.before else { return Ok(()) };
         let View { server: me, commit_index, last_applied, base, .. } = *view;
-        let server = known.server(me);
+        let server = model.server(me);
         // The violations of safety come first.
         let pairs = [
             (Code::TermFalls, "current term", before.term, view.term),
@@ -34,7 +32,7 @@ impl Watcher for Monotone {
         let fall = pairs.into_iter().find(|(_, _, was, is)| is < was).map(|(code, what, was, is)| {
             let known_already = before.commit_index.max(before.last_applied);
             let old = server.open.iter().filter_map(|open| match open.asked {
-                Asked::Install { last, .. } if last.index <= known_already => Some(last.index),
+                RequestSummary::Install { last, .. } if last.index <= known_already => Some(last.index),
                 _ => None,
             });
             let finding = |code| Finding::of(code, me, moment).term(view.term).figure(what).expected(was).actual(is);
@@ -57,12 +55,18 @@ impl Watcher for Monotone {
         fall.map_or(Ok(()), Err)
     }
 
-    fn applies(&mut self, known: &Known, server: ServerId, id: EntryId, moment: Duration) -> Result<(), Finding> {
-        let known = known.server(server);
-        let own = known.last_view.and_then(|_| known.log.term_at(id.index)).filter(|own| *own != id.term);
+    fn applies(
+        &mut self,
+        model: &ClusterModel,
+        server: ServerId,
+        id: EntryId,
+        moment: Duration,
+    ) -> Result<(), Finding> {
+        let model = model.server(server);
+        let own = model.last_view.and_then(|_| model.log.term_at(id.index)).filter(|own| *own != id.term);
         let Some(own) = own else { return Ok(()) };
         let finding = Finding::of(Code::AppliedWithOtherTerm, server, moment).seen_entry(id).expected(own);
-        Err(finding.place(known.sections.applied).evidence([moment]))
+        Err(finding.place(model.sections.applied).evidence([moment]))
     }
 }
 
@@ -70,17 +74,17 @@ impl Watcher for Monotone {
 mod tests {
     use super::*;
     use crate::watch::Watcher;
+    use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, id, install, view};
-    use crate::watch::wire::Said;
 
     fn judged(asked: Option<u64>, before: &View, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(before);
         if let Some(index) = asked {
-            cluster.ask(S0, S1, Said::InstallSnapshot(&install(5, S0, id(1, index))));
+            cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(5, S0, id(1, index))));
         }
         let diff = cluster.publish(after);
-        Monotone.observe(&cluster.known, &diff, after, cluster.moment).err().and_then(|broken| broken.rule)
+        Monotone.observe(&cluster.model, &diff, after, cluster.moment).err().and_then(|broken| broken.rule)
     }
 
     #[test]

@@ -5,16 +5,14 @@
 //! that alone breaks the promise. `persisted.rs` checks whether the vote survives a restart. A vote
 //! that no message has carried may be forgotten then. So may a vote for a candidate that has lost, once the
 //! term has its leader.
-//!
-//! Boundary: one table. Knows no elections.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{RoleName, ServerId, Term, View};
+use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::watcher::Watcher;
-use super::{Known, LastView, ViewDiff, Wire};
+use super::{ClusterModel, LastView, MessageEvent, ViewDiff};
 use crate::check::{Code, Finding};
 
 /// The candidate that each server voted for in each term.
@@ -36,29 +34,29 @@ struct Vote {
 
 impl Watcher for OneVotePerTerm {
     /// The server may have crashed before its vote was on disk.
-    fn begin_life(&mut self, _known: &Known, server: ServerId, _moment: Duration) {
+    fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
         self.votes.retain(|(voter, _), vote| *voter != server || vote.was_sent);
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         match view.voted_for {
             Some(candidate) => {
-                if let Err(finding) = left_over(moment, known, diff.before, view) {
+                if let Err(finding) = left_over(moment, model, diff.before, view) {
                     self.left_over.insert(view.server, (view.term, candidate));
                     return Err(finding);
                 }
                 if self.left_over.get(&view.server) == Some(&(view.term, candidate)) {
                     return Ok(());
                 }
-                self.votes_for(known, moment, view.server, (view.term, candidate), false)
+                self.votes_for(model, moment, view.server, (view.term, candidate), false)
             }
-            None => self.takes_back(known, moment, diff.before, view),
+            None => self.takes_back(model, moment, diff.before, view),
         }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        match known.vote(wire) {
-            Some(vote) if wire.leaves => self.votes_for(known, wire.at, wire.from, vote, true),
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        match model.vote(event) {
+            Some(vote) if event.leaves => self.votes_for(model, event.at, event.from, vote, true),
             _ => Ok(()),
         }
     }
@@ -68,7 +66,7 @@ impl OneVotePerTerm {
     /// A server has no vote in a term in which an earlier view of it, `before`, had one.
     fn takes_back(
         &self,
-        known: &Known,
+        model: &ClusterModel,
         moment: Duration,
         before: Option<LastView>,
         view: &View,
@@ -76,7 +74,7 @@ impl OneVotePerTerm {
         let View { server: voter, term, .. } = *view;
         let Some(before) = before.filter(|before| before.term == term) else { return Ok(()) };
         let is_given = |candidate: &ServerId| self.left_over.get(&voter) != Some(&(term, *candidate));
-        let counts = |candidate: &ServerId| !known.has_lost(term, *candidate);
+        let counts = |candidate: &ServerId| !model.has_lost(term, *candidate);
         let Some(candidate) = before.voted_for.filter(is_given).filter(counts) else { return Ok(()) };
         let since = self.votes.get(&(voter, term)).map_or(before.at, |vote| vote.since);
         Err(Finding::of(Code::VoteTakenBack, voter, moment)
@@ -88,7 +86,7 @@ impl OneVotePerTerm {
 
     fn votes_for(
         &mut self,
-        known: &Known,
+        model: &ClusterModel,
         now: Duration,
         me: ServerId,
         vote: (Term, ServerId),
@@ -101,12 +99,12 @@ impl OneVotePerTerm {
             *was_sent |= is_sent;
             return Ok(());
         }
-        if known.has_lost(term, *first) {
+        if model.has_lost(term, *first) {
             (*first, *since, *was_sent) = (candidate, now, is_sent);
             return Ok(());
         }
         // A message for the loser may leave after its sender has noted the winner as its vote.
-        if known.has_lost(term, candidate) && is_sent && !*was_sent {
+        if model.has_lost(term, candidate) && is_sent && !*was_sent {
             return Ok(());
         }
         let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(*since);
@@ -121,12 +119,12 @@ impl OneVotePerTerm {
 ///
 /// If it is the vote that the server showed `before`, in another term. A vote for itself in the very next term may be
 /// new: a server that votes first, and becomes a candidate in its next critical section, shows the same.
-fn left_over(moment: Duration, known: &Known, before: Option<LastView>, view: &View) -> Result<(), Finding> {
+fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, view: &View) -> Result<(), Finding> {
     let View { server: voter, term, voted_for, .. } = *view;
     let is_kept = |before: &LastView| before.term < term && before.voted_for == voted_for;
     let (Some(before), Some(candidate)) = (before.filter(is_kept), voted_for) else { return Ok(()) };
     let may_be_new = candidate == voter && (term == before.term + 1 || view.role != RoleName::Follower);
-    if may_be_new || known.has_asked_for_votes(candidate, term) {
+    if may_be_new || model.has_asked_for_votes(candidate, term) {
         return Ok(());
     }
     let finding = Finding::of(Code::VoteLeftOver, voter, moment).peer(candidate).term(term).actual(before.term);
@@ -137,12 +135,12 @@ fn left_over(moment: Duration, known: &Known, before: Option<LastView>, view: &V
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Said;
+    use crate::watch::RaftMessage;
     use crate::watch::Watcher;
+    use crate::watch::testing::message_event;
     use crate::watch::testing::view_of;
-    use crate::watch::testing::wire;
     use crate::watch::testing::{Cluster, see};
-    use raft::{EntryId, RequestVoteArgs, RequestVoteReply};
+    use raft_interface::{EntryId, RequestVoteArgs, RequestVoteReply};
 
     fn view(server: u32, term: Term, voted_for: Option<u32>) -> View {
         View { term, voted_for: voted_for.map(ServerId), ..view_of(server) }
@@ -177,12 +175,15 @@ mod tests {
             see(&mut watcher, Duration::ZERO, &view(1, 4, Some(2))).unwrap();
             if is_sent {
                 watcher
-                    .hear(&Known::new(3), &wire(1, 2, true, Said::Vote(&RequestVoteReply { term: 4, granted: true })))
+                    .hear(
+                        &ClusterModel::new(3),
+                        &message_event(1, 2, true, RaftMessage::Vote(&RequestVoteReply { term: 4, granted: true })),
+                    )
                     .unwrap();
             }
-            watcher.begin_life(&Known::new(3), ServerId(0), Duration::ZERO); // Another server's.
+            watcher.begin_life(&ClusterModel::new(3), ServerId(0), Duration::ZERO); // Another server's.
             assert!(see(&mut watcher, Duration::ZERO, &view(1, 4, Some(3))).is_err());
-            watcher.begin_life(&Known::new(3), ServerId(1), Duration::ZERO);
+            watcher.begin_life(&ClusterModel::new(3), ServerId(1), Duration::ZERO);
             let broken = see(&mut watcher, Duration::ZERO, &view(1, 4, Some(3))).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule);
         }
@@ -201,7 +202,7 @@ mod tests {
             ),
         ] {
             let diff = cluster.publish(&view);
-            let broken = watcher.observe(&cluster.known, &diff, &view, cluster.moment).err();
+            let broken = watcher.observe(&cluster.model, &diff, &view, cluster.moment).err();
             assert_eq!(broken.map(|broken| broken.message).as_deref(), message);
         }
     }
@@ -214,14 +215,19 @@ mod tests {
         let granted = RequestVoteReply { term: 4, granted: true };
         let refused = RequestVoteReply { term: 4, granted: false };
         let mut hear = |to, leaves, reply: &RequestVoteReply| {
-            watcher.hear(&Known::new(3), &wire(1, to, leaves, Said::Vote(reply))).err().and_then(|broken| broken.rule)
+            watcher
+                .hear(&ClusterModel::new(3), &message_event(1, to, leaves, RaftMessage::Vote(reply)))
+                .err()
+                .and_then(|broken| broken.rule)
         };
         assert_eq!(hear(2, true, &granted), None);
         assert_eq!(hear(2, false, &granted), None, "it arrives");
         assert_eq!(hear(3, true, &refused), None);
         assert_eq!(hear(3, true, &granted), Some("OneVotePerTerm"));
         let asks = RequestVoteArgs { term: 4, candidate: ServerId(1), last: EntryId::default() };
-        let broken = watcher.hear(&Known::new(3), &wire(1, 0, true, Said::RequestVote(&asks))).unwrap_err();
+        let broken = watcher
+            .hear(&ClusterModel::new(3), &message_event(1, 0, true, RaftMessage::RequestVote(&asks)))
+            .unwrap_err();
         assert_eq!(broken.rule, Some("OneVotePerTerm"), "it is a candidate in a term in which it voted for another");
     }
 
@@ -234,10 +240,10 @@ mod tests {
             let _ = cluster.publish(&view(0, 3, then.voted_for.map(|vote| vote.0)));
             if asks {
                 let asked = RequestVoteArgs { term: 4, candidate: ServerId(1), last: EntryId::default() };
-                cluster.known.hear(&wire(1, 0, true, Said::RequestVote(&asked)));
+                cluster.model.hear(&message_event(1, 0, true, RaftMessage::RequestVote(&asked)));
             }
-            let before = cluster.known.server(ServerId(0)).last_view;
-            left_over(Duration::ZERO, &cluster.known, before, &then).err().and_then(crate::watch::testing::rule_id)
+            let before = cluster.model.server(ServerId(0)).last_view;
+            left_over(Duration::ZERO, &cluster.model, before, &then).err().and_then(crate::watch::testing::rule_id)
         };
         assert_eq!(enters(false, view(0, 4, Some(1))), Some("OneVotePerTerm"));
         assert_eq!(enters(true, view(0, 4, Some(1))), None);

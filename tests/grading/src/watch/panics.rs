@@ -1,10 +1,8 @@
 //! A server whose indexes are below its snapshot panics because of an index: AllServers.1.
-//!
-//! Boundary: finds the cause of a panic. The panic itself is found by labsim.
 
-use raft::ServerId;
+use raft_interface::ServerId;
 
-use super::known::Server;
+use super::cluster_model::Server;
 use crate::check::{Code, Finding};
 
 /// Parts of std's messages about an impossible index, range or difference.
@@ -39,7 +37,7 @@ mod tests {
         let said = |commit, applied, message: &str| {
             let mut cluster = Cluster::new(2);
             cluster.publish(&view(S1, 5, &[1, 1, 1, 1]).with_snapshot(id(1, 3)).commits(commit).applied(applied));
-            below_its_snapshot(cluster.known.server(S1), S1, message)
+            below_its_snapshot(cluster.model.server(S1), S1, message)
                 .map(|finding| (finding.rule.unwrap().id(), finding.message()))
         };
         let overflow = "panicked: attempt to subtract with overflow";

@@ -11,18 +11,18 @@
 //! There are three checks. When a message leaves: if the server has changed since its disk was last synced, the promise
 //! cannot be on disk, unless the server has synced in a critical section that is not over. At a restart: each promise
 //! is noted, and the server must still have it when it starts again. From time to time: a server is started from a copy
-//! of the disk (`shadow.rs`). If a state is saved without one of its fields, or not read again, this finds it before
+//! of the disk (`recovery_check.rs`). If a state is saved without one of its fields, or not read again, this finds it before
 //! any crash.
 //!
-//! Boundary: promises and disks. Wrong claims are judged in `claims.rs`.
+//! Wrong claims are judged in `message_rules.rs`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{EntryId, Index, ServerId, Shown, Term, View};
+use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 
 use super::watcher::Watcher;
-use super::{Asked, Known, Log, OnDisk, Said, Server, ViewDiff, Wire, of_term};
+use super::{ClusterModel, Log, MessageEvent, OnDisk, RaftMessage, RequestSummary, Server, ViewDiff, of_term};
 use crate::check::{Code, Finding};
 
 /// The promises of every server, restarts included.
@@ -60,17 +60,17 @@ pub enum Promise {
 
 impl Promise {
     /// The promises of a message.
-    pub fn of(known: &Known, wire: &Wire<'_>) -> Vec<Self> {
-        let confirmed = known.confirmed_by(wire);
-        let more = match (wire.said, confirmed) {
-            (Said::Installed(_), Some(last)) => Some(Self::Snapshot(last)),
+    pub fn of(model: &ClusterModel, event: &MessageEvent<'_>) -> Vec<Self> {
+        let confirmed = model.confirmed_by(event);
+        let more = match (event.said, confirmed) {
+            (RaftMessage::Installed(_), Some(last)) => Some(Self::Snapshot(last)),
             (_, Some(last)) => Some(Self::Entry(last)),
             _ => {
-                let vote = known.vote(wire).filter(|(term, candidate)| !known.has_lost(*term, *candidate));
+                let vote = model.vote(event).filter(|(term, candidate)| !model.has_lost(*term, *candidate));
                 vote.map(|(term, candidate)| Self::Vote(term, candidate))
             }
         };
-        std::iter::once(Self::Term(wire.term())).chain(more).collect()
+        std::iter::once(Self::Term(event.term())).chain(more).collect()
     }
 }
 
@@ -91,26 +91,26 @@ pub(super) fn lacks(disk: &OnDisk, log: &Log, promise: Promise) -> Option<String
 }
 
 impl Watcher for Persisted {
-    fn begin_life(&mut self, known: &Known, server: ServerId, _moment: Duration) {
-        let known = known.server(server);
+    fn begin_life(&mut self, model: &ClusterModel, server: ServerId, _moment: Duration) {
+        let model = model.server(server);
         let notes = self.notes.entry(server).or_default();
         // If the server published nothing before this restart, what was known before still holds.
-        let was_asked = notes.was_asked && known.last_view.is_none();
-        notes.was_asked = was_asked || known.is_synced && is_asked_to_store(known);
+        let was_asked = notes.was_asked && model.last_view.is_none();
+        notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
     }
 
     /// Its first view comes at the end of its first critical section. That section may have
     /// answered a leader, and removed entries.
-    fn begins(&mut self, known: &Known, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         let notes = self.notes.entry(view.server).or_default();
-        let server = known.server(view.server);
+        let server = model.server(view.server);
         let knows = OnDisk::read_in(view);
         if notes.was_asked || is_asked_to_store(server) {
             let kept = |(id, since)| Some((shared(&knows, &server.log, id)?, since));
             notes.entry = notes.entry.and_then(kept);
         }
         let mut promises = vec![(Promise::Term(notes.term.0), notes.term.1)];
-        let vote = notes.vote.filter(|(candidate, _)| !known.has_lost(notes.term.0, *candidate));
+        let vote = notes.vote.filter(|(candidate, _)| !model.has_lost(notes.term.0, *candidate));
         promises.extend(vote.map(|(candidate, since)| (Promise::Vote(notes.term.0, candidate), since)));
         promises.extend(notes.entry.map(|(id, since)| (Promise::Entry(id), since)));
         for (promise, since) in promises {
@@ -131,49 +131,55 @@ impl Watcher for Persisted {
         Ok(())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, _moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        _moment: Duration,
+    ) -> Result<(), Finding> {
         if let Some((first, _)) = diff.removed {
             // A snapshot may have replaced the whole log, and is not promised yet.
             let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
-            self.removed(view.server, first, &known.server(view.server).log);
+            self.removed(view.server, first, &model.server(view.server).log);
         }
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        if !wire.leaves || known.is_volatile {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves || model.is_volatile {
             return Ok(());
         }
-        let server = known.server(wire.from);
-        for promise in Promise::of(known, wire) {
+        let server = model.server(event.from);
+        for promise in Promise::of(model, event) {
             // If the server has synced since its last view, the contents of its disk are not known
             // here: the message was sent before the end of the critical section that saved them.
             if server.last_view.is_some()
                 && !server.is_synced
-                && !is_excused(known, wire, promise)
+                && !is_excused(model, event, promise)
                 && let Some(knows) = lacks(&server.disk, &server.log, promise)
             {
-                return Err(would_know(wire, promise, &knows, "nothing was synced since that changed"));
+                return Err(would_know(event, promise, &knows, "nothing was synced since that changed"));
             }
-            self.note(wire, promise);
+            self.note(event, promise);
         }
         Ok(())
     }
 }
 
 impl Persisted {
-    fn note(&mut self, wire: &Wire<'_>, promise: Promise) {
-        let notes = self.notes.entry(wire.from).or_default();
+    fn note(&mut self, event: &MessageEvent<'_>, promise: Promise) {
+        let notes = self.notes.entry(event.from).or_default();
         match promise {
             Promise::Term(term) if term > notes.term.0 => {
-                notes.term = (term, wire.at);
+                notes.term = (term, event.at);
                 notes.vote = None;
             }
             Promise::Vote(term, candidate) if term == notes.term.0 && notes.vote.is_none() => {
-                notes.vote = Some((candidate, wire.at));
+                notes.vote = Some((candidate, event.at));
             }
             Promise::Entry(id) | Promise::Snapshot(id) if notes.entry.is_none_or(|(last, _)| id.index > last.index) => {
-                notes.entry = (id.index > 0).then_some((id, wire.at));
+                notes.entry = (id.index > 0).then_some((id, event.at));
             }
             _ => {}
         }
@@ -191,7 +197,7 @@ impl Persisted {
 
 /// The server is handling a request from a leader, or has a snapshot to install: it may store data or remove entries.
 pub(super) fn is_asked_to_store(server: &Server) -> bool {
-    server.open.iter().any(|open| !matches!(open.asked, Asked::Vote { .. }))
+    server.open.iter().any(|open| !matches!(open.asked, RequestSummary::Vote { .. }))
         || server.snapshots.last().is_some_and(|last| !server.log.contains(*last))
 }
 
@@ -209,9 +215,9 @@ fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
 
 /// The answer was true at some moment while it was being made, but the disk is newer: another
 /// leader has had the entry removed meanwhile, which does no harm.
-pub(super) fn is_excused(known: &Known, wire: &Wire<'_>, promise: Promise) -> bool {
-    let server = known.server(wire.from);
-    let Some(open) = known.open(wire.from, wire.call) else { return false };
+pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise: Promise) -> bool {
+    let server = model.server(event.from);
+    let Some(open) = model.open(event.from, event.call) else { return false };
     match promise {
         // If it was never true, another rule judges that.
         Promise::Entry(id) => open.had_last.is_none_or(|view| view <= server.disk.view && !server.log.contains(id)),
@@ -220,15 +226,15 @@ pub(super) fn is_excused(known: &Known, wire: &Wire<'_>, promise: Promise) -> bo
     }
 }
 
-pub(super) fn would_know(wire: &Wire<'_>, promise: Promise, knows: &str, why: &str) -> Finding {
-    let finding = |code| Finding::of(code, wire.from, wire.at).peer(wire.to);
+pub(super) fn would_know(event: &MessageEvent<'_>, promise: Promise, knows: &str, why: &str) -> Finding {
+    let finding = |code| Finding::of(code, event.from, event.at).peer(event.to);
     let finding = match promise {
         Promise::Term(term) => finding(Code::TermNotSaved).term(term),
         Promise::Vote(term, candidate) => finding(Code::VoteNotSaved).term(term).actual(candidate.0.into()),
-        Promise::Entry(id) => finding(Code::EntryNotSaved).term(wire.term()).due_entry(id),
-        Promise::Snapshot(id) => finding(Code::SnapshotNotSaved).term(wire.term()).due_entry(id),
+        Promise::Entry(id) => finding(Code::EntryNotSaved).term(event.term()).due_entry(id),
+        Promise::Snapshot(id) => finding(Code::SnapshotNotSaved).term(event.term()).due_entry(id),
     };
-    finding.subject(knows).detail(format!(" ({why})")).evidence([wire.at])
+    finding.subject(knows).detail(format!(" ({why})")).evidence([event.at])
 }
 
 fn forgotten(server: ServerId, moment: Duration, promise: Promise, since: Duration, knows: &str) -> Finding {
@@ -244,18 +250,23 @@ fn forgotten(server: ServerId, moment: Duration, promise: Promise, since: Durati
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Broken;
+    use crate::check::Violation;
     use crate::watch::Watcher;
     use crate::watch::testing::{
         Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, view, vote, yes,
     };
 
-    fn rule(judged: Result<(), Broken>) -> Option<&'static str> {
+    fn rule(judged: Result<(), Violation>) -> Option<&'static str> {
         judged.err().and_then(|broken| broken.rule)
     }
 
     /// S1 receives `asked`, shows `after`, whose disk is synced or not, and sends `answered`.
-    fn answers(asked: Said<'_>, after: &View, is_saved: bool, answered: Said<'_>) -> Option<&'static str> {
+    fn answers(
+        asked: RaftMessage<'_>,
+        after: &View,
+        is_saved: bool,
+        answered: RaftMessage<'_>,
+    ) -> Option<&'static str> {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 1, &[1, 1]));
         let call = cluster.ask(S0, S1, asked);
@@ -263,7 +274,7 @@ mod tests {
             cluster.sync(S1); // In the critical section that the view ends.
         }
         cluster.publish(after);
-        rule(persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, answered)))
+        rule(persisted.hear(&cluster.model, &cluster.message_event(call, S1, S0, true, answered)))
     }
 
     const BROKEN: Option<&str> = Some("PersistedBeforePromised");
@@ -278,11 +289,11 @@ mod tests {
             if is_saved {
                 cluster.sync(S1);
             }
-            let asks = cluster.wire(1, S1, S0, true, Said::RequestVote(&ask));
-            assert_eq!(rule(persisted.hear(&cluster.known, &asks)), rule_then, "saved: {is_saved}");
+            let asks = cluster.message_event(1, S1, S0, true, RaftMessage::RequestVote(&ask));
+            assert_eq!(rule(persisted.hear(&cluster.model, &asks)), rule_then, "saved: {is_saved}");
             // When the section is over, the saved state is known.
             cluster.publish(&view(S1, 1, &[1, 1]).commits(1));
-            assert_eq!(rule(persisted.hear(&cluster.known, &asks)), BROKEN);
+            assert_eq!(rule(persisted.hear(&cluster.model, &asks)), BROKEN);
         }
     }
 
@@ -311,12 +322,12 @@ mod tests {
             let mut cluster = Cluster::new(2);
             for step in steps {
                 match *step {
-                    Writes => cluster.known.written(S1, false),
-                    Syncs => cluster.known.synced(S1),
+                    Writes => cluster.model.written(S1, false),
+                    Syncs => cluster.model.synced(S1),
                     Shows(entries, commit) => drop(cluster.publish(&view(S1, 1, &[1, 1][..entries]).commits(commit))),
                 }
             }
-            assert_eq!(cluster.known.server(S1).has_on_disk(id(1, 2)), is_saved, "row {row}");
+            assert_eq!(cluster.model.server(S1).has_on_disk(id(1, 2)), is_saved, "row {row}");
         }
     }
 
@@ -326,11 +337,11 @@ mod tests {
         for is_volatile in [true, false] {
             let mut cluster = Cluster::new(2);
             if is_volatile {
-                cluster.known.is_volatile = true;
+                cluster.model.is_volatile = true;
             }
             cluster.publish(&view(S1, 1, &[1]));
             cluster.publish(&view(S1, 1, &[1, 1]));
-            assert_eq!(cluster.known.server(S1).has_on_disk(id(1, 2)), is_volatile);
+            assert_eq!(cluster.model.server(S1).has_on_disk(id(1, 2)), is_volatile);
         }
     }
 
@@ -338,20 +349,25 @@ mod tests {
     fn a_promise_was_synced_before_it_left_2c() {
         let (ask, say) = (request_vote(2, S0, id(1, 2)), vote(2));
         let votes = |is_saved| {
-            answers(Said::RequestVote(&ask), &view(S1, 2, &[1, 1]).votes_for(S0), is_saved, Said::Vote(&say))
+            answers(
+                RaftMessage::RequestVote(&ask),
+                &view(S1, 2, &[1, 1]).votes_for(S0),
+                is_saved,
+                RaftMessage::Vote(&say),
+            )
         };
         assert_eq!((votes(true), votes(false)), (None, BROKEN));
 
         let (ask, say) = (append(1, S0, id(1, 2), &[1]), yes(1));
         let stores = |is_saved, log: &[u64]| {
-            answers(Said::AppendEntries(&ask), &view(S1, 1, log), is_saved, Said::Appended(&say))
+            answers(RaftMessage::AppendEntries(&ask), &view(S1, 1, log), is_saved, RaftMessage::Appended(&say))
         };
         assert_eq!((stores(true, &[1, 1, 1]), stores(false, &[1, 1, 1])), (None, BROKEN));
 
         let (ask, say) = (install(1, S0, id(1, 9)), installed(1));
         let takes = |is_saved| {
             let after = view(S1, 1, &[]).with_snapshot(id(1, 9)).commits(9);
-            answers(Said::InstallSnapshot(&ask), &after.commits(8), is_saved, Said::Installed(&say))
+            answers(RaftMessage::InstallSnapshot(&ask), &after.commits(8), is_saved, RaftMessage::Installed(&say))
         };
         assert_eq!((takes(true), takes(false)), (None, BROKEN));
     }
@@ -362,11 +378,13 @@ mod tests {
     fn a_disk_may_be_newer_than_an_answer_2c() {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 1, &[1]));
-        let call = cluster.ask(S0, S1, Said::AppendEntries(&append(1, S0, id(1, 1), &[1])));
+        let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(1, 1), &[1])));
         cluster.publish(&view(S1, 1, &[1, 1]));
         cluster.save(&view(S1, 2, &[1]));
         let answer = yes(1);
-        persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, Said::Appended(&answer))).unwrap();
+        persisted
+            .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&answer)))
+            .unwrap();
     }
 
     /// The messages of S1 before a restart, and its first view afterwards.
@@ -374,13 +392,17 @@ mod tests {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 4, &[1, 1]).votes_for(S0));
         let ask = request_vote(4, S0, id(1, 2));
-        let call = cluster.ask(S0, S1, Said::RequestVote(&ask));
-        persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, Said::Vote(&vote(4)))).unwrap();
-        let call = cluster.ask(S0, S1, Said::AppendEntries(&append(4, S0, id(1, 2), &[])));
-        persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, Said::Appended(&yes(4)))).unwrap();
-        persisted.begin_life(&cluster.known, S1, cluster.moment);
-        cluster.known.begin_life(S1);
-        rule(persisted.begins(&cluster.known, next, cluster.moment))
+        let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&ask));
+        persisted
+            .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Vote(&vote(4))))
+            .unwrap();
+        let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(4, S0, id(1, 2), &[])));
+        persisted
+            .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&yes(4))))
+            .unwrap();
+        persisted.begin_life(&cluster.model, S1, cluster.moment);
+        cluster.model.begin_life(S1);
+        rule(persisted.begins(&cluster.model, next, cluster.moment))
     }
 
     #[test]
@@ -405,16 +427,18 @@ mod tests {
         let begins = |is_asked: bool, lives: &[&View]| {
             let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
             cluster.save(&view(S1, 4, &[1, 1, 1]));
-            let call = cluster.ask(S0, S1, Said::AppendEntries(&append(4, S0, id(1, 3), &[])));
-            persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, Said::Appended(&yes(4)))).unwrap();
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(4, S0, id(1, 3), &[])));
+            persisted
+                .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&yes(4))))
+                .unwrap();
             lives.iter().find_map(|first| {
-                persisted.begin_life(&cluster.known, S1, cluster.moment);
-                cluster.known.begin_life(S1);
-                if is_asked && cluster.known.server(S1).log.last() == id(1, 3) {
-                    cluster.ask(S0, S1, Said::AppendEntries(&append(5, S0, id(1, 1), &[5])));
+                persisted.begin_life(&cluster.model, S1, cluster.moment);
+                cluster.model.begin_life(S1);
+                if is_asked && cluster.model.server(S1).log.last() == id(1, 3) {
+                    cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(5, S0, id(1, 1), &[5])));
                 }
-                let broken = rule(persisted.begins(&cluster.known, first, cluster.moment));
-                cluster.known.take(cluster.moment, first);
+                let broken = rule(persisted.begins(&cluster.model, first, cluster.moment));
+                cluster.model.take(cluster.moment, first);
                 broken
             })
         };
@@ -430,17 +454,19 @@ mod tests {
         let begins = |is_synced: bool, base: EntryId, lives: &[Option<&View>]| {
             let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
             cluster.save(&view(S1, 4, &[1, 1, 1]).with_snapshot(base));
-            let call = cluster.ask(S0, S1, Said::AppendEntries(&append(4, S0, id(1, 3), &[])));
-            persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, Said::Appended(&yes(4)))).unwrap();
-            cluster.ask(S0, S1, Said::AppendEntries(&append(5, S0, id(1, 1), &[5])));
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(4, S0, id(1, 3), &[])));
+            persisted
+                .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&yes(4))))
+                .unwrap();
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(5, S0, id(1, 1), &[5])));
             if is_synced {
                 cluster.sync(S1);
             }
             lives.iter().find_map(|first| {
-                persisted.begin_life(&cluster.known, S1, cluster.moment);
-                cluster.known.begin_life(S1);
-                let broken = rule(persisted.begins(&cluster.known, (*first)?, cluster.moment));
-                cluster.known.take(cluster.moment, (*first)?);
+                persisted.begin_life(&cluster.model, S1, cluster.moment);
+                cluster.model.begin_life(S1);
+                let broken = rule(persisted.begins(&cluster.model, (*first)?, cluster.moment));
+                cluster.model.take(cluster.moment, (*first)?);
                 broken
             })
         };
@@ -458,14 +484,16 @@ mod tests {
     fn an_entry_that_a_leader_had_removed_need_not_survive_2c() {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 1, &[1, 1]));
-        let call = cluster.ask(S0, S1, Said::AppendEntries(&append(1, S0, id(1, 2), &[])));
-        persisted.hear(&cluster.known, &cluster.wire(call, S1, S0, true, Said::Appended(&yes(1)))).unwrap();
+        let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(1, 2), &[])));
+        persisted
+            .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&yes(1))))
+            .unwrap();
         cluster.save(&view(S1, 2, &[1]));
-        persisted.removed(S1, 2, &cluster.known.server(S1).log);
-        persisted.begin_life(&cluster.known, S1, cluster.moment);
-        cluster.known.begin_life(S1);
-        persisted.begins(&cluster.known, &view(S1, 2, &[1]), cluster.moment).unwrap();
-        let broken = persisted.begins(&cluster.known, &view(S1, 2, &[]), cluster.moment);
+        persisted.removed(S1, 2, &cluster.model.server(S1).log);
+        persisted.begin_life(&cluster.model, S1, cluster.moment);
+        cluster.model.begin_life(S1);
+        persisted.begins(&cluster.model, &view(S1, 2, &[1]), cluster.moment).unwrap();
+        let broken = persisted.begins(&cluster.model, &view(S1, 2, &[]), cluster.moment);
         assert_eq!(rule(broken), BROKEN, "the one before it must be");
     }
 }

@@ -9,17 +9,15 @@
 //!
 //! A thread may also send its pre-vote late, when its server has gone on. Then only the reply tells the two kinds apart.
 //! That benefit of the doubt is for programs that have sent a certain pre-vote in this run.
-//!
-//! Boundary: sorts the calls of RequestVote. The watchers judge the real ones.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labsim::node::NodeId;
-use raft::{RequestVoteArgs, RoleName, ServerId, Term};
+use raft_interface::{RequestVoteArgs, RoleName, ServerId, Term};
 
-use super::sections::Section;
-use super::{Known, LastView, Said, Wire};
+use super::source_lines::Section;
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage};
 use crate::check::{Code, Finding};
 
 /// The calls of RequestVote that are pre-votes, or may be.
@@ -55,21 +53,21 @@ pub(super) enum Sorted {
 }
 
 impl PreVotes {
-    pub(super) fn sort(&mut self, known: &Known, wire: &Wire<'_>) -> Sorted {
-        if self.calls.contains(&wire.call) {
+    pub(super) fn sort(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Sorted {
+        if self.calls.contains(&event.call) {
             // A vote that its voter shows is real: the candidate has only been late in publishing its view.
-            let is_shown = |view: LastView| (view.term, view.voted_for) == (wire.term(), Some(wire.to));
-            let is_vote = matches!(wire.said, Said::Vote(reply) if reply.granted);
-            let is_real = is_vote && known.server(wire.from).last_view.is_some_and(is_shown);
+            let is_shown = |view: LastView| (view.term, view.voted_for) == (event.term(), Some(event.to));
+            let is_vote = matches!(event.said, RaftMessage::Vote(reply) if reply.granted);
+            let is_real = is_vote && model.server(event.from).last_view.is_some_and(is_shown);
             return if is_real { Sorted::Real } else { Sorted::PreVote(None) };
         }
-        let (sender, has_sent_some) = (known.server(wire.from), self.has_sent_some);
-        let Some(LastView { term: own, voted_for, .. }) = sender.last_view.filter(|_| wire.leaves) else {
+        let (sender, has_sent_some) = (model.server(event.from), self.has_sent_some);
+        let Some(LastView { term: own, voted_for, .. }) = sender.last_view.filter(|_| event.leaves) else {
             return Sorted::Real;
         };
-        let is_pre_vote = match wire.said {
-            Said::RequestVote(args) if own < args.term => {
-                let Wire { at, call, from, to, .. } = *wire;
+        let is_pre_vote = match event.said {
+            RaftMessage::RequestVote(args) if own < args.term => {
+                let MessageEvent { at, call, from, to, .. } = *event;
                 let request = Request { at, call, from, to, args: args.clone(), section: labsim::sync::last_section() };
                 match labsim::watch::is_lock_held_on(NodeId(from.0)) {
                     // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
@@ -84,10 +82,12 @@ impl PreVotes {
                     _ => false,
                 }
             }
-            Said::RequestVote(args) => has_sent_some && !sender.was(RoleName::Candidate, args.term),
-            Said::Vote(reply) if has_sent_some || self.postponed.iter().any(|request| request.call == wire.call) => {
-                let asked = known.asked(wire.call).map_or(reply.term, |asked| asked.term());
-                let has_not_voted = own < asked || own == asked && voted_for != Some(wire.to);
+            RaftMessage::RequestVote(args) => has_sent_some && !sender.was(RoleName::Candidate, args.term),
+            RaftMessage::Vote(reply)
+                if has_sent_some || self.postponed.iter().any(|request| request.call == event.call) =>
+            {
+                let asked = model.asked(event.call).map_or(reply.term, |asked| asked.term());
+                let has_not_voted = own < asked || own == asked && voted_for != Some(event.to);
                 // A refusal promises nothing, and may be that of a pre-vote as well.
                 if reply.granted { has_not_voted } else { has_sent_some }
             }
@@ -96,7 +96,7 @@ impl PreVotes {
         if !is_pre_vote {
             return Sorted::Real;
         }
-        self.calls.insert(wire.call);
+        self.calls.insert(event.call);
         Sorted::PreVote(None)
     }
 
@@ -119,8 +119,8 @@ impl PreVotes {
 }
 
 impl Request {
-    pub(super) fn wire(&self) -> Wire<'_> {
+    pub(super) fn message_event(&self) -> MessageEvent<'_> {
         let Self { at, call, from, to, ref args, .. } = *self;
-        Wire { at, call, from, to, leaves: true, said: Said::RequestVote(args), own: args }
+        MessageEvent { at, call, from, to, leaves: true, said: RaftMessage::RequestVote(args), own: args }
     }
 }

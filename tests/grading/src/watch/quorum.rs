@@ -8,15 +8,15 @@
 //! A candidate with the votes of a majority must also lead. If it starts another election after a timeout, it demands
 //! more votes than it needs.
 //!
-//! Boundary: one table. `one_vote_per_term.rs` checks that a server votes only once.
+//! `one_vote_per_term.rs` checks that a server votes only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use raft::{RoleName, ServerId, Term, View};
+use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::watcher::Watcher;
-use super::{Known, LastView, Said, ViewDiff, Wire, at};
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
 
 /// Votes that came this late do not count: a candidate may count its votes only from time to time.
@@ -38,32 +38,32 @@ pub struct Quorum {
 
 impl Watcher for Quorum {
     /// A new leader may not have sent anything yet.
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
-            self.judge(known, view.term, view.server, moment)?;
+            self.judge(model, view.term, view.server, moment)?;
         }
-        if known.slack.is_some() { self.campaigns_again(known, diff, view, moment) } else { Ok(()) }
+        if model.slack.is_some() { self.campaigns_again(model, diff, view, moment) } else { Ok(()) }
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        if !wire.leaves {
-            self.arrives(known, wire);
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves {
+            self.arrives(model, event);
             return Ok(());
         }
-        if let Said::RequestVote(args) = wire.said
-            && self.late.get(&wire.from).is_none_or(|(election, _)| *election < args.term)
+        if let RaftMessage::RequestVote(args) = event.said
+            && self.late.get(&event.from).is_none_or(|(election, _)| *election < args.term)
         {
-            self.late.insert(wire.from, (args.term, BTreeSet::new()));
+            self.late.insert(event.from, (args.term, BTreeSet::new()));
         }
-        if let Some(vote) = known.vote(wire) {
-            self.votes.entry(vote).or_default().insert(wire.from);
+        if let Some(vote) = model.vote(event) {
+            self.votes.entry(vote).or_default().insert(event.from);
         }
-        if wire.is_a_leaders() { self.judge(known, wire.term(), wire.from, wire.at) } else { Ok(()) }
+        if event.is_a_leaders() { self.judge(model, event.term(), event.from, event.at) } else { Ok(()) }
     }
 }
 
 impl Quorum {
-    fn judge(&mut self, known: &Known, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
+    fn judge(&mut self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
         if !self.leaders.insert((term, leader)) {
             return Ok(());
         }
@@ -71,13 +71,13 @@ impl Quorum {
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         voters.insert(leader);
         let votes = voters.len();
-        let own = known.in_force_before(leader);
-        let is_hidden = known.has_changes() && known.server(leader).last_view.is_none();
+        let own = model.in_force_before(leader);
+        let is_hidden = model.has_changes() && model.server(leader).last_view.is_none();
         if is_hidden || own.by_majority(|server| voters.contains(&server)) {
             return Ok(());
         }
         let finding = |code| Finding::of(code, leader, moment).term(term).actual(votes as u64).evidence([moment]);
-        if let Some((rule, how)) = known.miscount(leader, own, |server| voters.contains(&server)) {
+        if let Some((rule, how)) = model.miscount(leader, own, |server| voters.contains(&server)) {
             return Err(finding(Code::WrongMajority).rule(rule).subject(format!("wins term {term} {how}")));
         }
         if let Some((_, late)) = self.late.get(&leader).filter(|(election, _)| *election == term) {
@@ -94,7 +94,13 @@ impl Quorum {
     }
 
     /// A candidate starts another election although it had received enough votes, or shows that role before its new term.
-    fn campaigns_again(&self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn campaigns_again(
+        &self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
         let View { server: me, role, term: next, .. } = *view;
         let Some(LastView { role: before, term, .. }) = diff.before else { return Ok(()) };
         let is_its_own = |vote: Option<ServerId>| vote == Some(me) && !self.leaders.contains(&(next, me));
@@ -108,32 +114,32 @@ impl Quorum {
         let mut in_time = self.received.get(&(term, me)).cloned().unwrap_or_default();
         in_time.retain(|_, when| *when + LATELY <= moment);
         let count = in_time.len() + 1;
-        let has_won = known.in_force(me).by_majority(|server| server == me || in_time.contains_key(&server));
+        let has_won = model.in_force(me).by_majority(|server| server == me || in_time.contains_key(&server));
         let Some(last) = in_time.into_values().max().filter(|_| has_won) else { return Ok(()) };
-        if known.has_changes() {
-            let (rule, why) = known.other_configuration(me);
+        if model.has_changes() {
+            let (rule, why) = model.other_configuration(me);
             let finding = Finding::of(Code::MemberNeglected, me, moment).rule(rule).term(next).evidence([last, moment]);
             let subject = format!("begins another election, and had a majority in term {term}");
             return Err(finding.subject(subject).detail(format!("; {why}")));
         }
-        let subject = format!("{count} of {} votes in term {term}, its own included", known.count());
+        let subject = format!("{count} of {} votes in term {term}, its own included", model.count());
         let finding = Finding::of(Code::MajorityNotUsed, me, moment).term(next).actual(count as u64).subject(subject);
         let why = format!(", the last at {}: a candidate with a majority becomes the leader", at(last));
         Err(finding.since(last).detail(why).evidence([last, moment]))
     }
 
     /// A vote arrives. Was it given in another term?
-    fn arrives(&mut self, known: &Known, wire: &Wire<'_>) {
-        let Said::Vote(reply) = wire.said else { return };
-        let Some(asked) = known.asked(wire.call).map(|asked| asked.term()).filter(|_| reply.granted) else { return };
+    fn arrives(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let RaftMessage::Vote(reply) = event.said else { return };
+        let Some(asked) = model.asked(event.call).map(|asked| asked.term()).filter(|_| reply.granted) else { return };
         let is_candidate = |last_view: LastView| (last_view.role, last_view.term) == (RoleName::Candidate, reply.term);
-        if asked == reply.term && known.server(wire.to).last_view.is_some_and(is_candidate) {
-            self.received.entry((asked, wire.to)).or_default().entry(wire.from).or_insert(wire.at);
+        if asked == reply.term && model.server(event.to).last_view.is_some_and(is_candidate) {
+            self.received.entry((asked, event.to)).or_default().entry(event.from).or_insert(event.at);
         }
-        if let Some((election, late)) = self.late.get_mut(&wire.to)
+        if let Some((election, late)) = self.late.get_mut(&event.to)
             && asked != *election
         {
-            late.insert(wire.from);
+            late.insert(event.from);
         }
     }
 }
@@ -141,20 +147,20 @@ impl Quorum {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Broken;
+    use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::wire;
+    use crate::watch::testing::message_event;
     use crate::watch::testing::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
-    use raft::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
+    use raft_interface::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
 
     /// S0 is a candidate in term 3 among five servers, receives the votes of `voters`, and leads.
-    fn led_with(voters: &[u32]) -> Result<(), Broken> {
-        let (mut watcher, known) = (Quorum::default(), Known::new(5));
+    fn led_with(voters: &[u32]) -> Result<(), Violation> {
+        let (mut watcher, model) = (Quorum::default(), ClusterModel::new(5));
         let asks = RequestVoteArgs { term: 3, candidate: ServerId(0), last: EntryId::default() };
         let vote = RequestVoteReply { term: 3, granted: true };
-        watcher.hear(&known, &wire(0, 1, true, Said::RequestVote(&asks)))?;
+        watcher.hear(&model, &message_event(0, 1, true, RaftMessage::RequestVote(&asks)))?;
         for voter in voters {
-            watcher.hear(&known, &wire(*voter, 0, true, Said::Vote(&vote)))?;
+            watcher.hear(&model, &message_event(*voter, 0, true, RaftMessage::Vote(&vote)))?;
         }
         let heartbeat = AppendEntriesArgs {
             term: 3,
@@ -163,7 +169,7 @@ mod tests {
             entries: Vec::new(),
             leader_commit: 0,
         };
-        watcher.hear(&known, &wire(0, 1, true, Said::AppendEntries(&heartbeat)))
+        watcher.hear(&model, &message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat)))
     }
 
     /// S0 is a candidate in term 3 of this number of servers. It receives a vote from each of `voters`, at the given
@@ -174,16 +180,19 @@ mod tests {
         cluster.publish(&campaigns(3));
         let (mut watcher, begun) = (Quorum::default(), cluster.moment);
         for (voter, millis) in voters {
-            let call = cluster.ask(S0, *voter, Said::RequestVote(&request_vote(3, S0, id(0, 0))));
+            let call = cluster.ask(S0, *voter, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
             cluster.moment = begun + Duration::from_millis(*millis);
             watcher
-                .hear(&cluster.known, &cluster.wire(call, *voter, S0, false, Said::Vote(&testing::vote(3))))
+                .hear(
+                    &cluster.model,
+                    &cluster.message_event(call, *voter, S0, false, RaftMessage::Vote(&testing::vote(3))),
+                )
                 .unwrap();
         }
         cluster.publish(then);
         cluster.moment = begun + Duration::from_secs(1);
         let diff = cluster.publish(last);
-        let finding = watcher.campaigns_again(&cluster.known, &diff, last, cluster.moment).err()?;
+        let finding = watcher.campaigns_again(&cluster.model, &diff, last, cluster.moment).err()?;
         assert_eq!(finding.code, Code::MajorityNotUsed);
         Some(finding.message())
     }
@@ -215,9 +224,12 @@ mod tests {
             let mut cluster = Cluster::new(3);
             let mut watcher = Quorum::default();
             for voter in voters {
-                let call = cluster.ask(S0, *voter, Said::RequestVote(&request_vote(3, S0, id(0, 0))));
+                let call = cluster.ask(S0, *voter, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
                 watcher
-                    .hear(&cluster.known, &cluster.wire(call, *voter, S0, true, Said::Vote(&testing::vote(4))))
+                    .hear(
+                        &cluster.model,
+                        &cluster.message_event(call, *voter, S0, true, RaftMessage::Vote(&testing::vote(4))),
+                    )
                     .unwrap();
             }
             let leads = view(S0, 3, &[]).leads();

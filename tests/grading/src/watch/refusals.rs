@@ -12,15 +12,15 @@
 //! installs one; a vote that is withheld while the server hears from a leader (§6), or soon after a
 //! start.
 //!
-//! Boundary: refusals. Requests that were wrongly accepted are judged in `claims.rs`.
+//! Requests that were wrongly accepted are judged in `message_rules.rs`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{RoleName, ServerId, Term, View};
+use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::watcher::Watcher;
-use super::{Asked, Known, Open, Said, ViewDiff, Wire, show_entry};
+use super::{ClusterModel, MessageEvent, PendingRequest, RaftMessage, RequestSummary, ViewDiff, show_entry};
 use crate::check::{Code, Finding};
 use crate::student::student;
 
@@ -67,37 +67,47 @@ impl Streak {
 }
 
 impl Refuses {
-    fn refuses_entries(&mut self, known: &Known, wire: &Wire<'_>, open: &Open) -> Result<(), Finding> {
-        let (Asked::Append { term, prev, .. }, Some(sent)) = (open.asked, known.asked_at(wire.call)) else {
+    fn refuses_entries(
+        &mut self,
+        model: &ClusterModel,
+        event: &MessageEvent<'_>,
+        open: &PendingRequest,
+    ) -> Result<(), Finding> {
+        let (RequestSummary::Append { term, prev, .. }, Some(sent)) = (open.asked, model.asked_at(event.call)) else {
             return Ok(());
         };
-        let (me, leader, server) = (wire.from, wire.to, known.server(wire.from));
-        let is_installing = server.open.iter().any(|open| matches!(open.asked, Asked::Install { .. }));
-        if open.could_refuse || term != wire.term() || term < open.term_before || is_installing {
+        let (me, leader, server) = (event.from, event.to, model.server(event.from));
+        let is_installing = server.open.iter().any(|open| matches!(open.asked, RequestSummary::Install { .. }));
+        if open.could_refuse || term != event.term() || term < open.term_before || is_installing {
             return Ok(());
         }
-        if self.appends.add(term, sent, wire.at) < APPENDS_MAX {
+        if self.appends.add(term, sent, event.at) < APPENDS_MAX {
             return Ok(());
         }
         let in_snapshot = if prev.index > 0 && prev == server.log.base { ", the last one in its snapshot" } else { "" };
         let first = std::mem::take(&mut self.appends).first;
         let finding =
-            Finding::of(Code::AppendRefused, me, wire.at).peer(leader).term(term).due_entry(prev).since(first);
-        Err(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, wire.at]))
+            Finding::of(Code::AppendRefused, me, event.at).peer(leader).term(term).due_entry(prev).since(first);
+        Err(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, event.at]))
     }
 
-    fn refuses_vote(&mut self, known: &Known, wire: &Wire<'_>, open: &Open) -> Result<(), Finding> {
-        let Asked::Vote { term, last, .. } = open.asked else { return Ok(()) };
-        let (me, candidate, server) = (wire.from, wire.to, known.server(wire.from));
+    fn refuses_vote(
+        &mut self,
+        model: &ClusterModel,
+        event: &MessageEvent<'_>,
+        open: &PendingRequest,
+    ) -> Result<(), Finding> {
+        let RequestSummary::Vote { term, last, .. } = open.asked else { return Ok(()) };
+        let (me, candidate, server) = (event.from, event.to, model.server(event.from));
         let is_free = server.last_view.is_some_and(|last_view| last_view.term == term && last_view.voted_for.is_none());
-        let is_sticky = wire.at < self.heard + student().election_timeout().end + 3 * known.slack();
-        if known.slack.is_none() || open.could_refuse || !is_free || is_sticky || term != wire.term() {
+        let is_sticky = event.at < self.heard + student().election_timeout().end + 3 * model.slack();
+        if model.slack.is_none() || open.could_refuse || !is_free || is_sticky || term != event.term() {
             return Ok(());
         }
         // A candidate asks once in each term, so every refusal is of another request.
         self.votes.count += 1;
         if self.votes.count < VOTES_MAX {
-            self.votes.first = wire.at;
+            self.votes.first = event.at;
             return Ok(());
         }
         let first = std::mem::take(&mut self.votes).first;
@@ -106,37 +116,43 @@ impl Refuses {
             show_entry(last),
             show_entry(server.log.last())
         );
-        let finding = Finding::of(Code::VoteRefused, me, wire.at).peer(candidate).term(term).since(first);
-        Err(finding.detail(logs).evidence([first, wire.at]))
+        let finding = Finding::of(Code::VoteRefused, me, event.at).peer(candidate).term(term).since(first);
+        Err(finding.detail(logs).evidence([first, event.at]))
     }
 }
 
 impl Watcher for Refusals {
-    fn begin_life(&mut self, _known: &Known, server: ServerId, moment: Duration) {
+    fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         self.servers.insert(server, Refuses { heard: moment, ..Refuses::default() });
     }
 
-    fn observe(&mut self, _known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        _model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
         if view.role == RoleName::Leader || diff.before.is_some_and(|before| before.role == RoleName::Leader) {
             self.servers.entry(view.server).or_default().heard = moment;
         }
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        if !wire.leaves {
-            if wire.is_a_leaders() {
-                self.servers.entry(wire.to).or_default().heard = wire.at;
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves {
+            if event.is_a_leaders() {
+                self.servers.entry(event.to).or_default().heard = event.at;
             }
             return Ok(());
         }
-        let refuses = self.servers.entry(wire.from).or_default();
-        let open = known.open(wire.from, wire.call).filter(|_| known.server(wire.from).last_view.is_some());
-        match (wire.said, open) {
-            (Said::Appended(reply), _) if reply.success => refuses.appends = Streak::default(),
-            (Said::Vote(reply), _) if reply.granted => refuses.votes = Streak::default(),
-            (Said::Appended(_), Some(open)) => return refuses.refuses_entries(known, wire, open),
-            (Said::Vote(_), Some(open)) => return refuses.refuses_vote(known, wire, open),
+        let refuses = self.servers.entry(event.from).or_default();
+        let open = model.open(event.from, event.call).filter(|_| model.server(event.from).last_view.is_some());
+        match (event.said, open) {
+            (RaftMessage::Appended(reply), _) if reply.success => refuses.appends = Streak::default(),
+            (RaftMessage::Vote(reply), _) if reply.granted => refuses.votes = Streak::default(),
+            (RaftMessage::Appended(_), Some(open)) => return refuses.refuses_entries(model, event, open),
+            (RaftMessage::Vote(_), Some(open)) => return refuses.refuses_vote(model, event, open),
             _ => {}
         }
         Ok(())
@@ -148,25 +164,25 @@ mod tests {
     use super::*;
     use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, install, no, request_vote, view, vote, yes};
-    use raft::{RequestVoteReply, RoleName};
+    use raft_interface::{RequestVoteReply, RoleName};
 
     /// S1, whose snapshot ends with entry 1 and whose log has entries of terms 1, 2 and 2, receives
     /// `prev` again and again from S0 in term 3, and refuses. After how many refusals is this
     /// reported?
-    fn refusals_of(prev: raft::EntryId, shown: &View) -> Option<u32> {
+    fn refusals_of(prev: raft_interface::EntryId, shown: &View) -> Option<u32> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
         cluster.publish(shown);
         let (asked, refusal) = (append(3, S0, prev, &[3]), no(3));
         for count in 1..9 {
             cluster.moment += Duration::from_millis(100);
-            let call = cluster.ask(S0, S1, Said::AppendEntries(&asked));
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&asked));
             cluster.moment += Duration::from_millis(1);
-            let refuses = cluster.wire(call, S1, S0, true, Said::Appended(&refusal));
-            if let Err(broken) = watcher.hear(&cluster.known, &refuses) {
+            let refuses = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&refusal));
+            if let Err(broken) = watcher.hear(&cluster.model, &refuses) {
                 assert_eq!(broken.rule, Some("AppendEntries.2"));
                 return Some(count);
             }
-            cluster.known.close(&refuses);
+            cluster.model.close(&refuses);
         }
         None
     }
@@ -192,19 +208,19 @@ mod tests {
         let judged = |steps: &str| {
             let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
             cluster.publish(&shown);
-            let old: Vec<u64> = (0..9).map(|_| cluster.ask(S0, S1, Said::AppendEntries(&asked))).collect();
+            let old: Vec<u64> = (0..9).map(|_| cluster.ask(S0, S1, RaftMessage::AppendEntries(&asked))).collect();
             steps.chars().enumerate().any(|(at, step)| {
                 cluster.moment += Duration::from_millis(1);
-                let call = if step == 'o' { old[at] } else { cluster.ask(S0, S1, Said::AppendEntries(&asked)) };
+                let call = if step == 'o' { old[at] } else { cluster.ask(S0, S1, RaftMessage::AppendEntries(&asked)) };
                 if step == 's' {
-                    cluster.ask(S0, S1, Said::InstallSnapshot(&install(3, S0, id(1, 2))));
+                    cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(3, S0, id(1, 2))));
                 }
                 cluster.moment += Duration::from_millis(1);
                 let (yes, no) = (yes(3), no(3));
-                let said = Said::Appended(if step == 'y' { &yes } else { &no });
-                let answers = cluster.wire(call, S1, S0, true, said);
-                let judged = watcher.hear(&cluster.known, &answers);
-                cluster.known.close(&answers);
+                let said = RaftMessage::Appended(if step == 'y' { &yes } else { &no });
+                let answers = cluster.message_event(call, S1, S0, true, said);
+                let judged = watcher.hear(&cluster.model, &answers);
+                cluster.model.close(&answers);
                 judged.is_err()
             })
         };
@@ -216,19 +232,21 @@ mod tests {
 
     /// S1 has shown `shown`, and refuses its vote to S0 and S2 this number of milliseconds after it
     /// heard from a leader.
-    fn withholds(shown: &View, last: raft::EntryId, millis: u64) -> bool {
+    fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(3), Refusals::default());
         cluster.publish(shown);
         let heartbeat = append(1, S0, id(0, 0), &[]);
-        watcher.hear(&cluster.known, &cluster.wire(99, S0, S1, false, Said::AppendEntries(&heartbeat))).unwrap();
+        watcher
+            .hear(&cluster.model, &cluster.message_event(99, S0, S1, false, RaftMessage::AppendEntries(&heartbeat)))
+            .unwrap();
         cluster.moment += Duration::from_millis(millis);
         [(S0, 4), (S2, 5)].into_iter().any(|(candidate, term)| {
-            let call = cluster.ask(candidate, S1, Said::RequestVote(&request_vote(term, candidate, last)));
+            let call = cluster.ask(candidate, S1, RaftMessage::RequestVote(&request_vote(term, candidate, last)));
             cluster.publish(&View { term: term.max(shown.term), ..shown.clone() });
             let refusal = RequestVoteReply { term, granted: false };
-            let refuses = cluster.wire(call, S1, candidate, true, Said::Vote(&refusal));
-            let judged = watcher.hear(&cluster.known, &refuses);
-            cluster.known.close(&refuses);
+            let refuses = cluster.message_event(call, S1, candidate, true, RaftMessage::Vote(&refusal));
+            let judged = watcher.hear(&cluster.model, &refuses);
+            cluster.model.close(&refuses);
             judged.is_err()
         })
     }
@@ -250,12 +268,12 @@ mod tests {
         let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
         cluster.moment = Duration::from_secs(5);
         let mut answers = |term, granted| {
-            let call = cluster.ask(S0, S1, Said::RequestVote(&request_vote(term, S0, id(0, 0))));
+            let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(term, S0, id(0, 0))));
             cluster.publish(&view(S1, term, &[]));
             let reply = RequestVoteReply { granted, ..vote(term) };
-            let answer = cluster.wire(call, S1, S0, true, Said::Vote(&reply));
-            let judged = watcher.hear(&cluster.known, &answer);
-            cluster.known.close(&answer);
+            let answer = cluster.message_event(call, S1, S0, true, RaftMessage::Vote(&reply));
+            let judged = watcher.hear(&cluster.model, &answer);
+            cluster.model.close(&answer);
             judged.is_ok()
         };
         assert!(answers(1, false) && answers(2, true) && answers(3, false));

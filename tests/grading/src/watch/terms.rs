@@ -11,18 +11,16 @@
 //! A server that answers a leader has adopted its term, or has a higher one. (A server may refuse a
 //! candidate without adopting its term: §6 again.)
 //!
-//! A server that has followed a later term may send an old request again; `claims.rs` checks that it was a candidate or
+//! A server that has followed a later term may send an old request again; `message_rules.rs` checks that it was a candidate or
 //! the leader then. And an answer to a request for votes may be dropped unread if that election is over.
-//!
-//! Boundary: two tables of terms, and the last views of the servers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft::{RoleName, ServerId, Term, View};
+use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::watcher::Watcher;
-use super::{Asked, Known, LastView, Said, ViewDiff, Wire};
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, ViewDiff};
 use crate::check::{Code, Finding};
 use crate::student::student;
 
@@ -89,8 +87,8 @@ impl Rising {
 
 /// How long a message may wait in its sender's threads in this run. A server that waits for a lock
 /// also waits for other threads that write to the disk.
-fn late(known: &Known) -> Duration {
-    IN_THE_MAKING + 3 * known.slack()
+fn late(model: &ClusterModel) -> Duration {
+    IN_THE_MAKING + 3 * model.slack()
 }
 
 impl Watcher for Terms {
@@ -98,44 +96,50 @@ impl Watcher for Terms {
     /// has received, which it may not have had time to save. It may have heard from a leader just
     /// before it crashed, so it may ignore candidates for a while: this makes reads under a lease
     /// safe.
-    fn begin_life(&mut self, _known: &Known, server: ServerId, moment: Duration) {
+    fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         let terms = self.servers.entry(server).or_default();
         *terms = ServerTerms { sent: terms.sent, leader: Some(moment), ..ServerTerms::default() };
     }
 
     /// A new leader may not have sent anything yet.
-    fn observe(&mut self, known: &Known, _diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        _diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
-            self.servers.entry(view.server).or_default().has_leader(moment, late(known));
+            self.servers.entry(view.server).or_default().has_leader(moment, late(model));
         }
         Ok(())
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        let (term, moment, late) = (wire.term(), wire.at, late(known));
-        let me = if wire.leaves { wire.from } else { wire.to };
-        let shows = known.server(me).last_view;
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let (term, moment, late) = (event.term(), event.at, late(model));
+        let me = if event.leaves { event.from } else { event.to };
+        let shows = model.server(me).last_view;
         let terms = self.servers.entry(me).or_default();
         // A leader that is the only member sends nothing.
-        let leads_alone = shows.is_some_and(|view| view.role == RoleName::Leader) && known.peers(me).next().is_none();
-        if wire.is_a_leaders() || leads_alone {
+        let leads_alone = shows.is_some_and(|view| view.role == RoleName::Leader) && model.peers(me).next().is_none();
+        if event.is_a_leaders() || leads_alone {
             terms.has_leader(moment, late);
         }
         terms.heed(moment, late);
-        let asked = known.asked(wire.call).map(|asked| asked.term());
-        if !wire.leaves {
+        let asked = model.asked(event.call).map(|asked| asked.term());
+        if !event.leaves {
             let has_a_leader =
                 terms.leader.is_some_and(|since| moment - since < student().election_timeout().end + late);
             // It is still the candidate that has sent this request.
             let has_asked =
                 |last_view: LastView| last_view.role == RoleName::Candidate && asked == Some(last_view.term);
-            match wire.said {
-                Said::RequestVote(_) if has_a_leader => {}
-                Said::RequestVote(_) => terms.candidates.push((term, moment)),
-                Said::Vote(_) if shows.is_some_and(|last_view| !has_asked(last_view)) => {}
+            match event.said {
+                RaftMessage::RequestVote(_) if has_a_leader => {}
+                RaftMessage::RequestVote(_) => terms.candidates.push((term, moment)),
+                RaftMessage::Vote(_) if shows.is_some_and(|last_view| !has_asked(last_view)) => {}
                 _ => {
-                    if term > terms.received.highest.0 && Asked::read(&wire.said).is_none() {
-                        terms.reply = Some((term, wire.from, request_of(wire)));
+                    if term > terms.received.highest.0 && RequestSummary::read(&event.said).is_none() {
+                        terms.reply = Some((term, event.from, request_of(event)));
                     }
                     terms.received.note(term, moment, late);
                 }
@@ -143,7 +147,7 @@ impl Watcher for Terms {
             return Ok(());
         }
         let own = shows.map(|last_view| last_view.term);
-        let is_reply = Asked::read(&wire.said).is_none();
+        let is_reply = RequestSummary::read(&event.said).is_none();
         if !is_reply && own.is_some_and(|own| own > term) {
             return Ok(()); // It was made when that was its term.
         }
@@ -151,28 +155,28 @@ impl Watcher for Terms {
         terms.sent.note(term, moment, late);
         let finding = |code, (higher, since)| {
             Finding::of(code, me, moment)
-                .peer(wire.to)
+                .peer(event.to)
                 .term(own.unwrap_or(term))
                 .actual(term)
                 .expected(higher)
                 .since(since)
         };
-        let accepts = matches!(wire.said, Said::Vote(reply) if reply.granted)
-            || matches!(wire.said, Said::Appended(reply) if reply.success);
+        let accepts = matches!(event.said, RaftMessage::Vote(reply) if reply.granted)
+            || matches!(event.said, RaftMessage::Appended(reply) if reply.success);
         if let Some(asked) = asked.filter(|_| is_reply) {
-            // Of a server that publishes views, `claims.rs` knows that more exactly.
+            // Of a server that publishes views, `message_rules.rs` knows that more exactly.
             if accepts && asked < sent.0 && own.is_none() {
                 return Err(finding(Code::AcceptsInPastTerm, sent).actual(asked));
             }
-            let must_adopt = asked > term && (accepts || wire.answers_a_leader());
+            let must_adopt = asked > term && (accepts || event.answers_a_leader());
             if must_adopt && own.is_some_and(|own| own < asked) {
                 let code = if accepts { Code::AppendAcceptedInLowerTerm } else { Code::HigherTermNotAdopted };
-                return Err(finding(code, (asked, moment)).subject(request_of(wire)).evidence([moment]));
+                return Err(finding(code, (asked, moment)).subject(request_of(event)).evidence([moment]));
             }
-            let before = known.open(me, wire.call).map_or(0, |open| open.term_before);
+            let before = model.open(me, event.call).map_or(0, |open| open.term_before);
             if must_adopt || term < before || term < sent.0.max(received.0) && own.is_some_and(|own| own > term) {
                 let finding = finding(Code::ReplyTermStale, (own.unwrap_or(asked), moment));
-                return Err(finding.subject(request_of(wire)).evidence([moment]));
+                return Err(finding.subject(request_of(event)).evidence([moment]));
             }
         }
         if term < sent.0 {
@@ -186,18 +190,18 @@ impl Watcher for Terms {
             };
             let finding =
                 finding.peer(peer).detail(format!(", in the reply of {peer} to {request}")).evidence([received.1]);
-            return Err(finding.place(known.server(me).sections.higher_reply).by_omission());
+            return Err(finding.place(model.server(me).sections.higher_reply).by_omission());
         }
         Ok(())
     }
 }
 
 /// The request that a message is, or replies to.
-fn request_of(wire: &Wire<'_>) -> &'static str {
-    match wire.said {
-        Said::RequestVote(_) | Said::Vote(_) => "a RequestVote",
-        Said::AppendEntries(_) | Said::Appended(_) => "an AppendEntries",
-        Said::InstallSnapshot(_) | Said::Installed(_) => "an InstallSnapshot",
+fn request_of(event: &MessageEvent<'_>) -> &'static str {
+    match event.said {
+        RaftMessage::RequestVote(_) | RaftMessage::Vote(_) => "a RequestVote",
+        RaftMessage::AppendEntries(_) | RaftMessage::Appended(_) => "an AppendEntries",
+        RaftMessage::InstallSnapshot(_) | RaftMessage::Installed(_) => "an InstallSnapshot",
     }
 }
 
@@ -205,10 +209,10 @@ fn request_of(wire: &Wire<'_>) -> &'static str {
 mod tests {
     use super::*;
     use crate::watch::Watcher;
+    use crate::watch::testing::message_event;
     use crate::watch::testing::view_of;
-    use crate::watch::testing::wire;
     use crate::watch::testing::{Cluster, S0, S1, append, id, request_vote, see, view, vote};
-    use raft::{AppendEntriesReply, RequestVoteReply};
+    use raft_interface::{AppendEntriesReply, RequestVoteReply};
 
     /// The messages that S0 sends and receives: milliseconds, term, and whether S0 sends it.
     /// Returns the rule that the last of them breaks.
@@ -218,8 +222,11 @@ mod tests {
         let mut hear = |(millis, term, says): &(u64, Term, bool)| {
             let reply = AppendEntriesReply { term: *term, ..Default::default() };
             let (from, to) = if *says { (0, 1) } else { (1, 0) };
-            let said = Wire { at: Duration::from_millis(*millis), ..wire(from, to, *says, Said::Appended(&reply)) };
-            watcher.hear(&Known::new(2), &said)
+            let said = MessageEvent {
+                at: Duration::from_millis(*millis),
+                ..message_event(from, to, *says, RaftMessage::Appended(&reply))
+            };
+            watcher.hear(&ClusterModel::new(2), &said)
         };
         before.iter().for_each(|step| hear(step).unwrap());
         hear(last).err().and_then(|broken| broken.rule)
@@ -238,13 +245,15 @@ mod tests {
     fn an_answer_to_a_leader_is_in_no_lower_term_2a() {
         for (asked, answered, rule) in [(3, 3, None), (3, 4, None), (3, 2, Some("AllServers.2"))] {
             let mut cluster = Cluster::new(2);
-            let call = cluster.ask(S1, S0, Said::AppendEntries(&append(asked, S1, id(0, 0), &[])));
+            let call = cluster.ask(S1, S0, RaftMessage::AppendEntries(&append(asked, S1, id(0, 0), &[])));
             let reply = AppendEntriesReply { term: answered, ..Default::default() };
-            let says = cluster.wire(call, S0, S1, true, Said::Appended(&reply));
+            let says = cluster.message_event(call, S0, S1, true, RaftMessage::Appended(&reply));
             let refuses = RequestVoteReply { term: answered, granted: false };
-            let asks = cluster.ask(S1, S0, Said::RequestVote(&request_vote(asked, S1, id(0, 0))));
-            Terms::default().hear(&cluster.known, &cluster.wire(asks, S0, S1, true, Said::Vote(&refuses))).unwrap();
-            let broken = Terms::default().hear(&cluster.known, &says).err();
+            let asks = cluster.ask(S1, S0, RaftMessage::RequestVote(&request_vote(asked, S1, id(0, 0))));
+            Terms::default()
+                .hear(&cluster.model, &cluster.message_event(asks, S0, S1, true, RaftMessage::Vote(&refuses)))
+                .unwrap();
+            let broken = Terms::default().hear(&cluster.model, &says).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{asked} {answered}");
         }
     }
@@ -252,19 +261,21 @@ mod tests {
     /// Terms that were sent bind the server after a restart, and terms that were only received do not.
     #[test]
     fn a_sent_term_survives_a_restart_2a() {
-        let hears = |messages: [(bool, Wire<'_>); 3]| {
+        let hears = |messages: [(bool, MessageEvent<'_>); 3]| {
             let mut watcher = Terms::default();
-            let judge = |(is_next_life, wire): (bool, Wire<'_>)| {
+            let judge = |(is_next_life, event): (bool, MessageEvent<'_>)| {
                 if is_next_life {
-                    watcher.begin_life(&Known::new(2), S0, Duration::ZERO);
+                    watcher.begin_life(&ClusterModel::new(2), S0, Duration::ZERO);
                 }
-                watcher.hear(&Known::new(2), &wire).err().and_then(|broken| broken.rule)
+                watcher.hear(&ClusterModel::new(2), &event).err().and_then(|broken| broken.rule)
             };
             messages.map(judge)
         };
         let replies = [2, 3].map(|term| AppendEntriesReply { term, ..Default::default() });
-        let says =
-            |millis, reply| Wire { at: Duration::from_millis(millis), ..wire(0, 1, true, Said::Appended(reply)) };
+        let says = |millis, reply| MessageEvent {
+            at: Duration::from_millis(millis),
+            ..message_event(0, 1, true, RaftMessage::Appended(reply))
+        };
         let [two, three] = &replies;
         let rules = hears([(false, says(0, three)), (true, says(500, three)), (false, says(1000, two))]);
         assert_eq!(rules, [None, None, Some("Monotone")]);
@@ -274,19 +285,23 @@ mod tests {
         );
 
         let (heartbeat, asks) = (append(2, S1, id(0, 0), &[]), request_vote(3, S1, id(0, 0)));
-        let received = |millis, said| Wire { at: Duration::from_millis(millis), ..wire(1, 0, false, said) };
-        let rules =
-            hears([(false, received(0, Said::RequestVote(&asks))), (true, says(500, two)), (false, says(1000, two))]);
+        let received =
+            |millis, said| MessageEvent { at: Duration::from_millis(millis), ..message_event(1, 0, false, said) };
+        let rules = hears([
+            (false, received(0, RaftMessage::RequestVote(&asks))),
+            (true, says(500, two)),
+            (false, says(1000, two)),
+        ]);
         assert_eq!(rules, [None; 3], "the request came before the restart");
         let rules = hears([
-            (false, received(0, Said::AppendEntries(&heartbeat))),
-            (true, received(1000, Said::RequestVote(&asks))),
+            (false, received(0, RaftMessage::AppendEntries(&heartbeat))),
+            (true, received(1000, RaftMessage::RequestVote(&asks))),
             (false, says(1500, two)),
         ]);
         assert_eq!(rules[2], Some("AllServers.2"), "the leader's message came long before the restart");
         let rules = hears([
-            (false, received(0, Said::AppendEntries(&heartbeat))),
-            (true, received(1, Said::RequestVote(&asks))),
+            (false, received(0, RaftMessage::AppendEntries(&heartbeat))),
+            (true, received(1, RaftMessage::RequestVote(&asks))),
             (false, says(500, two)),
         ]);
         assert_eq!(rules, [None; 3], "it may have heard the leader just before it crashed");
@@ -298,11 +313,12 @@ mod tests {
         assert_eq!(rule(&[(0, 3, false), (500, 2, true)]), Some("AllServers.2"));
         let mut watcher = Terms::default();
         let reply = |term| AppendEntriesReply { term, ..Default::default() };
-        watcher.hear(&Known::new(2), &wire(1, 0, false, Said::Appended(&reply(3)))).unwrap();
-        watcher.begin_life(&Known::new(2), ServerId(0), Duration::ZERO);
+        watcher.hear(&ClusterModel::new(2), &message_event(1, 0, false, RaftMessage::Appended(&reply(3)))).unwrap();
+        watcher.begin_life(&ClusterModel::new(2), ServerId(0), Duration::ZERO);
         let late = reply(2);
-        let late = Wire { at: Duration::from_secs(1), ..wire(0, 1, true, Said::Appended(&late)) };
-        watcher.hear(&Known::new(2), &late).unwrap(); // It crashed before it could write that down.
+        let late =
+            MessageEvent { at: Duration::from_secs(1), ..message_event(0, 1, true, RaftMessage::Appended(&late)) };
+        watcher.hear(&ClusterModel::new(2), &late).unwrap(); // It crashed before it could write that down.
     }
 
     /// S0 was a candidate in term 3, and shows that it follows term 5.
@@ -313,20 +329,20 @@ mod tests {
         cluster.publish(&View { role: RoleName::Candidate, ..view(S0, 3, &[]) });
         let mut watcher = Terms::default();
         let mut hear = |cluster: &Cluster, millis, said| {
-            let wire = Wire { at: Duration::from_millis(millis), ..wire(0, 1, true, said) };
-            watcher.hear(&cluster.known, &wire).err().and_then(|broken| broken.rule)
+            let event = MessageEvent { at: Duration::from_millis(millis), ..message_event(0, 1, true, said) };
+            watcher.hear(&cluster.model, &event).err().and_then(|broken| broken.rule)
         };
-        assert_eq!(hear(&cluster, 0, Said::RequestVote(&asks)), None);
+        assert_eq!(hear(&cluster, 0, RaftMessage::RequestVote(&asks)), None);
         let later = vote(5);
-        assert_eq!(hear(&cluster, 10, Said::Vote(&later)), None);
+        assert_eq!(hear(&cluster, 10, RaftMessage::Vote(&later)), None);
         assert_eq!(
-            hear(&cluster, 900, Said::RequestVote(&asks)),
+            hear(&cluster, 900, RaftMessage::RequestVote(&asks)),
             Some("Monotone"),
             "it publishes that it is still in term 3"
         );
         cluster.publish(&view(S0, 5, &[]));
-        assert_eq!(hear(&cluster, 1000, Said::RequestVote(&asks)), None);
-        assert_eq!(hear(&cluster, 1000, Said::Vote(&refusal)), Some("Monotone"), "an answer is never old");
+        assert_eq!(hear(&cluster, 1000, RaftMessage::RequestVote(&asks)), None);
+        assert_eq!(hear(&cluster, 1000, RaftMessage::Vote(&refusal)), Some("Monotone"), "an answer is never old");
     }
 
     /// S0 asks for votes in term 3 and receives an answer in term 7, while it is still a candidate
@@ -337,15 +353,19 @@ mod tests {
             let mut cluster = Cluster::new(2);
             let campaigns = |term| View { role: RoleName::Candidate, ..view(S0, term, &[]) };
             cluster.publish(&campaigns(3));
-            let call = cluster.ask(S0, S1, Said::RequestVote(&request_vote(3, S0, id(0, 0))));
+            let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
             cluster.publish(&campaigns(now));
             let mut watcher = Terms::default();
             let refusal = RequestVoteReply { term: 7, granted: false };
-            watcher.hear(&cluster.known, &cluster.wire(call, S1, S0, false, Said::Vote(&refusal))).unwrap();
+            watcher
+                .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&refusal)))
+                .unwrap();
             cluster.publish(&campaigns(4));
             cluster.moment += Duration::from_secs(1);
             let asks = request_vote(4, S0, id(0, 0));
-            let broken = watcher.hear(&cluster.known, &cluster.wire(9, S0, S1, true, Said::RequestVote(&asks))).err();
+            let broken = watcher
+                .hear(&cluster.model, &cluster.message_event(9, S0, S1, true, RaftMessage::RequestVote(&asks)))
+                .err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule);
         }
     }
@@ -356,13 +376,15 @@ mod tests {
         for (millis, rule) in [(100, None), (480, None), (900, Some("AllServers.2"))] {
             let mut watcher = Terms::default();
             let mut hear = |millis, to, leaves, said| {
-                watcher
-                    .hear(&Known::new(2), &Wire { at: Duration::from_millis(millis), ..wire(1 - to, to, leaves, said) })
+                watcher.hear(
+                    &ClusterModel::new(2),
+                    &MessageEvent { at: Duration::from_millis(millis), ..message_event(1 - to, to, leaves, said) },
+                )
             };
-            hear(0, 0, false, Said::AppendEntries(&heartbeat)).unwrap();
-            hear(millis, 0, false, Said::RequestVote(&asks)).unwrap();
+            hear(0, 0, false, RaftMessage::AppendEntries(&heartbeat)).unwrap();
+            hear(millis, 0, false, RaftMessage::RequestVote(&asks)).unwrap();
             let answer = AppendEntriesReply { term: 2, ..Default::default() };
-            let broken = hear(1500, 1, true, Said::Appended(&answer)).err();
+            let broken = hear(1500, 1, true, RaftMessage::Appended(&answer)).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{S0} after {millis} ms");
         }
         // It leads itself, as its messages show.
@@ -370,29 +392,35 @@ mod tests {
             let mut watcher = Terms::default();
             let mut hear = |millis, from, leaves, said| {
                 watcher.hear(
-                    &Known::new(2),
-                    &Wire { at: Duration::from_millis(millis), ..wire(from, 1 - from, leaves, said) },
+                    &ClusterModel::new(2),
+                    &MessageEvent { at: Duration::from_millis(millis), ..message_event(from, 1 - from, leaves, said) },
                 )
             };
             let leads = append(2, S0, id(0, 0), &[]);
-            hear(0, 0, true, Said::AppendEntries(&leads)).unwrap();
-            hear(says_millis + 100, 1, false, Said::RequestVote(&asks)).unwrap();
-            let broken = hear(1500, 0, true, Said::AppendEntries(&leads)).err();
+            hear(0, 0, true, RaftMessage::AppendEntries(&leads)).unwrap();
+            hear(says_millis + 100, 1, false, RaftMessage::RequestVote(&asks)).unwrap();
+            let broken = hear(1500, 0, true, RaftMessage::AppendEntries(&leads)).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{says_millis} ms after its message");
         }
         // It received the request, and is elected before it has read it.
         let mut watcher = Terms::default();
-        watcher.hear(&Known::new(2), &wire(1, 0, false, Said::RequestVote(&asks))).unwrap();
+        watcher.hear(&ClusterModel::new(2), &message_event(1, 0, false, RaftMessage::RequestVote(&asks))).unwrap();
         see(&mut watcher, Duration::from_millis(50), &View { role: RoleName::Leader, ..view_of(0) }).unwrap();
-        let late = Wire { at: Duration::from_secs(1), ..wire(0, 1, true, Said::AppendEntries(&heartbeat)) };
-        watcher.hear(&Known::new(2), &late).unwrap();
+        let late = MessageEvent {
+            at: Duration::from_secs(1),
+            ..message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat))
+        };
+        watcher.hear(&ClusterModel::new(2), &late).unwrap();
         // It has just been elected, and sent nothing yet.
         for (role, rule) in [(RoleName::Leader, None), (RoleName::Follower, Some("AllServers.2"))] {
             let mut watcher = Terms::default();
             see(&mut watcher, Duration::ZERO, &View { role, ..view_of(0) }).unwrap();
-            watcher.hear(&Known::new(2), &wire(1, 0, false, Said::RequestVote(&asks))).unwrap();
-            let late = Wire { at: Duration::from_secs(1), ..wire(0, 1, true, Said::AppendEntries(&heartbeat)) };
-            let broken = watcher.hear(&Known::new(2), &late).err();
+            watcher.hear(&ClusterModel::new(2), &message_event(1, 0, false, RaftMessage::RequestVote(&asks))).unwrap();
+            let late = MessageEvent {
+                at: Duration::from_secs(1),
+                ..message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat))
+            };
+            let broken = watcher.hear(&ClusterModel::new(2), &late).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule);
         }
     }

@@ -1,16 +1,14 @@
 //! Servers that do what a test prescribes, for the watchers' own tests.
-//!
-//! Boundary: makes views and messages. Does not know how a correct server would behave.
 
 use std::time::Duration;
 
-use raft::{
+use raft_interface::{
     AppendEntriesArgs, AppendEntriesReply, Entry, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply,
     PeerProgress, RequestVoteArgs, RequestVoteReply, RoleName, ServerId, Shown, Term, View,
 };
 
-use super::{Known, Said, Server, ViewDiff, Watcher, Wire};
-use crate::check::{Broken, Finding, Rule};
+use super::{ClusterModel, MessageEvent, RaftMessage, Server, ViewDiff, Watcher};
+use crate::check::{Finding, Rule, Violation};
 
 pub(super) const S0: ServerId = ServerId(0);
 pub(super) const S1: ServerId = ServerId(1);
@@ -111,7 +109,7 @@ pub(super) fn with_changes_only(server: &Server, view: &View) -> View {
 
 /// A cluster whose servers do what a test prescribes: what is known of them, and the time.
 pub(super) struct Cluster {
-    pub(super) known: Known,
+    pub(super) model: ClusterModel,
     pub(super) moment: Duration,
     calls: u64,
 }
@@ -119,7 +117,7 @@ pub(super) struct Cluster {
 impl Cluster {
     /// This number of servers, all with an empty log in term 0, which is on their disks.
     pub(super) fn new(servers: u32) -> Self {
-        let mut cluster = Self { known: Known::new(servers as usize), moment: Duration::ZERO, calls: 0 };
+        let mut cluster = Self { model: ClusterModel::new(servers as usize), moment: Duration::ZERO, calls: 0 };
         for server in 0..servers {
             cluster.publish(&view(ServerId(server), 0, &[]));
         }
@@ -130,13 +128,13 @@ impl Cluster {
     /// entries that are already known are removed from it.
     pub(super) fn publish(&mut self, view: &View) -> ViewDiff {
         self.moment += Duration::from_millis(1);
-        self.known.take(self.moment, &with_changes_only(self.known.server(view.server), view))
+        self.model.take(self.moment, &with_changes_only(self.model.server(view.server), view))
     }
 
     /// A server writes something to its disk, and syncs it.
     pub(super) fn sync(&mut self, server: ServerId) {
-        self.known.written(server, false);
-        self.known.synced(server);
+        self.model.written(server, false);
+        self.model.synced(server);
     }
 
     /// Publishes a view, after the server's disk was synced in that critical section.
@@ -146,47 +144,54 @@ impl Cluster {
     }
 
     /// Publishes a view, and lets a watcher judge it.
-    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Broken> {
+    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Violation> {
         let diff = self.publish(view);
-        watcher.observe(&self.known, &diff, view, self.moment)
+        watcher.observe(&self.model, &diff, view, self.moment)
     }
 
     /// A request leaves and arrives. Returns its call.
-    pub(super) fn ask(&mut self, from: ServerId, to: ServerId, said: Said<'_>) -> u64 {
+    pub(super) fn ask(&mut self, from: ServerId, to: ServerId, said: RaftMessage<'_>) -> u64 {
         self.calls += 1;
         for leaves in [true, false] {
-            self.known.hear(&self.wire(self.calls, from, to, leaves, said));
+            self.model.hear(&self.message_event(self.calls, from, to, leaves, said));
         }
         self.calls
     }
 
     /// The answer to a call arrives.
-    pub(super) fn answer(&mut self, call: u64, from: ServerId, to: ServerId, said: Said<'_>) {
-        let wire = self.wire(call, from, to, true, said);
-        self.known.close(&wire);
-        self.known.hear(&Wire { leaves: false, ..wire });
+    pub(super) fn answer(&mut self, call: u64, from: ServerId, to: ServerId, said: RaftMessage<'_>) {
+        let event = self.message_event(call, from, to, true, said);
+        self.model.close(&event);
+        self.model.hear(&MessageEvent { leaves: false, ..event });
     }
 
     /// A message, now.
-    pub(super) fn wire<'a>(&self, call: u64, from: ServerId, to: ServerId, leaves: bool, said: Said<'a>) -> Wire<'a> {
-        Wire { at: self.moment, call, from, to, leaves, said, own: &() }
+    pub(super) fn message_event<'a>(
+        &self,
+        call: u64,
+        from: ServerId,
+        to: ServerId,
+        leaves: bool,
+        said: RaftMessage<'a>,
+    ) -> MessageEvent<'a> {
+        MessageEvent { at: self.moment, call, from, to, leaves, said, own: &() }
     }
 
     /// `peer` confirms to `leader` that it has the last entry of an AppendEntries of that term.
     pub(super) fn confirm(&mut self, leader: ServerId, peer: ServerId, term: Term, last: EntryId) {
-        let call = self.ask(leader, peer, Said::AppendEntries(&append(term, leader, last, &[])));
-        self.answer(call, peer, leader, Said::Appended(&yes(term)));
+        let call = self.ask(leader, peer, RaftMessage::AppendEntries(&append(term, leader, last, &[])));
+        self.answer(call, peer, leader, RaftMessage::Appended(&yes(term)));
     }
 }
 
 /// A message at time 0, of a call with number 1.
-pub(super) fn wire(from: u32, to: u32, leaves: bool, said: Said<'_>) -> Wire<'_> {
-    Wire { at: Duration::ZERO, call: 1, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
+pub(super) fn message_event(from: u32, to: u32, leaves: bool, said: RaftMessage<'_>) -> MessageEvent<'_> {
+    MessageEvent { at: Duration::ZERO, call: 1, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
 }
 
 /// A watcher judges a single view: nothing else is known of its server.
-pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Broken> {
-    watcher.observe(&Known::new(9), &ViewDiff::default(), view, moment)
+pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Violation> {
+    watcher.observe(&ClusterModel::new(9), &ViewDiff::default(), view, moment)
 }
 
 /// An AppendEntries with entries of these terms.

@@ -1,11 +1,11 @@
 //! All watchers together: which findings are warnings, and that the watchers stay right after one.
-//!
-//! Boundary: tests. Each plays the views and messages of a few servers.
 
 use labsim::{Config, simulate};
-use raft::{RequestVoteReply, RoleName};
+use raft_interface::{RequestVoteReply, RoleName};
 
-use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
+use super::testing::{
+    S0, S1, S2, ViewExt, append, id, install, installed, message_event, request_vote, view, vote, yes,
+};
 use super::*;
 use crate::check::Class;
 
@@ -48,18 +48,24 @@ impl Play {
 
     /// The view has the whole log.
     fn show(&mut self, view: View) -> Result<(), Finding> {
-        let view = testing::with_changes_only(self.watchers.known.server(view.server), &view);
+        let view = testing::with_changes_only(self.watchers.model.server(view.server), &view);
         self.watchers.judge_view(labsim::elapsed(), &view)
     }
 
-    fn travel(&mut self, call: u64, from: ServerId, to: ServerId, said: Said<'_>) -> Result<(), Finding> {
-        let wire = |leaves| Wire { at: labsim::elapsed(), call, from, to, leaves, said, own: &() };
-        self.watchers.judge_message(&wire(true))?;
-        self.watchers.judge_message(&wire(false))
+    fn travel(&mut self, call: u64, from: ServerId, to: ServerId, said: RaftMessage<'_>) -> Result<(), Finding> {
+        let event = |leaves| MessageEvent { at: labsim::elapsed(), call, from, to, leaves, said, own: &() };
+        self.watchers.judge_message(&message_event(true))?;
+        self.watchers.judge_message(&message_event(false))
     }
 
     /// A whole call, during which the server shows `then`.
-    fn call(&mut self, from: ServerId, request: Said<'_>, then: View, reply: Said<'_>) -> Result<(), Finding> {
+    fn call(
+        &mut self,
+        from: ServerId,
+        request: RaftMessage<'_>,
+        then: View,
+        reply: RaftMessage<'_>,
+    ) -> Result<(), Finding> {
         self.calls += 1;
         let to = then.server;
         self.travel(self.calls, from, to, request)?;
@@ -73,9 +79,9 @@ impl Play {
         self.show(candidate(S0, 1))?;
         self.call(
             S0,
-            Said::RequestVote(&request_vote(1, S0, id(0, 0))),
+            RaftMessage::RequestVote(&request_vote(1, S0, id(0, 0))),
             view(S1, 1, &[]).votes_for(S0),
-            Said::Vote(&reply),
+            RaftMessage::Vote(&reply),
         )?;
         self.show(leader(&[]))
     }
@@ -85,7 +91,12 @@ impl Play {
         self.elect(vote(1))?;
         self.show(leader(&[1, 1]))?;
         let request = append(1, S0, id(0, 0), &[1, 1]);
-        self.call(S0, Said::AppendEntries(&request), view(S1, 1, &[1, 1]).votes_for(S0), Said::Appended(&yes(1)))?;
+        self.call(
+            S0,
+            RaftMessage::AppendEntries(&request),
+            view(S1, 1, &[1, 1]).votes_for(S0),
+            RaftMessage::Appended(&yes(1)),
+        )?;
         self.show(leader(&[1, 1]).believes(&[(S1, 2), (S2, 0)]).commits(2))
     }
 }
@@ -146,7 +157,7 @@ fn a_vote_with_a_stale_term_is_named_and_is_a_reason_to_wait() {
         [S0, S2].into_iter().for_each(|server| play.watchers.crashes(server));
         play.pass(450);
         play.show(candidate(S1, 2))?;
-        play.travel(9, S1, S2, Said::RequestVote(&request_vote(2, S1, id(0, 0))))
+        play.travel(9, S1, S2, RaftMessage::RequestVote(&request_vote(2, S1, id(0, 0))))
     });
     let headlines: Vec<_> = warnings.iter().map(Finding::headline).collect();
     assert_eq!(
@@ -161,13 +172,13 @@ fn a_step_down_with_the_old_vote_is_no_candidacy() {
         [S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
         play.pass(300);
         play.show(candidate(S0, 1))?;
-        play.travel(1, S0, S1, Said::RequestVote(&request_vote(1, S0, id(0, 0))))?;
+        play.travel(1, S0, S1, RaftMessage::RequestVote(&request_vote(1, S0, id(0, 0))))?;
         play.pass(200);
-        play.travel(1, S1, S0, Said::Vote(&RequestVoteReply { term: 2, granted: false }))?;
+        play.travel(1, S1, S0, RaftMessage::Vote(&RequestVoteReply { term: 2, granted: false }))?;
         play.show(view(S0, 2, &[]).votes_for(S0))?;
         play.pass(100);
         play.show(candidate(S0, 3))?;
-        play.travel(2, S0, S1, Said::RequestVote(&request_vote(3, S0, id(0, 0))))
+        play.travel(2, S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))))
     });
     assert_eq!(found, (vec![], None));
 }
@@ -193,9 +204,9 @@ fn a_vote_request_without_a_candidacy_is_named_and_is_no_vote() {
         for asks in [S0, S2] {
             play.call(
                 asks,
-                Said::RequestVote(&request_vote(1, asks, id(0, 0))),
+                RaftMessage::RequestVote(&request_vote(1, asks, id(0, 0))),
                 view(S1, 0, &[]),
-                Said::Vote(&vote(0)),
+                RaftMessage::Vote(&vote(0)),
             )?;
         }
         play.show(candidate(S0, 1))?;
@@ -214,7 +225,12 @@ fn the_votes_of_a_candidate_that_publishes_after_it_has_asked_count() {
                 play.watchers.judge_sync(labsim::elapsed(), S0)?;
             }
             let request = request_vote(1, S0, id(0, 0));
-            play.call(S0, Said::RequestVote(&request), view(S1, 1, &[]).votes_for(S0), Said::Vote(&vote(1)))?;
+            play.call(
+                S0,
+                RaftMessage::RequestVote(&request),
+                view(S1, 1, &[]).votes_for(S0),
+                RaftMessage::Vote(&vote(1)),
+            )?;
             play.show(candidate(S0, 1))?;
             play.show(leader(&[]))
         })
@@ -230,7 +246,7 @@ fn a_vote_may_be_forgotten_only_if_its_candidate_has_lost() {
             play.elect(vote(1))?;
             play.show(candidate(S2, 1))?;
             if has_leader {
-                play.travel(7, S0, S2, Said::AppendEntries(&append(1, S0, id(0, 0), &[])))?;
+                play.travel(7, S0, S2, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])))?;
             }
             play.show(last)
         })
@@ -253,10 +269,10 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
             play.pass(300);
             let request = request_vote(1, S0, id(0, 0));
             if has_sent_one {
-                play.call(S0, Said::RequestVote(&request), view(S2, 0, &[]), Said::Vote(&vote(0)))?;
+                play.call(S0, RaftMessage::RequestVote(&request), view(S2, 0, &[]), RaftMessage::Vote(&vote(0)))?;
             }
             play.show(sender)?;
-            play.call(S0, Said::RequestVote(&request), view(S1, 0, &[]), Said::Vote(&vote(0)))
+            play.call(S0, RaftMessage::RequestVote(&request), view(S1, 0, &[]), RaftMessage::Vote(&vote(0)))
         })
     };
     let warned = (vec![Code::VoteRequestWithoutCandidacy], None);
@@ -270,10 +286,13 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
 fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
     let ends_with = |end: View, is_volatile| {
         play(move |play| {
-            play.watchers.known.is_volatile = is_volatile;
+            play.watchers.model.is_volatile = is_volatile;
             play.pass(300);
             let request = request_vote(1, S0, id(0, 0));
-            let wire = Wire { at: labsim::elapsed(), ..testing::wire(0, 1, true, Said::RequestVote(&request)) };
+            let event = MessageEvent {
+                at: labsim::elapsed(),
+                ..testing::message_event(0, 1, true, RaftMessage::RequestVote(&request))
+            };
             let (node, lock) = (Node::new("S0"), labsim::sync::Mutex::observed((), |_, _| {}));
             let (taken, is_taken) = labsim::channel::unbounded();
             let (release, is_released) = labsim::channel::unbounded();
@@ -283,7 +302,7 @@ fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
                 is_released.recv().unwrap()
             });
             is_taken.recv().unwrap();
-            let left = play.watchers.judge_message(&wire);
+            let left = play.watchers.judge_message(&event);
             release.send(()).unwrap();
             let () = holder.join().unwrap();
             left.and_then(|()| play.show(end))
@@ -307,7 +326,7 @@ fn a_pre_vote_of_its_own_kind_puts_off_the_election_after_a_restart_as_a_candida
             play.watchers.note_other_call(S0);
         }
         play.show(candidate(S0, 2))?;
-        play.travel(1, S0, S1, Said::RequestVote(&request_vote(2, S0, id(0, 0))))
+        play.travel(1, S0, S1, RaftMessage::RequestVote(&request_vote(2, S0, id(0, 0))))
     });
     assert_eq!(found, (vec![], None));
 }
@@ -333,14 +352,14 @@ fn a_vote_is_a_reason_to_wait_also_if_its_reply_leaves_in_a_later_term() {
         play.watchers.crashes(S2);
         play.pass(300);
         play.show(candidate(S0, 1))?;
-        play.travel(1, S0, S1, Said::RequestVote(&request_vote(1, S0, id(0, 0))))?;
+        play.travel(1, S0, S1, RaftMessage::RequestVote(&request_vote(1, S0, id(0, 0))))?;
         play.show(view(S1, 1, &[]).votes_for(S0))?;
         play.show(view(S1, 2, &[]))?;
-        play.travel(1, S1, S0, Said::Vote(&vote(2)))?;
+        play.travel(1, S1, S0, RaftMessage::Vote(&vote(2)))?;
         play.watchers.crashes(S0);
         play.pass(450);
         play.show(candidate(S1, 3))?;
-        play.travel(2, S1, S0, Said::RequestVote(&request_vote(3, S1, id(0, 0))))
+        play.travel(2, S1, S0, RaftMessage::RequestVote(&request_vote(3, S1, id(0, 0))))
     });
     assert_eq!(found, (vec![], None));
 }
@@ -369,7 +388,7 @@ fn a_late_election_without_a_deadline_leads_back_to_the_step_down() {
         play.show(view(S0, 1, &[]))?;
         play.pass(2000);
         play.show(candidate(S0, 2))?;
-        play.travel(1, S0, S1, Said::RequestVote(&request_vote(2, S0, id(0, 0))))
+        play.travel(1, S0, S1, RaftMessage::RequestVote(&request_vote(2, S0, id(0, 0))))
     });
     let late = warnings.iter().find(|warning| warning.code == Code::ElectionTooLate).expect("it is late");
     assert!(late.detail.contains("it adopted a higher term at 0.200s"), "{}", late.detail);
@@ -385,9 +404,9 @@ fn a_snapshot_may_be_declined_or_deferred_if_the_leader_does_not_count_it() {
             play.show(leads(0))?;
             play.call(
                 S0,
-                Said::InstallSnapshot(&install(1, S0, id(1, 2))),
+                RaftMessage::InstallSnapshot(&install(1, S0, id(1, 2))),
                 view(S2, 1, &[]),
-                Said::Installed(&installed(1)),
+                RaftMessage::Installed(&installed(1)),
             )?;
             play.show(leads(matched))?;
             play.show(view(S2, 1, &[1, 1]).commits(2).with_snapshot(id(1, 2)))
@@ -407,9 +426,9 @@ fn a_long_batch_is_a_warning_and_a_full_one_with_new_entries_is_counted() {
             let request = append(1, S0, id(u64::from(prev > 0), prev), &vec![1; count]);
             play.call(
                 S0,
-                Said::AppendEntries(&request),
+                RaftMessage::AppendEntries(&request),
                 view(S1, 1, &vec![1; has]).votes_for(S0),
-                Said::Appended(&yes(1)),
+                RaftMessage::Appended(&yes(1)),
             )?;
         }
         assert_eq!(play.watchers.full_batches(), [0, 1, 0]);
@@ -425,18 +444,23 @@ fn a_lost_request_that_is_not_sent_again_is_named() {
         play.watchers.crashes(S2);
         play.show(leader(&[1, 1, 1]).believes(&[(S1, 2), (S2, 0)]).commits(2))?;
         let lost = append(1, S0, id(1, 2), &[1]);
-        let (at, said) = (labsim::elapsed(), Said::AppendEntries(&lost));
-        play.watchers.judge_message(&Wire { at, call: 500, from: S0, to: S1, leaves: true, said, own: &() })?;
+        let (at, said) = (labsim::elapsed(), RaftMessage::AppendEntries(&lost));
+        play.watchers.judge_message(&MessageEvent { at, call: 500, from: S0, to: S1, leaves: true, said, own: &() })?;
         let again = append(1, S0, id(1, 1), &[1]);
-        play.call(S0, Said::AppendEntries(&again), view(S1, 1, &[1, 1]).votes_for(S0), Said::Appended(&yes(1)))?;
+        play.call(
+            S0,
+            RaftMessage::AppendEntries(&again),
+            view(S1, 1, &[1, 1]).votes_for(S0),
+            RaftMessage::Appended(&yes(1)),
+        )?;
         for _ in 0..90 {
             play.pass(100);
             let heartbeat = append(1, S0, id(1, 2), &[]);
             play.call(
                 S0,
-                Said::AppendEntries(&heartbeat),
+                RaftMessage::AppendEntries(&heartbeat),
                 view(S1, 1, &[1, 1]).votes_for(S0),
-                Said::Appended(&yes(1)),
+                RaftMessage::Appended(&yes(1)),
             )?;
         }
         play.pass(10);
@@ -455,7 +479,7 @@ fn a_snapshot_has_the_configuration_of_its_last_entry() {
             let later = Configuration::CatchingUp { old: servers_of(0..3), new: servers_of(0..2) };
             play.watchers.offers(&later.to_command());
             play.replicate()?;
-            play.watchers.known.note_base(S1, 2, &Configuration::Stable(servers_of(0..members)));
+            play.watchers.model.note_base(S1, 2, &Configuration::Stable(servers_of(0..members)));
             play.show(view(S1, 1, &[1, 1]).votes_for(S0).commits(2).with_snapshot(id(1, 2)))
         })
     };

@@ -1,10 +1,8 @@
 //! The threads of a server's Raft that wait to be woken: one of them may be stuck.
-//!
-//! Boundary: names of threads. The callers explain why one should have been woken.
 
 use labsim::node::NodeId;
 use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
-use raft::ServerId;
+use raft_interface::ServerId;
 
 /// The thread that hands committed entries to the service.
 pub const SERVICE: &str = "service";

@@ -6,20 +6,18 @@
 //! waits for ever, and the others lack a candidate.
 //!
 //! Every reason to wait counts from its last moment, and threads and disks may be late, so a server
-//! that is only slow is not reported here. `campaigns.rs` judges the exact time of an election.
-//!
-//! Boundary: servers that publish their role. Judges by time, so only in simulations.
+//! that is only slow is not reported here. `election_timeout.rs` judges the exact time of an election.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use labsim::time::Instant;
-use raft::{RoleName, ServerId, View};
+use raft_interface::{RoleName, ServerId, View};
 
-use super::sections::Sections;
+use super::source_lines::Sections;
 use super::watcher::Watcher;
-use super::{Known, LastView, Said, ViewDiff, Wire, at, millis, threads};
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at, millis, threads};
 use crate::check::{Code, Finding};
 use crate::student::student;
 
@@ -35,21 +33,28 @@ pub(super) struct Timers {
 }
 
 impl Timers {
-    fn waits(&mut self, known: &Known, server: ServerId, since: Duration, why: &'static str) {
+    fn waits(&mut self, model: &ClusterModel, server: ServerId, since: Duration, why: &'static str) {
         self.waits.insert(server, (since, why));
-        self.due = self.due.min(since + limit(known));
+        self.due = self.due.min(since + limit(model));
     }
 }
 
-fn limit(known: &Known) -> Duration {
-    student().election_timeout().end + LATE + 3 * known.slack()
+fn limit(model: &ClusterModel) -> Duration {
+    student().election_timeout().end + LATE + 3 * model.slack()
 }
 
-fn overdue(known: &Known, me: ServerId, last_view: LastView, since: Duration, why: &str, now: Duration) -> Finding {
-    let server = known.server(me);
+fn overdue(
+    model: &ClusterModel,
+    me: ServerId,
+    last_view: LastView,
+    since: Duration,
+    why: &str,
+    now: Duration,
+) -> Finding {
+    let server = model.server(me);
     let finding = |code| Finding::of(code, me, now).term(last_view.term).since(since).evidence([since]).by_omission();
-    if known.has_changes() && server.timer != Some(None) {
-        let (rule, own) = known.other_configuration(me);
+    if model.has_changes() && server.timer != Some(None) {
+        let (rule, own) = model.other_configuration(me);
         let finding = finding(Code::MemberNeglected).rule(rule).subject("is a voter, and has begun no election");
         return finding.detail(format!(" since {why} at {}; {own}", at(since)));
     }
@@ -62,7 +67,7 @@ fn overdue(known: &Known, me: ServerId, last_view: LastView, since: Duration, wh
     match server.timer.map(|due| due.and_then(Instant::since_start)) {
         None => with_threads(finding.place(role)),
         Some(None) => finding.place(role).detail("; its election timer is off"),
-        Some(Some(_)) if timer_set_at > since + LATE / 10 + known.slack() => {
+        Some(Some(_)) if timer_set_at > since + LATE / 10 + model.slack() => {
             let again = format!("; it set its timer again at {}, which is no reason to wait", at(timer_set_at));
             finding.place(timer).detail(again).evidence([since, timer_set_at])
         }
@@ -75,31 +80,31 @@ fn overdue(known: &Known, me: ServerId, last_view: LastView, since: Duration, wh
 }
 
 impl Watcher for Timers {
-    fn begin_life(&mut self, known: &Known, server: ServerId, moment: Duration) {
-        self.waits(known, server, moment, "it started");
+    fn begin_life(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
+        self.waits(model, server, moment, "it started");
     }
 
     /// A server that asks for pre-votes becomes a candidate only when it has them.
-    fn other_call(&mut self, known: &Known, server: ServerId, moment: Duration) {
-        self.waits(known, server, moment, "it took part in a call of its own kind");
+    fn other_call(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
+        self.waits(model, server, moment, "it took part in a call of its own kind");
     }
 
-    fn check_due(&mut self, known: &Known, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         if moment < self.due {
             return Ok(()); // Nearly always.
         }
-        let limit = limit(known);
+        let limit = limit(model);
         self.due = moment + limit;
         for (me, (since, why)) in &self.waits {
-            let server = known.server(*me);
+            let server = model.server(*me);
             let waits = |last_view: &LastView| {
-                last_view.role != RoleName::Leader && !server.is_down && known.in_force(*me).is_voter(*me)
+                last_view.role != RoleName::Leader && !server.is_down && model.in_force(*me).is_voter(*me)
             };
             let Some(last_view) = server.last_view.filter(waits) else { continue };
             // It is handling a request of a leader, or of a candidate that may get its vote.
             let is_asked = server.open.iter().any(|open| open.since > *since && open.asked.term() >= last_view.term);
             if !is_asked && moment >= *since + limit {
-                let (me, finding) = (*me, overdue(known, *me, last_view, *since, why, moment));
+                let (me, finding) = (*me, overdue(model, *me, last_view, *since, why, moment));
                 self.waits.remove(&me);
                 self.due = moment;
                 return Err(finding);
@@ -109,7 +114,7 @@ impl Watcher for Timers {
         Ok(())
     }
 
-    fn observe(&mut self, known: &Known, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         let before = diff.before.map(|before| (before.role, before.term));
         let why = match role {
@@ -125,43 +130,43 @@ impl Watcher for Timers {
             _ => None,
         };
         if let Some(why) = why {
-            self.waits(known, me, moment, why);
+            self.waits(model, me, moment, why);
         }
-        self.check_due(known, moment)
+        self.check_due(model, moment)
     }
 
-    fn hear(&mut self, known: &Known, wire: &Wire<'_>) -> Result<(), Finding> {
-        let is_of_its_term = || known.asked(wire.call).is_some_and(|asked| asked.term() >= wire.term());
-        let why = match wire.said {
-            Said::RequestVote(_) => Some("it asked for votes"),
-            Said::Vote(reply) if reply.granted => Some("it gave a vote"),
-            Said::Appended(_) | Said::Installed(_) if is_of_its_term() => Some("it answered its leader"),
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let is_of_its_term = || model.asked(event.call).is_some_and(|asked| asked.term() >= event.term());
+        let why = match event.said {
+            RaftMessage::RequestVote(_) => Some("it asked for votes"),
+            RaftMessage::Vote(reply) if reply.granted => Some("it gave a vote"),
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) if is_of_its_term() => Some("it answered its leader"),
             _ => None,
         };
-        if let Some(why) = why.filter(|_| wire.leaves) {
-            self.waits(known, wire.from, wire.at, why);
+        if let Some(why) = why.filter(|_| event.leaves) {
+            self.waits(model, event.from, event.at, why);
         }
-        self.check_due(known, wire.at)
+        self.check_due(model, event.at)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Broken;
+    use crate::check::Violation;
     use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view, vote};
-    use raft::RequestVoteReply;
+    use raft_interface::RequestVoteReply;
 
-    fn campaigns(term: raft::Term) -> View {
+    fn campaigns(term: raft_interface::Term) -> View {
         View { role: RoleName::Candidate, ..view(S1, term, &[]) }.votes_for(S1)
     }
 
     /// S1 starts, shows the views in `shown` from 300 ms on, each 1 ms after the one before, and
     /// then does `last`. What is reported after this number of milliseconds?
-    fn judged(shown: &[View], last: Option<(Said<'_>, Said<'_>)>, millis: u64) -> Option<Broken> {
+    fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Violation> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Timers::default());
-        watcher.begin_life(&cluster.known, S1, cluster.moment);
+        watcher.begin_life(&cluster.model, S1, cluster.moment);
         cluster.moment += Duration::from_millis(300);
         for view in shown {
             cluster.show(&mut watcher, view).unwrap();
@@ -169,12 +174,12 @@ mod tests {
         if let Some((asked, answered)) = last {
             cluster.moment += Duration::from_millis(200);
             let call = cluster.ask(S0, S1, asked);
-            let answer = cluster.wire(call, S1, S0, true, answered);
-            watcher.hear(&cluster.known, &answer).unwrap();
-            cluster.known.close(&answer);
+            let answer = cluster.message_event(call, S1, S0, true, answered);
+            watcher.hear(&cluster.model, &answer).unwrap();
+            cluster.model.close(&answer);
         }
         cluster.moment += Duration::from_millis(millis);
-        watcher.repeats(&cluster.known, &view(S0, 1, &[]), cluster.moment).err()
+        watcher.repeats(&cluster.model, &view(S0, 1, &[]), cluster.moment).err()
     }
 
     #[test]
@@ -208,30 +213,36 @@ mod tests {
         let (refused, granted) = (RequestVoteReply { term: 1, granted: false }, vote(1));
         let (refuses, in_another) = (no(1), no(2));
         let rule = |last, millis| judged(&[view(S1, 1, &[])], Some(last), millis).and_then(|broken| broken.rule);
-        for answered in [Said::Appended(&refuses), Said::Vote(&granted)] {
-            let asked =
-                if let Said::Vote(_) = answered { Said::RequestVote(&asks) } else { Said::AppendEntries(&heartbeat) };
+        for answered in [RaftMessage::Appended(&refuses), RaftMessage::Vote(&granted)] {
+            let asked = if let RaftMessage::Vote(_) = answered {
+                RaftMessage::RequestVote(&asks)
+            } else {
+                RaftMessage::AppendEntries(&heartbeat)
+            };
             assert_eq!(rule((asked, answered), end - 1), None);
             assert_eq!(rule((asked, answered), end + 1), Some("Followers.2"));
         }
-        assert_eq!(rule((Said::RequestVote(&asks), Said::Vote(&refused)), end - 400), Some("Followers.2"));
-        let of_old_leader = (Said::AppendEntries(&heartbeat), Said::Appended(&in_another));
+        assert_eq!(
+            rule((RaftMessage::RequestVote(&asks), RaftMessage::Vote(&refused)), end - 400),
+            Some("Followers.2")
+        );
+        let of_old_leader = (RaftMessage::AppendEntries(&heartbeat), RaftMessage::Appended(&in_another));
         assert_eq!(rule(of_old_leader, end - 400), Some("Followers.2"), "that leader's term is over");
     }
 
     #[test]
     fn a_server_that_is_down_or_handles_a_request_is_not_late_2a() {
         let (mut cluster, mut watcher) = (Cluster::new(2), Timers::default());
-        watcher.begin_life(&cluster.known, S1, cluster.moment);
+        watcher.begin_life(&cluster.model, S1, cluster.moment);
         cluster.moment += Duration::from_millis(5);
-        cluster.ask(S0, S1, Said::AppendEntries(&append(1, S0, id(0, 0), &[])));
+        cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
         cluster.moment += Duration::from_secs(9);
-        watcher.repeats(&cluster.known, &view(S0, 1, &[]), cluster.moment).unwrap();
+        watcher.repeats(&cluster.model, &view(S0, 1, &[]), cluster.moment).unwrap();
         let mut down = Cluster::new(2);
         let mut watcher = Timers::default();
-        watcher.begin_life(&down.known, S1, down.moment);
-        down.known.crashes(S1);
+        watcher.begin_life(&down.model, S1, down.moment);
+        down.model.crashes(S1);
         down.moment += Duration::from_secs(9);
-        watcher.repeats(&down.known, &view(S0, 1, &[]), down.moment).unwrap();
+        watcher.repeats(&down.model, &view(S0, 1, &[]), down.moment).unwrap();
     }
 }

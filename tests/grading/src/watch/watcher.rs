@@ -4,18 +4,18 @@
 //! do nothing. `all` lists the watchers. If one event breaks several promises, the order of that
 //! list decides which is reported: the one that explains the others.
 //!
-//! Boundary: the interface and the list. Knowledge about the servers, without judgement, is in
-//! `known.rs`.
+//! Knowledge about the servers, without judgement, is in `cluster_model.rs`.
 
 use std::fmt::Debug;
 use std::time::Duration;
 
-use raft::{EntryId, ServerId, Settings, View};
+use raft_interface::{EntryId, ServerId, Settings, View};
 
 use super::{
-    Applying, Campaigns, Committed, ElectionSafety, Heeded, Known, LogMatching, OneVotePerTerm, Persisted, Prompt,
-    Quorum, Shadows, Terms, ViewDiff, Wire, batches, claims, electable, figure4, heartbeats, leader_completeness,
-    log_rules, match_true, membership, monotone, refusals, timers,
+    ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
+    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batches, commit_safety, heartbeats,
+    leader_completeness, log_rules, match_index, membership, message_rules, monotone, refusals, role_transitions,
+    timers,
 };
 use crate::check::Finding;
 
@@ -34,48 +34,60 @@ pub(crate) trait Watcher: Debug + Send {
     fn crashes(&mut self, _server: ServerId) {}
 
     /// A server starts. `known` still describes it before the restart.
-    fn begin_life(&mut self, _known: &Known, _server: ServerId, _moment: Duration) {}
+    fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// A server publishes its first view after a start. `known` does not have that view yet, but
+    /// A server publishes its first view after a start. `model` does not have that view yet, but
     /// the log from before the restart.
-    fn begins(&mut self, _known: &Known, _view: &View, _moment: Duration) -> Result<(), Finding> {
+    fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// Time has passed: what was due before `moment` must have happened.
-    fn check_due(&mut self, _known: &Known, _moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A server publishes the same view as before, as most critical sections do. Only its election
     /// deadline may have changed.
-    fn repeats(&mut self, known: &Known, _view: &View, moment: Duration) -> Result<(), Finding> {
-        self.check_due(known, moment)
+    fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Finding> {
+        self.check_due(model, moment)
     }
 
     /// A server publishes a view that differs from its last one.
-    fn observe(&mut self, _known: &Known, _diff: &ViewDiff, _view: &View, _moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        _model: &ClusterModel,
+        _diff: &ViewDiff,
+        _view: &View,
+        _moment: Duration,
+    ) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A message leaves or arrives.
-    fn hear(&mut self, _known: &Known, _wire: &Wire<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A server makes a call that is not in the paper, or receives such a request or its reply.
-    fn other_call(&mut self, _known: &Known, _server: ServerId, _moment: Duration) {}
+    fn other_call(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
     /// A leader that hands over tells a server to begin an election at once (§3.10 of the thesis).
     fn timeout_now(&mut self, _server: ServerId) {}
 
     /// A server's disk was synced.
-    fn synced(&mut self, _known: &Known, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
+    fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
     /// A server gives its service a command, of that term according to the server.
-    fn applies(&mut self, _known: &Known, _server: ServerId, _id: EntryId, _moment: Duration) -> Result<(), Finding> {
+    fn applies(
+        &mut self,
+        _model: &ClusterModel,
+        _server: ServerId,
+        _id: EntryId,
+        _moment: Duration,
+    ) -> Result<(), Finding> {
         Ok(())
     }
 }
@@ -83,34 +95,34 @@ pub(crate) trait Watcher: Debug + Send {
 /// All watchers, in the order in which they are asked. They judge a server's role, what it forgot,
 /// its log, its messages, its beliefs about others, and the commits that follow from them; and at
 /// the end, what came too late.
-pub(super) fn all(known: &Known, settings: Settings) -> Vec<Box<dyn Watcher>> {
+pub(super) fn all(model: &ClusterModel, settings: Settings) -> Vec<Box<dyn Watcher>> {
     let mut all: Vec<Box<dyn Watcher>> = vec![
-        Box::new(claims::Senders),
+        Box::new(message_rules::Senders),
         Box::new(monotone::Monotone),
         Box::new(OneVotePerTerm::default()),
         Box::new(membership::Membership::default()),
         Box::new(ElectionSafety::default()),
         Box::new(Quorum::default()),
         Box::new(log_rules::LogRules),
-        Box::new(claims::Answers),
+        Box::new(message_rules::Answers),
         Box::new(Persisted::default()),
-        Box::new(Shadows::new(known.count(), settings, labsim::seed().unwrap_or_default())),
+        Box::new(RecoveryCheck::new(model.count(), settings, labsim::seed().unwrap_or_default())),
         Box::new(LogMatching::default()),
         Box::new(leader_completeness::LeaderCompleteness),
-        Box::new(match_true::MatchTrue),
+        Box::new(match_index::MatchTrue),
         Box::new(Committed),
-        Box::new(electable::Electable),
+        Box::new(commit_safety::Electable),
         Box::new(refusals::Refusals::default()),
     ];
-    if known.slack.is_some() {
-        all.push(Box::new(figure4::Figure4::default()));
+    if model.slack.is_some() {
+        all.push(Box::new(role_transitions::Figure4::default()));
         all.push(Box::new(heartbeats::Heartbeats::default()));
-        all.push(Box::new(Heeded::default()));
-        all.push(Box::new(Prompt::default()));
+        all.push(Box::new(StepDown::default()));
+        all.push(Box::new(SendDeadline::default()));
         all.push(Box::new(Terms::default()));
-        all.push(Box::new(Campaigns::default()));
+        all.push(Box::new(ElectionTimeout::default()));
         all.push(Box::new(timers::Timers::default()));
-        all.push(Box::new(Applying::default()));
+        all.push(Box::new(ApplyProgress::default()));
     }
     all.push(Box::new(batches::BatchLimit(settings.batch_entries)));
     all

@@ -1,6 +1,4 @@
 //! Which lab tests a `cargo test` asks for, and which package forwards them.
-//!
-//! Boundary: from arguments to arguments. Starts nothing.
 
 /// The options of Rust's test programs that take the next word as their value.
 const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads", "-Z"];

@@ -6,8 +6,6 @@
 //! JSON differs in its colons, which only separate, and in `null`.
 //!
 //! Texts without an escape are borrowed. A value may be in [`DEPTH_MAX`] others.
-//!
-//! Boundary: text in, values out. Does not know what a history is.
 
 use std::borrow::Cow;
 

@@ -4,8 +4,6 @@
 //! the first character, which is always an ASCII character. Older code pages cannot be
 //! distinguished from each other, so such a file is refused, and no guess is made. Line ends become
 //! `\n`.
-//!
-//! Boundary: bytes in, text out.
 
 use super::Malformed;
 

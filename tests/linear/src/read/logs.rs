@@ -10,7 +10,7 @@
 //! 2026-02-21 09:05:03,420{GMT} INFO [jepsen worker 4] jepsen.util: 4 :invoke :cas [0 3]
 //! ```
 //!
-//! Boundary: one line. `operations` combines several.
+//! `operations` combines several.
 
 use super::edn::{Notation, Reader};
 use super::operations::{Event, Kind};

@@ -5,8 +5,6 @@
 //! writes histories of independent objects. A pair may also be a plain value, and only the whole
 //! file can show which it is. So the first call whose value is no such pair ends the attempt, and
 //! the file is read again.
-//!
-//! Boundary: single events in, a history out. Knows neither lines nor files.
 
 use std::borrow::Cow;
 use std::sync::Arc;

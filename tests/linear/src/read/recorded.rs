@@ -7,7 +7,7 @@
 //! (`call`), do not keep all of them in a long run, and have a long text only in its shortened
 //! form, not whole (`text`).
 //!
-//! Boundary: one format. Runs are defined in `events`.
+//! Runs are defined in `events`.
 
 use std::sync::Arc;
 

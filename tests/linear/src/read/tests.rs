@@ -1,6 +1,6 @@
 //! Random values and histories: in any notation, the reader returns the original.
 //!
-//! Boundary: tests. Single forms and messages are in `linear::tests`.
+//! Single forms and messages are in `linear::tests`.
 
 use std::borrow::Cow;
 

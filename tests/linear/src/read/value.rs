@@ -4,8 +4,6 @@
 //! Clojure treats them as equal: a list equals a vector, `1N` equals `1`, `2/4` equals `1/2`,
 //! `1.50M` equals `1.5M`, and `1` does not equal `1.0`. Equal values are written in the same way
 //! here ([`Display`](fmt::Display)), so the written form can replace the value.
-//!
-//! Boundary: values and their written form. Reads no text except that of a single number.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};

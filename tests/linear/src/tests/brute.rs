@@ -1,6 +1,4 @@
 //! A checker that tries every order. It shares no code with the one that it tests.
-//!
-//! Boundary: small histories only.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,4 @@
 //! Files: each common form, and the messages about wrong ones.
-//!
-//! Boundary: tests.
 
 use std::sync::Arc;
 

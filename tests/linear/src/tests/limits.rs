@@ -1,6 +1,4 @@
 //! Limits: exceeding one is never a pass, and large histories keep within them.
-//!
-//! Boundary: tests.
 
 use std::sync::Arc;
 use std::time::Instant;

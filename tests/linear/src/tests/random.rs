@@ -7,8 +7,6 @@
 //!
 //! 100,000 of them, in some seconds:
 //! `LINEAR_CASES=100000 cargo test --release -p linear tests::random`
-//!
-//! Boundary: tests.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

@@ -1,6 +1,4 @@
 //! Small histories written by hand, and the exact messages about them.
-//!
-//! Boundary: tests.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! Files that can't be read, or only with care: the messages about them.
-//!
-//! Boundary: tests.
 
 use crate::{decode, read};
 

@@ -1,6 +1,4 @@
 //! One run, as a command line names it: a test with a seed, a `.run` file, or a record.
-//!
-//! Boundary: from words to a run, and to its record.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -14,9 +12,9 @@ use super::flags::StrictFlag;
 use super::select::{only, select};
 use crate::run::sources::digest;
 use crate::run::{Job, Limits, Pool, Run, Saved, Setting, parse_seed, parse_strictness};
-use grading::events::read_ndjson;
 use grading::suites::{LabTest, Registry};
 use grading::watch::Strictness;
+use story::events::read_ndjson;
 
 /// The arguments that name a run.
 #[derive(Args)]

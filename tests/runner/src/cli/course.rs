@@ -2,8 +2,6 @@
 //!
 //! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. The
 //! table of all years is in `raft/docs/interface.md`.
-//!
-//! Boundary: a name to a hint. Knows no tests.
 
 /// The name here for a part of the course. `parts` are the parts of this workspace.
 pub(super) fn hint(name: &str, parts: &[&str]) -> Option<String> {

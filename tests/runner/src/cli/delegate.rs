@@ -1,8 +1,6 @@
 //! Commands of another package: `tests/course`, which only a workspace with the solution has.
 //!
 //! They are listed and started here, so that a maintainer has one command for everything.
-//!
-//! Boundary: knows their names. Their arguments are read there.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};

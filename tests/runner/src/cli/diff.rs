@@ -1,6 +1,4 @@
 //! `lab diff`: where two runs part.
-//!
-//! Boundary: from words to two records. They are compared in `events`.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -15,10 +13,10 @@ use super::chosen::{Chosen, Named};
 use super::flags::StrictFlag;
 use super::print;
 use crate::run::parse_seed;
-use grading::check::Broken;
-use grading::events::read_ndjson;
-use grading::story::diff;
+use grading::check::Violation;
 use grading::suites::Registry;
+use story::diff;
+use story::events::read_ndjson;
 
 const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or `cargo lab diff a.run b.ndjson`";
 
@@ -144,7 +142,7 @@ impl Side {
     }
 }
 
-fn title(name: &str, broken: Option<&Broken>) -> String {
+fn title(name: &str, broken: Option<&Violation>) -> String {
     match broken {
         Some(broken) => format!("{name} fails with {}", broken.rule.unwrap_or(broken.kind.name())),
         None => format!("{name} passes"),

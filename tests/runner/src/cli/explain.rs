@@ -1,6 +1,4 @@
 //! `lab explain`: prints a rule or a code from the page that lists them.
-//!
-//! Boundary: finds and prints sections of that page.
 
 use std::process::ExitCode;
 

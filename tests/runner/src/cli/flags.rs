@@ -1,6 +1,4 @@
 //! The flags that several commands have.
-//!
-//! Boundary: from flags and variables to a strictness.
 
 use clap::Args;
 use grading::watch::Strictness;

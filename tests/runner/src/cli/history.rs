@@ -1,7 +1,6 @@
 //! `lab history`: is a history in a file linearizable?
 //!
-//! Boundary: files and options in, one line per file and an exit code out. Histories are read and
-//! judged in `linear`.
+//! Histories are read and judged in `linear`.
 
 mod input;
 

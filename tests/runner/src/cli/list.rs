@@ -1,6 +1,4 @@
 //! `lab list`: the parts, their tests, and their points.
-//!
-//! Boundary: prints the registry.
 
 use std::process::ExitCode;
 

@@ -2,7 +2,7 @@
 //!
 //! A file with a record is shown as it is, without a run.
 //!
-//! Boundary: chooses the run, and the place of its record. The contents of the record are the work of `events`.
+//! The contents of the record are the work of `events`.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, ErrorKind, Write};
@@ -17,8 +17,8 @@ use super::chosen::Named;
 use super::{exit_code, record, workspace};
 use crate::report::{self, Style};
 use crate::run::Run;
-use grading::events::{LogFormat, read_ndjson, why, write_log};
 use grading::suites::Registry;
+use story::events::{LogFormat, read_ndjson, why, write_log};
 
 /// Make one run again, with the record on.
 #[derive(Args)]

@@ -1,6 +1,6 @@
 //! `lab report`: one card of several sweeps.
 //!
-//! Boundary: chooses the files, and checks that they belong together. `record` reads them.
+//! `record` reads them.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,6 +1,6 @@
 //! `lab run`: runs tests under seeds, or the rest of an earlier sweep.
 //!
-//! Boundary: from arguments to the plan of a sweep. `sweep.rs` carries it out.
+//! `sweep.rs` carries it out.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

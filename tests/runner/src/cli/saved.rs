@@ -1,8 +1,6 @@
 //! `lab run` of files: those on the command line, or the student's saved runs before a sweep.
 //!
 //! They earn no points and cost none, and are in no record of a sweep: a student chooses them.
-//!
-//! Boundary: makes and reports their runs.
 
 use std::process::ExitCode;
 

@@ -1,6 +1,4 @@
 //! Finds tests by part, by name, or by a part of a name.
-//!
-//! Boundary: words to tests, or to the nearest words that name one.
 
 use super::course;
 use grading::suites::{LabTest, Registry};

@@ -1,6 +1,6 @@
 //! `lab shrink`: the smallest run that fails as a given one does.
 //!
-//! Boundary: arguments, progress, and the place of the file. The search is in `run/smaller.rs`.
+//! The search is in `run/smaller.rs`.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -14,7 +14,7 @@ use serde_json::json;
 use super::chosen::{Chosen, Named};
 use super::{exit_code, print, processors, progress_bar};
 use crate::report::{self, Style, seconds};
-use crate::run::{Effort, Pool, Search, Setting, ShrunkRun, has_ended, interrupted, note_signals, sources};
+use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrunkRun, has_ended, interrupted, note_signals, sources};
 use grading::suites::Registry;
 
 /// More workers do not help: most of their trials would come after one that succeeds.
@@ -31,7 +31,7 @@ pub(super) struct Shrink {
     #[arg(short, long, value_name = "FILE")]
     output: Option<String>,
     /// The budget, in steps of all runs that are tried; two million take about a second
-    #[arg(long, value_name = "N", default_value_t = 10 * Effort::REPORT.steps, allow_negative_numbers = true)]
+    #[arg(long, value_name = "N", default_value_t = 10 * ShrinkBudget::REPORT.steps, allow_negative_numbers = true)]
     steps: u64,
     /// How many runs at a time; the result is the same [default: one for each processor, up to 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -57,7 +57,7 @@ impl Shrink {
             eprintln!("note: Ctrl-C will end this at once, without a file: {error}");
         }
         let setting = Setting::of(self.jobs.map_or(processors().min(WORKERS_MAX), usize::from));
-        let (pool, effort) = (&mut Pool::new(&setting), Effort { steps: self.steps, cpu: Duration::MAX });
+        let (pool, effort) = (&mut Pool::new(&setting), ShrinkBudget { steps: self.steps, cpu: Duration::MAX });
         let Some(search) =
             Search::begin(pool, job, strictness, saved.map_or_else(Kept::all, |saved| saved.file.kept), effort)
         else {
@@ -111,7 +111,7 @@ impl Shrink {
             (None, true) => "each line is needed".to_owned(),
             (None, false) => format!(
                 "the budget is spent; to go on: cargo lab shrink {again} -o {name} --steps {}",
-                self.steps.max(Effort::REPORT.steps).saturating_mul(10)
+                self.steps.max(ShrinkBudget::REPORT.steps).saturating_mul(10)
             ),
         };
         format!(

@@ -1,6 +1,6 @@
 //! A sweep: makes, reports, records and counts its runs, and ends with a card and the worst mistake.
 //!
-//! Boundary: from the plan of a sweep to its exit code. The plan is made in `run.rs`.
+//! The plan is made in `run.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -12,7 +12,7 @@ use indicatif::ProgressBar;
 use super::progress_bar;
 use super::record::{self, Asked, Made, Writer};
 use super::saved::Verdicts;
-use crate::report::{self, Mistakes, RunSummary, Style, Told};
+use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};
 use crate::run::{Job, Jobs, Limits, Mode, Pool, Run, Setting, interrupted, supervise_rest, sweep_here};
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
@@ -82,7 +82,7 @@ impl Sweep {
         let (mut record, mut card, mut mistakes) = (record, made.card, made.mistakes);
         saved.unreported.drain(..).for_each(|run| mistakes.add(run));
         let mut reported = BTreeSet::new();
-        let (mut told, mut short_card) = (Told::default(), String::new());
+        let (mut told, mut short_card) = (ReportDeduplicator::default(), String::new());
 
         // The current run of each worker: if a sweep is killed, these are on the screen.
         let mut at_work = BTreeMap::new();

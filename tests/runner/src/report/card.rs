@@ -2,7 +2,7 @@
 //!
 //! Runs with an unknown result are left out: they count neither as passed nor as failed.
 //!
-//! Boundary: sums. `points.rs` has what findings cost.
+//! `points.rs` has what findings cost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::line::{RunLine, RunSummary, Verdict};
 use super::points::{PartPoints, Points};
 use super::text::seconds;
 use crate::run::sources;
-use grading::check::{Class, Kind, Rule, Spent};
+use grading::check::{Class, Kind, ResourceUsage, Rule};
 use grading::harness::advice;
 use grading::suites::{LabTest, Registry, Scoring, Weights};
 use grading::watch::Goal;
@@ -72,7 +72,7 @@ impl Tally {
 struct Row {
     tally: Tally,
     sights: BTreeSet<Goal>,
-    spent: BTreeMap<String, Spent>,
+    spent: BTreeMap<String, ResourceUsage>,
     /// The shortest failed run: its time, and its seed.
     shortest: Option<(Duration, u64)>,
     /// The ids of the rules of its warnings.
@@ -111,7 +111,7 @@ impl Row {
     }
 }
 
-fn is_waste(spent: &Spent) -> bool {
+fn is_waste(spent: &ResourceUsage) -> bool {
     spent.is_usual && spent.most > spent.allowed
 }
 
@@ -358,7 +358,7 @@ impl Card {
 
     /// For each figure with a limit, the test that used most; and for each figure that was wasted, all tests that did.
     fn figures(&self, registry: &Registry) -> (Vec<String>, Vec<String>) {
-        let mut figures: Vec<(&str, Vec<(&str, Spent)>)> = Vec::new();
+        let mut figures: Vec<(&str, Vec<(&str, ResourceUsage)>)> = Vec::new();
         for (test, row) in self.rows(registry) {
             for (what, spent) in row.spent.iter().filter(|(_, spent)| !spent.is_usual || is_waste(spent)) {
                 match figures.iter_mut().find(|(known, _)| known == what) {
@@ -370,7 +370,7 @@ impl Card {
         let (mut limits, mut waste) = (Vec::new(), Vec::new());
         for (what, tests) in figures {
             let highest = tests.iter().rev().max_by_key(|(_, spent)| spent.most);
-            let Some((name, Spent { most, allowed, is_usual })) = highest else { continue };
+            let Some((name, ResourceUsage { most, allowed, is_usual })) = highest else { continue };
             if !is_usual {
                 limits.push(format!("{name}: up to {most} {what} (limit {allowed})"));
                 continue;
@@ -422,7 +422,7 @@ impl TableRow {
 mod tests {
     use super::*;
     use crate::run::{Job, Mode, Run, RunResult, run_once};
-    use grading::check::{Broken, Code, Finding};
+    use grading::check::{Code, Finding, Violation};
     use grading::watch::Strictness;
 
     #[test]
@@ -433,7 +433,7 @@ mod tests {
             let test = grading::suites::find(name).expect("it is in the registry");
             let mut result = run_once(test, seed, Mode::Simulated);
             if (name, seed) == ("backup_2b", 1) {
-                result.broken = Some(Broken::new(Kind::Liveness, "NoLeader", "nobody leads"));
+                result.broken = Some(Violation::new(Kind::Liveness, "NoLeader", "nobody leads"));
             }
             let mut run = RunLine::of(&result);
             whole.add(&run);
@@ -457,7 +457,7 @@ mod tests {
         let card_of = |runs: &str| {
             let mut card = Card::default();
             for (run, seed) in runs.bytes().zip(0..) {
-                let broken = Broken::new(Kind::Liveness, "NoLeader", "nobody leads");
+                let broken = Violation::new(Kind::Liveness, "NoLeader", "nobody leads");
                 card.add(&RunLine::of(&RunResult {
                     broken: (run == b'f').then_some(broken),
                     unknown: (run == b'?').then(|| "it had no processor".to_owned()),
@@ -504,7 +504,7 @@ mod tests {
         let (registry, mut card) = (Registry::labs(), Card::default());
         for (test, most) in [("count_2b", 8), ("backup_2b", 9), ("basic_agree_2b", 7)] {
             let mut run = run(test, None, &[]);
-            run.line.spent.insert("leaders".to_owned(), Spent { most, allowed: 7, is_usual: true });
+            run.line.spent.insert("leaders".to_owned(), ResourceUsage { most, allowed: 7, is_usual: true });
             card.count(&run);
         }
         let points = |name| u64::from(registry.find(name).expect("it is there").points);

@@ -1,6 +1,6 @@
 //! A message in the form of rustc's: a title with a code, source lines with a mark, and named notes.
 //!
-//! Boundary: layout and colour. `screen.rs` and `mistakes.rs` decide what is said.
+//! `screen.rs` and `mistakes.rs` decide what is said.
 
 use std::io::IsTerminal;
 

@@ -1,6 +1,4 @@
 //! The source lines around a place, for a report and for a page.
-//!
-//! Boundary: reads a few lines of a file, in whatever state the file is. Others draw them.
 
 use serde::Serialize;
 

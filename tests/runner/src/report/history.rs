@@ -1,14 +1,14 @@
 //! A history of clients as a page: their calls, and the longest order that explains them.
 //!
-//! Boundary: from a history and its verdict to a record. How that is drawn is up to `page`.
+//! How that is drawn is up to `page`.
 
 use std::io::{self, Write};
 use std::time::Duration;
 
-use grading::story::{Story, stepped};
 use labsim::record::{Event, Record};
 use linear::{Call, Clock, History, Operation, Outcome, Verdict};
 use serde_json::json;
+use story::{Story, stepped};
 
 /// How many calls are shown: the last ones up to the first that fits nowhere.
 const CALLS_MAX: usize = 5_000;
@@ -47,7 +47,7 @@ pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut 
     };
     let story = Story { headline, steps, ..Story::default() };
     let header = json!({
-        "version": grading::events::VERSION,
+        "version": story::events::VERSION,
         "test": name,
         "clock": match history.clock { Clock::Seconds => "seconds", Clock::Lines => "line", Clock::Events => "event" },
         "servers": 0,

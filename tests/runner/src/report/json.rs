@@ -1,6 +1,4 @@
 //! Results for programs: one compact object a line.
-//!
-//! Boundary: the fields and their order; those of a run are in `line.rs`.
 
 use std::collections::BTreeSet;
 

@@ -6,7 +6,7 @@
 //! A seed is a decimal string, because not every reader of JSON keeps 64 bits. Times are whole microseconds. `rule` is
 //! null if no id fits. The last fields are in records only.
 //!
-//! Boundary: one run's fields and their order. Sums are in `card.rs`.
+//! Sums are in `card.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::run::{Run, RunResult, had_to_be_stopped};
-use grading::check::{Class, Code, Finding, Kind, Rule, Spent};
+use grading::check::{Class, Code, Finding, Kind, ResourceUsage, Rule};
 use grading::watch::Goal;
 
 /// How a run ended.
@@ -68,7 +68,7 @@ pub struct RunLine {
     pub sights: BTreeSet<Goal>,
     /// How much it used of things that have a limit.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub spent: BTreeMap<String, Spent>,
+    pub spent: BTreeMap<String, ResourceUsage>,
     /// Its process ended with it, so its times are not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub died: bool,
@@ -272,13 +272,13 @@ fn from_decimal<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
 mod tests {
     use super::*;
     use crate::run::{Mode, run_once};
-    use grading::check::Broken;
+    use grading::check::Violation;
 
     #[test]
     fn a_line_is_read_as_it_was_written() {
         let test = grading::suites::find("rpc_bytes_2b").expect("it is in the registry");
         let mut result = run_once(test, u64::MAX - 1, Mode::Simulated);
-        result.broken = Some(Broken::new(Kind::PromisedBeforePersisted, "Leaders.4", "two\n\"lines\""));
+        result.broken = Some(Violation::new(Kind::PromisedBeforePersisted, "Leaders.4", "two\n\"lines\""));
         let line = RunLine::of(&result);
         assert!(line.sights.contains(&Goal::Election) && !line.spent.is_empty(), "{line:?}");
         assert_eq!(serde_json::from_str::<RunLine>(&line.whole()).expect("it is one"), line);
@@ -314,7 +314,7 @@ mod tests {
             (Kind::Safety, "Monotone", Class::Failure),
             (Kind::Panic, "LockHeld", Class::Failure),
         ] {
-            let result = RunResult { broken: Some(Broken::new(kind, rule, "")), ..RunResult::default() };
+            let result = RunResult { broken: Some(Violation::new(kind, rule, "")), ..RunResult::default() };
             let summary: RunSummary = serde_json::from_str(&RunLine::of(&result).json()).expect("it is a run");
             assert_eq!(summary.class(), Some(class), "{rule}");
         }

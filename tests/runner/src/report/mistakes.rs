@@ -2,8 +2,6 @@
 //!
 //! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
 //! mistake comes last, since the end of the output is what a reader sees.
-//!
-//! Boundary: groups the lines of runs, and puts them into words. The caller makes the run for the last report.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

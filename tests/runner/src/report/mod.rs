@@ -42,7 +42,7 @@ pub(crate) use self::screen::whole;
 pub(crate) use self::small::file_verdict;
 pub use self::text::{announce, to_stderr};
 pub(crate) use self::text::{long_report, seconds};
-pub use self::told::{Told, notices};
+pub use self::told::{ReportDeduplicator, notices};
 #[expect(deprecated, reason = "programs may use it")]
 pub use crate::compat::are_alike;
 pub use crate::compat::{failure, keep_page, passed, run_line, way_to_fail, write_page, write_record};

@@ -4,7 +4,7 @@
 //! part: for those of its tests that were run, if the others were not. Points are counted in tenths and never rounded
 //! up, so the last tenth needs the last seed.
 //!
-//! Boundary: arithmetic. `card.rs` collects the runs, and the weights are the workspace's.
+//! `card.rs` collects the runs, and the weights are the workspace's.
 
 use std::collections::BTreeSet;
 

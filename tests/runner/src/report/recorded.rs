@@ -1,16 +1,14 @@
 //! A recorded run as a file: lines of JSON, or a page. The page of each test's last red run is in `target/lab`.
-//!
-//! Boundary: what is known of the run itself. The events are written by others.
 
 use std::env;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use grading::events::{Header, Recorded, VERSION, write_events};
-use grading::story::{Story, labelled};
 use labsim::record::Record;
 use serde::Serialize;
+use story::events::{Header, Recorded, VERSION, write_events};
+use story::{Story, labelled};
 
 use super::excerpt::Excerpt;
 use super::line::{FindingFields, WarningLine};

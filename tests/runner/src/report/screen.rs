@@ -1,9 +1,9 @@
 //! The report of one run that fits a screen: the finding, the source lines, the story, the page and the command.
 //!
-//! Boundary: chooses what is said. `diagnostic.rs` has the form, and `text.rs` the long report.
+//! `diagnostic.rs` has the form, and `text.rs` the long report.
 
 use grading::check::{Class, Code, Finding, Kind};
-use grading::story::Story;
+use story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
 use super::{small, text};

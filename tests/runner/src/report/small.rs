@@ -1,6 +1,6 @@
 //! What a report says of a run that keeps only some of its seed's decisions.
 //!
-//! Boundary: lines. `text.rs` gives them their place in a report.
+//! `text.rs` gives them their place in a report.
 
 use std::time::Duration;
 

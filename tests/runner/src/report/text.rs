@@ -1,7 +1,5 @@
 //! The long report of a failure, which `--verbose` prints: the broken rule, the step that broke it, the servers' last
 //! notes, and the command that runs it again.
-//!
-//! Boundary: plain ASCII lines, forty at most.
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -11,7 +9,7 @@ use labsim::ThreadStack;
 use super::small;
 use crate::run::{Output, Run, RunResult, has_ended, strict_flag};
 use grading::check::{Class, Code, Finding, Kind, says};
-use grading::story::{Step, Story};
+use story::{Step, Story};
 
 /// The longest report, in lines.
 const LINES_MAX: usize = 40;
@@ -369,14 +367,14 @@ mod tests {
     use super::*;
     use crate::report::failure;
     use crate::run::{CausedBy, Mode};
-    use grading::check::Broken;
+    use grading::check::Violation;
 
     /// However long a report is, it has the command that runs the test again.
     #[test]
     fn a_report_has_forty_lines_at_most_and_its_last_ones() {
         let test = grading::suites::find("many_elections_2a").expect("it is there");
         let lines = |count: usize| (0..count).map(|line| format!("line {line}")).collect::<Vec<_>>();
-        let broken = Broken::new(Kind::Safety, "Leaders.4", lines(50).join("\n"));
+        let broken = Violation::new(Kind::Safety, "Leaders.4", lines(50).join("\n"));
         let mut result = crate::run::run_once(test, 1, Mode::Simulated);
         result.broken = Some(broken);
         result.faults = lines(30);
@@ -402,7 +400,7 @@ mod tests {
     fn a_panic_is_told_with_the_way_there() {
         let test = grading::suites::find("reelection_2a").expect("it is there");
         let mut result = crate::run::run_once(test, 1, Mode::Simulated);
-        result.broken = Some(Broken::unnamed(Kind::Panic, "panicked: the end"));
+        result.broken = Some(Violation::unnamed(Kind::Panic, "panicked: the end"));
         let backtrace =
             "  slot at raft/src/log.rs:9\n  answer at raft/src/peer.rs:3\n  method at labrpc/src/service.rs:50\n";
         let (thread, place) = ("AppendEntries".to_owned(), Some("raft/src/log.rs:9:5".to_owned()));

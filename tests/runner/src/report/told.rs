@@ -1,6 +1,6 @@
 //! The long reports of a sweep: a mistake that ten tests find has one long report, not ten.
 //!
-//! Boundary: keeps earlier reports. The report of one run is in `text.rs`.
+//! The report of one run is in `text.rs`.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -21,14 +21,14 @@ fn notice(result: &RunResult, warning: &str) -> String {
 
 /// The reports that a sweep has printed.
 #[derive(Debug, Default)]
-pub struct Told {
+pub struct ReportDeduplicator {
     /// The first test that has found each mistake.
     by_mistake: BTreeMap<MistakeKey, &'static str>,
     /// Notices by test, without their numbers, and in how many runs each occurred.
     notices: BTreeMap<(&'static str, String), u32>,
 }
 
-impl Told {
+impl ReportDeduplicator {
     /// Remarks on a run, which need not have failed, if no earlier run of that test had the same.
     pub fn notices(&mut self, result: &RunResult) -> String {
         let is_new = |warning: &&String| {
@@ -104,15 +104,15 @@ mod tests {
     use std::time::Duration;
 
     use crate::run::{CausedBy, Mode};
-    use grading::check::{Broken, Code, Finding};
-    use grading::story::Story;
+    use grading::check::{Code, Finding, Violation};
+    use story::Story;
 
     /// A sweep of a thousand seeds prints a notice once, even if a thousand runs have it.
     #[test]
     fn a_notice_is_said_once() {
         let test = grading::suites::find("reelection_2a").expect("it is there");
         let mut result = crate::run::run_once(test, 1, Mode::Simulated);
-        let mut told = Told::default();
+        let mut told = ReportDeduplicator::default();
         let mut say = |warning: &str| {
             result.warnings = vec![warning.to_owned()];
             told.notices(&result)
@@ -131,7 +131,7 @@ mod tests {
     /// The words of a finding do not count.
     #[test]
     fn the_same_mistake_is_the_same_code_figure_line_and_thread() {
-        let mut told = Told::default();
+        let mut told = ReportDeduplicator::default();
         let mut is_short = |code, figure: &str, thread: &str, place: &str| {
             let mut finding = Finding::new(code);
             (finding.figure, finding.place) = (Some(figure.to_owned()), Some(place.to_owned()));
@@ -155,9 +155,9 @@ mod tests {
     fn a_services_mistakes_are_told_apart_by_what_the_servers_did() {
         let test = grading::suites::find("reelection_2a").expect("it is there");
         let mut result = crate::run::run_once(test, 1, Mode::Simulated);
-        let mut told = Told::default();
+        let mut told = ReportDeduplicator::default();
         let mut is_short = |mistake: Option<&str>| {
-            result.broken = Some(Broken::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));
+            result.broken = Some(Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));
             result.story = Some(Story { mistake: mistake.map(str::to_owned), ..Story::default() });
             told.report(&result).contains("the same mistake as in reelection_2a, above")
         };

@@ -3,13 +3,13 @@
 //! A report has the command that runs its seed again. The run repeats only if nothing but the seed
 //! has decided it, and no earlier run of the process has left something behind.
 //!
-//! Boundary: makes one more run of a seed, and compares the two. The wording is in `report`.
+//! The wording is in `report`.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::result::{Mode, Run, RunResult};
-use super::supervisor::{Limits, Pass, Patience, Setting, results};
+use super::supervisor::{FailFast, Limits, Pass, Setting, results};
 use super::sweep::{Job, Jobs};
 use super::twice::{are_same, end_of, has_ended};
 use grading::check::{Kind, Rule};
@@ -21,7 +21,7 @@ impl Run {
     pub fn alone(job: Job, strictness: Strictness, limits: Limits, program: Option<PathBuf>) -> Option<Self> {
         let setting = Setting { workers: 1, mode: Mode::Recorded, limits, shows_output: false, program };
         let made =
-            results(&Pass::of(strictness), &mut Patience::default(), &Jobs::from_iter([job]), &setting, |_, _| {});
+            results(&Pass::of(strictness), &mut FailFast::default(), &Jobs::from_iter([job]), &setting, |_, _| {});
         made.ok()?.pop().filter(|run| run.unknown.is_none())
     }
 

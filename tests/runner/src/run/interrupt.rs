@@ -1,6 +1,4 @@
 //! Ctrl-C: the first one ends a sweep, which then reports its progress; the second one ends the process.
-//!
-//! Boundary: notes that a signal came. The callers decide what follows.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};

@@ -5,8 +5,6 @@
 //! the run, a thread of this program sleeps for a moment, again and again: if it is late, other
 //! threads were late as well. If a run was too slow on such a machine, that is no evidence against
 //! the program. A broken promise of the paper is: those hold at any speed.
-//!
-//! Boundary: measures, and withdraws a verdict.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -57,10 +55,10 @@ fn beside<T>(work: impl FnOnce() -> T) -> (T, Duration) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use grading::check::{Broken, Finding};
+    use grading::check::{Finding, Violation};
 
     fn red(kind: Kind) -> Run {
-        let finding = Finding::from(&Broken::unnamed(kind, "no leader\nfor long"));
+        let finding = Finding::from(&Violation::unnamed(kind, "no leader\nfor long"));
         Run { warnings: vec![finding.clone()], ..Run::default() }.with_finding(Some(finding))
     }
 

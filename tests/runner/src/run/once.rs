@@ -1,6 +1,4 @@
 //! One test under one seed.
-//!
-//! Boundary: sets up a lab in a world, runs a test's body, and collects the results.
 
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -19,10 +17,10 @@ use super::{lateness, seeds, twice};
 use crate::report;
 use grading::check::{Code, Finding};
 pub(super) use grading::harness::TIME_LIMIT;
-use grading::harness::{Setup, Trail, Watching};
-use grading::story::Story;
+use grading::harness::{RunArtifacts, Setup, Watching};
 use grading::suites::{LabTest, Service};
 use grading::watch::{FindingLog, Strictness};
+use story::Story;
 
 /// The CPU time that a run may use. The solution needs about a second. The rest is for correct Rafts that write their
 /// whole log at each save, and for slow or busy machines: there, one such run has used more than 8 s.
@@ -90,7 +88,7 @@ pub(super) fn record_trial(job: Job, strictness: Strictness, trial: Option<&Tria
     let options = RunOptions { strictness, record: true, watching: Watching::Promises, trial, ..RunOptions::default() };
     let (mut run, _, mut record) = attempt(job, options);
     let servers = run.servers;
-    grading::events::complete(&mut record, servers);
+    story::events::complete(&mut record, servers);
     run.story = run.finding.as_ref().map(|finding| Story::of_finding(&record, servers, Some(finding)));
     (run, record)
 }
@@ -120,9 +118,9 @@ struct RunOptions<'a> {
 /// Makes a run, and returns it with its trace and its record.
 fn attempt(Job { test, seed }: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let RunOptions { real, watching, strictness, .. } = options;
-    let (trail, log) = (Trail::default(), FindingLog::new(strictness));
+    let (artifacts, log) = (RunArtifacts::default(), FindingLog::new(strictness));
     let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
-    let (theirs, their_decider, their_log) = (trail.clone(), decider.clone(), log.clone());
+    let (theirs, their_decider, their_log) = (artifacts.clone(), decider.clone(), log.clone());
     let body = move || {
         their_decider.iter().for_each(Decider::install);
         their_log.install();
@@ -138,24 +136,24 @@ fn attempt(Job { test, seed }: Job, options: RunOptions<'_>) -> (Run, Trace, Rec
     }));
     let wall = begun.elapsed();
 
-    let traffic = trail.traffic.lock().clone();
+    let traffic = artifacts.traffic.lock().clone();
     let mut result = RunResult {
         test,
         seed,
         real,
-        warnings: std::mem::take(&mut trail.warnings.lock()),
-        faults: std::mem::take(&mut trail.faults.lock()),
-        sights: trail.sights.lock().seen().clone(),
-        spent: std::mem::take(&mut trail.spent.lock()),
+        warnings: std::mem::take(&mut artifacts.warnings.lock()),
+        faults: std::mem::take(&mut artifacts.faults.lock()),
+        sights: artifacts.sights.lock().seen().clone(),
+        spent: std::mem::take(&mut artifacts.spent.lock()),
         taken: decider.as_ref().map(Decider::take).unwrap_or_default(),
-        servers: trail.servers.get().copied().unwrap_or_default(),
+        servers: artifacts.servers.get().copied().unwrap_or_default(),
         wall,
         rpcs: traffic.calls(),
         bytes: traffic.bytes(),
         ..RunResult::default()
     };
     let (finding, trace, record) = match ran {
-        Ok(outcome) => fill_in(&mut result, outcome, &trail, &log),
+        Ok(outcome) => fill_in(&mut result, outcome, &artifacts, &log),
         Err(payload) if payload.downcast_ref::<String>().is_some_and(|text| text.contains(load::REFUSED)) => {
             std::thread::sleep(REFUSED_PAUSE);
             result.unknown = Some(load::REFUSED.to_owned());
@@ -195,10 +193,10 @@ fn config(test: &LabTest, seed: u64, options: RunOptions<'_>) -> Config {
 fn fill_in(
     result: &mut RunResult,
     outcome: Outcome<()>,
-    trail: &Trail,
+    artifacts: &RunArtifacts,
     log: &FindingLog,
 ) -> (Option<Finding>, Trace, Record) {
-    let killed = *trail.killed.lock();
+    let killed = *artifacts.killed.lock();
     result.elapsed = outcome.elapsed;
     result.cpu = outcome.cpu;
     result.steps = outcome.steps;
@@ -213,8 +211,8 @@ fn fill_in(
     let Some(failure) = outcome.result.err().filter(|failure| !is_after_kill(failure)) else {
         return (None, outcome.trace, outcome.record);
     };
-    let finding = finding_of_panic(&failure, trail).unwrap_or_else(|| log.cause_of(&failure));
-    if is_excused(&failure, trail) {
+    let finding = finding_of_panic(&failure, artifacts).unwrap_or_else(|| log.cause_of(&failure));
+    if is_excused(&failure, artifacts) {
         result.excused = Some(finding.into());
         return (None, outcome.trace, outcome.record);
     }
@@ -233,17 +231,17 @@ fn fill_in(
 
 /// True for a verdict of the test that may need a fault which the run has left out. Its `assert!` is one too, and so is
 /// a wait without end.
-fn is_excused(failure: &Failure, trail: &Trail) -> bool {
+fn is_excused(failure: &Failure, artifacts: &RunArtifacts) -> bool {
     let is_in_test = failure.place.as_ref().is_some_and(|place| place.split('/').any(|folder| folder == "tests"));
     let is_own = failure.kind == FailureKind::TimeLimit || failure.kind == FailureKind::Panic && is_in_test;
-    trail.is_excused.load(Ordering::Relaxed) || is_own && trail.is_off_script.load(Ordering::Relaxed)
+    artifacts.is_excused.load(Ordering::Relaxed) || is_own && artifacts.is_off_script.load(Ordering::Relaxed)
 }
 
 /// The rule that a server broke before it panicked, if that caused the panic.
-fn finding_of_panic(failure: &Failure, trail: &Trail) -> Option<Finding> {
+fn finding_of_panic(failure: &Failure, artifacts: &RunArtifacts) -> Option<Finding> {
     let node = failure.node.as_deref().filter(|_| failure.kind == FailureKind::Panic)?;
     // A thread that was abandoned may still hold the lock.
-    let mut finding = trail.watchers.get()?.try_lock()?.finding_of_panic(node, &failure.message)?;
+    let mut finding = artifacts.watchers.get()?.try_lock()?.finding_of_panic(node, &failure.message)?;
     (finding.at, finding.thread, finding.place) = (failure.at, Some(failure.thread.clone()), failure.place.clone());
     Some(finding)
 }

@@ -2,8 +2,6 @@
 //!
 //! A program that prints without end must not fill the memory of this one too. So of each run a few
 //! lines are kept, cut to a length that fits a report, and the rest is counted.
-//!
-//! Boundary: lines. The caller knows which run printed them, and when.
 
 use std::collections::VecDeque;
 

@@ -1,6 +1,6 @@
 //! The result of one run.
 //!
-//! Boundary: plain data. `once.rs` fills it in.
+//! `once.rs` fills it in.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
@@ -16,10 +16,10 @@ use super::saved::Saved;
 use super::sources::quoted;
 use super::strict::strict_flag;
 use super::sweep::Job;
-use grading::check::{Broken, Finding, Kind, Signature, Spent};
-use grading::story::Story;
+use grading::check::{Finding, Kind, ResourceUsage, Signature, Violation};
 use grading::suites::LabTest;
 use grading::watch::{Goal, Strictness};
+use story::Story;
 
 /// How a test is run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -69,7 +69,7 @@ impl Run {
 
     /// The same run, ended by this finding or by none.
     pub(crate) fn with_finding(mut self, finding: Option<Finding>) -> Self {
-        self.result.broken = finding.as_ref().map(Broken::from);
+        self.result.broken = finding.as_ref().map(Violation::from);
         Self { finding, ..self }
     }
 
@@ -122,7 +122,7 @@ pub struct RunResult {
     /// On OS threads: no seed reproduces it.
     pub real: bool,
     /// The broken promise, if there is one.
-    pub broken: Option<Broken>,
+    pub broken: Option<Violation>,
     /// Why the result is unknown, if the machine did not let the run finish. Then nothing was
     /// broken.
     pub unknown: Option<String>,
@@ -160,7 +160,7 @@ pub struct RunResult {
     /// Its decisions. The run of a plain seed does not list them.
     pub taken: Taken,
     /// The test's verdict, if that does not count: it needs a fault that the run has left out.
-    pub excused: Option<Broken>,
+    pub excused: Option<Violation>,
     /// The number of its servers.
     pub servers: usize,
     /// The events that led to its failure, if it was recorded.
@@ -182,7 +182,7 @@ pub struct RunResult {
     /// The coverage goals that it has reached.
     pub sights: BTreeSet<Goal>,
     /// How much it used of things that have a limit, by their names.
-    pub spent: BTreeMap<String, Spent>,
+    pub spent: BTreeMap<String, ResourceUsage>,
     /// Virtual time that passed; on OS threads, real time.
     pub elapsed: Duration,
     /// Wall time that passed.

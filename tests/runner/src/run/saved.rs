@@ -1,6 +1,6 @@
 //! Runs that are kept as files: a seed with the decisions that it keeps.
 //!
-//! Boundary: finds such files, and makes their runs in this process. `smaller.rs` writes them.
+//! `smaller.rs` writes them.
 
 use std::path::{Path, PathBuf};
 
@@ -13,9 +13,9 @@ use super::result::Run;
 use super::sources::root;
 use super::sweep::Job;
 use crate::report::seconds;
-use grading::story::{between_faults, first_effect, repairs, stepped};
 use grading::suites::{LabTest, Registry};
 use grading::watch::Strictness;
+use story::{between_faults, first_effect, repairs, stepped};
 
 /// The folders of a student's runs, from the root of a workspace.
 const FOLDERS: [&str; 2] = ["raft/runs", "kvraft/runs"];

@@ -1,6 +1,4 @@
 //! Seeds as they are written: `17`, `0x11`, `20` for 0..20, `100..200`.
-//!
-//! Boundary: text to numbers, with errors that suggest a correct form.
 
 use std::time::Duration;
 

@@ -1,6 +1,4 @@
 //! A failed run is made smaller: labsim chooses the trials, and a pool of workers makes them.
-//!
-//! Boundary: from a failed run to the file of a smaller one, and its result. Prints nothing.
 
 use std::path::Path;
 use std::time::Duration;
@@ -31,14 +29,14 @@ const BYTES_PER_STEP: u64 = 50;
 
 /// How much a search may cost.
 #[derive(Clone, Copy, Debug)]
-pub struct Effort {
+pub struct ShrinkBudget {
     /// Steps of all trials.
     pub steps: u64,
     /// A limit for programs whose steps are very slow. A search that reaches it depends on the machine.
     pub cpu: Duration,
 }
 
-impl Effort {
+impl ShrinkBudget {
     /// That for a report: about two seconds of CPU time.
     pub const REPORT: Self = Self { steps: 4_000_000, cpu: Duration::from_secs(20) };
 }
@@ -65,7 +63,7 @@ pub(crate) struct Search<'a, 'b> {
     kept: Kept,
     /// The run to begin with, in which every promise was checked against the disk.
     pub(crate) first: Run,
-    effort: Effort,
+    effort: ShrinkBudget,
     cpu: Duration,
     watcher: Option<Watcher<'a>>,
 }
@@ -80,7 +78,7 @@ impl<'a, 'b> Search<'a, 'b> {
         job: Job,
         strictness: Strictness,
         kept: Kept,
-        effort: Effort,
+        effort: ShrinkBudget,
     ) -> Option<Self> {
         let first = pool.make_one(
             job,
@@ -158,7 +156,7 @@ impl Run {
     /// None if the run has no decision, damaged its process, or does not repeat; or if there is no place for the file.
     pub fn shrink(&self, pool: &mut Pool<'_>) -> Option<ShrunkRun> {
         let root = root().filter(|_| has_ended(self))?;
-        let search = Search::begin(pool, self.job(), self.strictness, Kept::all(), Effort::REPORT)?;
+        let search = Search::begin(pool, self.job(), self.strictness, Kept::all(), ShrinkBudget::REPORT)?;
         if !are_same(self, &search.first) && !is_cause(&search.first, self) || search.first.taken.names.is_empty() {
             return None;
         }

@@ -9,7 +9,7 @@
 //! a build counts as built, whatever its contents are. So files that were unpacked or copied with their old times must
 //! be touched before cargo builds them, and only these.
 //!
-//! Boundary: compares files, and suggests a command. Each command of `lab` decides whether it needs this check.
+//! Each command of `lab` decides whether it needs this check.
 
 use std::collections::BTreeSet;
 use std::fs;

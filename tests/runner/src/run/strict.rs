@@ -1,6 +1,6 @@
 //! Strictness as it is written: `--strict`, `--strict=CODE`, and the variable `LAB_STRICT`.
 //!
-//! Boundary: between text and a [`Strictness`]. The log of findings in `grading` acts on it.
+//! The log of findings in `grading` acts on it.
 
 use grading::check::{Class, Code};
 use grading::watch::Strictness;

@@ -1,6 +1,4 @@
 //! Many runs at once, in an order that does not depend on their speed.
-//!
-//! Boundary: hands runs to OS threads and results to the caller.
 
 use std::ops::ControlFlow;
 

@@ -3,7 +3,7 @@
 //! A trace is kept in memory or in a file, as JSON: each step, and `null` at the end. Two traces are compared step by
 //! step, and may be longer than fits in memory.
 //!
-//! Boundary: compares recordings. The runs are made by `twice.rs`.
+//! The runs are made by `twice.rs`.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::PathBuf;

@@ -5,7 +5,7 @@
 //! test once more beforehand, a *rehearsal*. So a static that counts runs has another value there for one seed of the
 //! test at least. Two runs that differ are made once more by the same rules, with their traces.
 //!
-//! Boundary: makes, compares and joins results. `trace.rs` finds the first difference.
+//! `trace.rs` finds the first difference.
 
 use std::fs::{self, File};
 use std::io;
@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::interrupt::interrupted;
 use super::once::run_traced;
 use super::result::{Mode, Run, RunResult};
-use super::supervisor::{Pass, Patience, Setting, results};
+use super::supervisor::{FailFast, Pass, Setting, results};
 use super::sweep::{Job, Jobs};
 use super::trace::{self, Made};
 use grading::check::{Code, Finding, Kind};
@@ -27,7 +27,7 @@ const BLOCK_RUNS: usize = 25;
 
 /// Makes both runs of each job in worker processes, as [`supervise_runs`](super::supervise_runs) describes it.
 pub(super) fn supervise(
-    patience: &mut Patience,
+    patience: &mut FailFast,
     jobs: &Jobs,
     setting: &Setting,
     strictness: Strictness,
@@ -37,7 +37,7 @@ pub(super) fn supervise(
     let once = Setting { mode: Mode::Simulated, ..setting.clone() };
     // The output of a job is shown once.
     let again = Setting { shows_output: false, ..once.clone() };
-    let mut patience_again = Patience::default();
+    let mut patience_again = FailFast::default();
     let mut jobs = jobs.iter().peekable();
     while jobs.peek().is_some() && interrupted().is_none() {
         let block = jobs.by_ref().take(BLOCK_RUNS * setting.workers.max(1)).collect();
@@ -78,7 +78,7 @@ fn parting(job: Job, setting: &Setting, strictness: Strictness) -> io::Result<St
     let traces = [TraceFile::create()?, TraceFile::create()?];
     for (trace, rehearses) in traces.iter().zip([false, true]) {
         let pass = Pass { strictness, rehearses, trace: Some(trace.0.clone()) };
-        results(&pass, &mut Patience::default(), &Jobs::from_iter([job]), setting, |_, _| {})
+        results(&pass, &mut FailFast::default(), &Jobs::from_iter([job]), setting, |_, _| {})
             .map_err(io::Error::other)?;
     }
     let [one, other] = traces.each_ref().map(|trace| File::open(trace::path(&trace.0)));

@@ -1,6 +1,6 @@
 //! A lab test as a `#[test]`: its saved runs and a few seeds, in this process.
 //!
-//! Boundary: what `cargo test` does with one test. The command is in `cli`.
+//! The command is in `cli`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;

@@ -7,7 +7,7 @@
 //! so the output of another thread can come between two frames, but never into one. Each frame
 //! begins with a line end of its own, because the code under test may have printed half a line.
 //!
-//! Boundary: the form of messages. `worker.rs` and `supervisor` decide which are sent, and when.
+//! `worker.rs` and `supervisor` decide which are sent, and when.
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::Write;
@@ -172,7 +172,7 @@ mod tests {
 
     use super::super::result::{CausedBy, RunResult};
     use super::*;
-    use grading::check::{Broken, Code, Finding, Kind, Spent};
+    use grading::check::{Code, Finding, Kind, ResourceUsage, Violation};
     use grading::watch::Goal;
 
     fn result() -> Run {
@@ -184,7 +184,7 @@ mod tests {
             text: "line\nend \u{e9}".repeat(n as usize),
         };
         let result = RunResult {
-            broken: Some(Broken::new(Kind::Safety, "Figure3.ElectionSafety", "two\nlines")),
+            broken: Some(Violation::new(Kind::Safety, "Figure3.ElectionSafety", "two\nlines")),
             unknown: Some("the machine was busy".to_owned()),
             caused_by: Some(CausedBy {
                 node: None,
@@ -199,7 +199,7 @@ mod tests {
             warnings: vec!["careful".to_owned()],
             faults: vec!["a cut".to_owned()],
             sights: [Goal::Election, Goal::SplitVote].into(),
-            spent: [("calls".to_owned(), Spent { most: 7, allowed: 8, is_usual: false })].into(),
+            spent: [("calls".to_owned(), ResourceUsage { most: 7, allowed: 8, is_usual: false })].into(),
             elapsed: Duration::from_nanos(1),
             wall: Duration::from_nanos(2),
             cpu: Duration::from_nanos(3),

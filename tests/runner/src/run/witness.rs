@@ -3,7 +3,7 @@
 //! A process that is killed cannot print. So a shell beside it reads the name of each run from a pipe, and prints the
 //! last name when the pipe closes. A test that comes to its end kills the shell before that.
 //!
-//! Boundary: one helper process for one `#[test]`. Where there is no shell, each run is announced as it begins.
+//! Where there is no shell, each run is announced as it begins.
 
 use std::io::Write;
 use std::process::Child;

@@ -6,7 +6,7 @@
 //! keeps the lock on standard input for itself, so that code which reads there waits for ever and
 //! is found out, and does not take away orders.
 //!
-//! Boundary: one process. `supervisor` starts it, and handles its death.
+//! `supervisor` starts it, and handles its death.
 
 use std::fs::File;
 use std::io::BufRead;

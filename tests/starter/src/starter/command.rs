@@ -1,6 +1,4 @@
 //! The command `lab starter`, of the installed program and of the repository with the solution.
-//!
-//! Boundary: a folder and parts in, a summary out.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 //! They are those of the repository with the solution, or a copy of them that the installed program carries. This file
 //! is compiled into the build script too, which makes that copy.
 //!
-//! Boundary: which files there are. `making.rs` decides what becomes of them.
+//! `making.rs` decides what becomes of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -2,8 +2,6 @@
 //!
 //! A student's crates begin with the files of `raft/skeleton` and `kvraft/skeleton`, which are crates of the repository
 //! too: so the given code is known to compile. All other files are copied.
-//!
-//! Boundary: from files to files, in memory.
 
 use std::path::{Path, PathBuf};
 

@@ -1,6 +1,4 @@
 //! The `Cargo.toml` files of a workspace, and its `Cargo.lock`.
-//!
-//! Boundary: texts in TOML. Knows cargo's keys, and no part of the labs.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};

@@ -2,7 +2,7 @@
 //!
 //! A part has a page of its own (`raft/docs/2c.md`), and a row in the table of its crate's first page.
 //!
-//! Boundary: one text. `making.rs` knows which parts there are.
+//! `making.rs` knows which parts there are.
 
 /// The beginning of Raft's first page if Raft is given.
 const GIVEN_RAFT: &str = "# Raft

@@ -3,8 +3,6 @@
 //! The student's files stay: the two crates' sources, settings of an editor, and all files that no release has handed
 //! out. Manifests keep what was added to them. Everything else is replaced; git has the earlier state, or nothing is
 //! changed.
-//!
-//! Boundary: compares a folder with a starter, and writes what differs.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;

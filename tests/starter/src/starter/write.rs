@@ -1,6 +1,4 @@
 //! A new folder with a student's workspace in it, which is a git repository.
-//!
-//! Boundary: writes files that are ready.
 
 use std::collections::BTreeSet;
 use std::fs;

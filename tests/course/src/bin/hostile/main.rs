@@ -4,7 +4,7 @@
 //! or floods its process, or only seems to, together with the report that it must get.
 //! `tests/course/tests/hostile.rs` runs each program and checks its report.
 //!
-//! Boundary: the command. The programs, and the expected reports, are in `programs`.
+//! The programs, and the expected reports, are in `programs`.
 
 #[allow(dead_code, reason = "the tests read the expected reports")]
 mod programs;

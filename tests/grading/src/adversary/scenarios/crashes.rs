@@ -1,12 +1,10 @@
 //! Servers that crash, by themselves or all at once.
-//!
-//! Boundary: scenarios with a crash in them, or any fault.
 
 use super::*;
 
 /// All servers crash, and then all come back, or all but one. The commands that they agreed on are
 /// on their disks.
-pub(super) fn all_crash(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn all_crash(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     struct Round {
         commands: usize,
         after: u64,
@@ -19,11 +17,11 @@ pub(super) fn all_crash(dice: &mut Dice, ground: &Ground) -> Scenario {
     }
     let count = dice.count(1, 2);
     let round = |_| Round {
-        commands: ground.commands(dice, 1, 12),
+        commands: context.commands(dice, 1, 12),
         after: dice.from(1, 200),
         down: dice.from(1, 20),
-        but: dice.chance(0.6).then(|| dice.count(0, ground.servers)),
-        next: ground.commands(dice, 0, 5),
+        but: dice.chance(0.6).then(|| dice.count(0, context.servers)),
+        next: context.commands(dice, 0, 5),
         rest: dice.from(10, 150),
     };
     let rounds: Vec<_> = (0..count).map(round).collect();
@@ -54,13 +52,13 @@ pub(super) fn all_crash(dice: &mut Dice, ground: &Ground) -> Scenario {
 /// A command that is a thousand times as long as others is committed, and all servers crash. A
 /// server that stores lengths in too few bits, or saves only as much as fits a buffer, cannot read
 /// its disk again (Persistent).
-pub(super) fn large_command(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn large_command(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     const BYTES: usize = 100_000;
 
-    let more = ground.commands(dice, 0, 3);
+    let more = context.commands(dice, 0, 3);
     let after = dice.from(20, 100);
     let down = dice.from(1, 20);
-    let next = ground.commands(dice, 1, 3);
+    let next = context.commands(dice, 1, 3);
     let rest = dice.from(20, 100);
 
     let text = format!(
@@ -83,13 +81,13 @@ pub(super) fn large_command(dice: &mut Dice, ground: &Ground) -> Scenario {
 /// Entries are committed by a bare majority, and some of its servers crash just after they have
 /// acknowledged them. If they come back without the entries, the other servers are a majority that
 /// lacks committed entries (Persistent).
-pub(super) fn lost_ack(dice: &mut Dice, ground: &Ground) -> Scenario {
-    let commands = ground.commands(dice, 1, 3);
+pub(super) fn lost_ack(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+    let commands = context.commands(dice, 1, 3);
     let after = dice.from(5, 40);
-    let next = ground.commands(dice, 1, 3);
+    let next = context.commands(dice, 1, 3);
     let next_after = dice.from(30, 150);
     let rest = dice.from(50, 300);
-    let acknowledged = Trigger { at: Moment::AckLeft, deed: Deed::Crash(dice.from(1, 40)), p: 0.7, times: 4 };
+    let acknowledged = Trigger { at: Moment::AckLeft, deed: FaultAction::Crash(dice.from(1, 40)), p: 0.7, times: 4 };
 
     let text = format!(
         "L1 keeps a bare majority, takes {commands}, after {after} ms isolated; L2 takes {next}, {next_after} ms; L1 \
@@ -125,7 +123,7 @@ struct Move {
 
 #[derive(Debug)]
 enum Action {
-    Do(Deed),
+    Do(FaultAction),
     /// Two groups, by the bits of a number.
     Split,
     /// All links are up again.
@@ -133,8 +131,8 @@ enum Action {
 }
 
 /// Frequent faults of any kind, on any server.
-pub(super) fn churn(dice: &mut Dice, ground: &Ground) -> Scenario {
-    let moves = moves(dice, ground);
+pub(super) fn churn(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+    let moves = moves(dice, context);
     let total: u64 = moves.iter().map(|one| one.after).sum();
     Scenario::new(format!("{} moves in {total} ms", moves.len()), move |director, _l1| {
         moves.iter().for_each(|one| one.play(director));
@@ -142,18 +140,22 @@ pub(super) fn churn(dice: &mut Dice, ground: &Ground) -> Scenario {
     })
 }
 
-fn moves(dice: &mut Dice, ground: &Ground) -> Vec<Move> {
+fn moves(dice: &mut Dice, context: &ScenarioContext) -> Vec<Move> {
     let total = dice.from(700, 1800);
     let mut moves = Vec::new();
     let mut passed = 0;
     while passed < total {
         let after = dice.from(30, 250);
         passed += after;
-        let deeds = [Deed::Crash(dice.from(1, 600)), Deed::Hold(dice.from(50, 600)), Deed::Isolate(dice.from(50, 700))];
+        let deeds = [
+            FaultAction::Crash(dice.from(1, 600)),
+            FaultAction::Hold(dice.from(50, 600)),
+            FaultAction::Isolate(dice.from(50, 700)),
+        ];
         let action = match dice.count(0, 4) {
             3 => Action::Split,
             4 => Action::Heal,
-            deed if ground.allowed.crashes => Action::Do(deeds[deed]),
+            deed if context.allowed.crashes => Action::Do(deeds[deed]),
             deed => Action::Do(without_crash(deeds[deed])),
         };
         moves.push(Move { after, leader: dice.chance(0.5), which: dice.count(0, 1 << 16), action });
@@ -187,8 +189,8 @@ mod tests {
     #[test]
     fn servers_crash_only_where_they_may() {
         let crashes = |recipe: Recipe| {
-            let ground = Ground { allowed: recipe.allowed, servers: 5, snapshot_every: 10 };
-            (0..50).any(|seed| format!("{:?}", moves(&mut Dice::of_run(seed), &ground)).contains("Crash"))
+            let context = ScenarioContext { allowed: recipe.allowed, servers: 5, snapshot_every: 10 };
+            (0..50).any(|seed| format!("{:?}", moves(&mut Dice::of_run(seed), &context)).contains("Crash"))
         };
         assert_eq!([RECIPE_2B, RECIPE_2C].map(crashes), [false, true]);
     }

@@ -1,12 +1,10 @@
 //! Votes, candidates, and servers that can only receive or only send.
-//!
-//! Boundary: scenarios that need no commands.
 
 use super::*;
 
 /// Messages are slow and several servers become candidates: votes are split, and another election
 /// follows.
-pub(super) fn contest(dice: &mut Dice, _ground: &Ground) -> Scenario {
+pub(super) fn contest(dice: &mut Dice, _context: &ScenarioContext) -> Scenario {
     let slow = dice.from(0, 150);
     let leader_only = dice.chance(0.5);
     let apart = dice.from(350, 900);
@@ -32,20 +30,20 @@ pub(super) fn contest(dice: &mut Dice, _ground: &Ground) -> Scenario {
 
 /// Candidates compete, and voters crash while they vote: a voter that has forgotten its vote gives
 /// another one in the same term (§5.2).
-pub(super) fn double_vote(dice: &mut Dice, ground: &Ground) -> Scenario {
-    let contest = contest(dice, ground);
-    let voter = Trigger { at: Moment::VoteLeft, deed: Deed::Crash(dice.from(1, 40)), p: 0.6, times: 4 };
-    let candidate = Trigger { at: Moment::AsksForVotes, deed: Deed::Crash(dice.from(1, 400)), p: 0.3, times: 3 };
+pub(super) fn double_vote(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+    let contest = contest(dice, context);
+    let voter = Trigger { at: Moment::VoteLeft, deed: FaultAction::Crash(dice.from(1, 40)), p: 0.6, times: 4 };
+    let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::Crash(dice.from(1, 400)), p: 0.3, times: 3 };
     Scenario { triggers: vec![voter, candidate], ..contest }
 }
 
 /// A candidate's requests for votes arrive after their term has been won.
-pub(super) fn late_request(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn late_request(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     const ASKS_IN_MS: u64 = 550;
 
-    let which = dice.count(0, ground.servers);
+    let which = dice.count(0, context.servers);
     // Of three servers, the third alone can elect no leader.
-    let isolate_leader = dice.chance(0.6) && ground.servers > 3;
+    let isolate_leader = dice.chance(0.6) && context.servers > 3;
     let late = dice.from(5, 220);
     let rest = dice.from(20, 400);
 
@@ -71,11 +69,11 @@ pub(super) fn late_request(dice: &mut Dice, ground: &Ground) -> Scenario {
 }
 
 /// Votes are held back, and arrive when their candidate asks for votes again. The triggers cause this.
-pub(super) fn late_vote(dice: &mut Dice, _ground: &Ground) -> Scenario {
+pub(super) fn late_vote(dice: &mut Dice, _context: &ScenarioContext) -> Scenario {
     const REST_MS: u64 = 100;
 
-    let voter = Trigger { at: Moment::VoteLeaves, deed: Deed::Hold(dice.from(300, 900)), p: 0.7, times: 4 };
-    let candidate = Trigger { at: Moment::AsksForVotes, deed: Deed::ReleaseAll, p: 0.5, times: 6 };
+    let voter = Trigger { at: Moment::VoteLeaves, deed: FaultAction::Hold(dice.from(300, 900)), p: 0.7, times: 4 };
+    let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::ReleaseAll, p: 0.5, times: 6 };
     let apart = dice.from(700, 1600);
     let scenario = Scenario::new(format!("L1 isolated {apart} ms"), move |director, l1| {
         director.isolate(l1.server);
@@ -90,8 +88,8 @@ pub(super) fn late_vote(dice: &mut Dice, _ground: &Ground) -> Scenario {
 
 /// The term of a server that receives nothing rises, and reaches a candidate at the moment when it
 /// asks for votes.
-pub(super) fn bump(dice: &mut Dice, ground: &Ground) -> Scenario {
-    let which = dice.count(0, ground.servers);
+pub(super) fn bump(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+    let which = dice.count(0, context.servers);
     let held = dice.from(600, 1400);
     let rest = dice.from(350, 700);
 
@@ -108,17 +106,17 @@ pub(super) fn bump(dice: &mut Dice, ground: &Ground) -> Scenario {
         director.pass(rest);
         Some(())
     });
-    let candidate = Trigger { at: Moment::AsksForVotes, deed: Deed::ReleaseAll, p: 0.6, times: 6 };
+    let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::ReleaseAll, p: 0.6, times: 6 };
     Scenario { triggers: vec![candidate], ..scenario }
 }
 
 /// A server receives no messages, or its messages reach no server.
-pub(super) fn one_way(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn one_way(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     let is_leader = dice.chance(0.7);
-    let which = dice.count(0, ground.servers);
+    let which = dice.count(0, context.servers);
     let is_deaf = dice.chance(0.5);
     let ms = dice.from(400, 1200);
-    let commands = ground.commands(dice, 1, 5);
+    let commands = context.commands(dice, 1, 5);
     let rest = dice.from(500, 1300);
 
     let server = if is_leader { "L1" } else { "one" };
@@ -139,10 +137,10 @@ pub(super) fn one_way(dice: &mut Dice, ground: &Ground) -> Scenario {
 }
 
 /// Three leaders in a row are lost as soon as they have begun.
-pub(super) fn flap(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn flap(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     // The number of commands at the leader, a pause, how the leader is taken down, and a pause after the next election.
     let rounds =
-        [(); 3].map(|()| (ground.commands(dice, 0, 3), dice.from(0, 20), ground.down(dice), dice.from(0, 120)));
+        [(); 3].map(|()| (context.commands(dice, 0, 3), dice.from(0, 20), context.down(dice), dice.from(0, 120)));
 
     let text = (1..).zip(&rounds).map(|(number, (commands, after, down, rest))| {
         format!("L{number} takes {commands}, after {after} ms {down}, {rest} ms")

@@ -1,20 +1,18 @@
 //! Logs that differ: leaders with entries that no other server has, and followers that lack some.
-//!
-//! Boundary: scenarios that need commands, and no crash.
 
 use super::*;
 
 /// Figure 8 of the paper. An old entry reaches a majority under a new leader that has added no entry of its own, and
 /// must not count as committed (§5.4.2).
-pub(super) fn figure_8(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn figure_8(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     // How many followers L1 can reach.
-    let usual = (ground.servers / 2).saturating_sub(1);
+    let usual = (context.servers / 2).saturating_sub(1);
     let peers = if dice.chance(0.75) { usual } else { dice.count(0, usual) };
-    let commands = ground.commands(dice, 1, 3);
+    let commands = context.commands(dice, 1, 3);
     let after = dice.from(5, 60);
     // How L1, L2 and L3 are taken down. L2 is cut off: a crash could only lose its entry.
-    let down = [ground.down(dice), Down::Isolate, ground.down(dice)];
-    let next_commands = ground.commands(dice, 1, 2);
+    let down = [context.down(dice), Down::Isolate, context.down(dice)];
+    let next_commands = context.commands(dice, 1, 2);
     let next_after = dice.from(1, 30);
     // How long L3 leads before it accepts a command, and how long afterwards; and how long if it accepts none.
     let command_then = dice.chance(0.5).then(|| (dice.from(0, 10), dice.from(1, 30)));
@@ -56,7 +54,7 @@ pub(super) fn figure_8(dice: &mut Dice, ground: &Ground) -> Scenario {
         match command_then {
             None => director.pass(lull),
             Some((before, after)) => {
-                let at_commit = Trigger { at: Moment::Commits, deed: Deed::Isolate(CUT_MS), p: 1.0, times: 1 };
+                let at_commit = Trigger { at: Moment::Commits, deed: FaultAction::Isolate(CUT_MS), p: 1.0, times: 1 };
                 director.arm(&[at_commit], 0);
                 director.pass(before);
                 director.give(l3.server, 1);
@@ -90,15 +88,15 @@ enum End {
 
 /// A leader accepts commands that it shares with no server, is deposed, and comes back to a cluster
 /// that has moved on (§5.3).
-pub(super) fn old_leader(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn old_leader(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     let cut = dice.one_of(&["isolated", "isolated", "mute", "deaf"]);
-    let alone = ground.commands(dice, 1, 12);
-    let next = ground.commands(dice, 0, 8);
+    let alone = context.commands(dice, 1, 12);
+    let next = context.commands(dice, 0, 8);
     let pause = dice.from(2, 150);
-    let end = dice.one_of(&[End::Down(Down::Isolate), End::Down(ground.crash()), End::HalfCut, End::Left]);
-    let more = ground.commands(dice, 0, 4);
+    let end = dice.one_of(&[End::Down(Down::Isolate), End::Down(context.crash()), End::HalfCut, End::Left]);
+    let more = context.commands(dice, 0, 4);
     let rest = dice.from(100, 700);
-    let last = ground.commands(dice, 0, 3);
+    let last = context.commands(dice, 0, 3);
     let last_rest = dice.from(10, 150);
 
     let fate = match end {
@@ -140,12 +138,12 @@ pub(super) fn old_leader(dice: &mut Dice, ground: &Ground) -> Scenario {
 }
 
 /// A follower comes back to a long log just when the leader is lost.
-pub(super) fn lag(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn lag(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     // The commands while it is away, and the pause after them.
     let count = dice.count(1, 4);
-    let bursts: Vec<_> = (0..count).map(|_| (ground.commands(dice, 1, 12), dice.from(0, 600))).collect();
-    let which = dice.count(0, ground.servers);
-    let down = ground.down(dice);
+    let bursts: Vec<_> = (0..count).map(|_| (context.commands(dice, 1, 12), dice.from(0, 600))).collect();
+    let which = dice.count(0, context.servers);
+    let down = context.down(dice);
     let rest = dice.from(400, 900);
 
     let burst = |(commands, pause): &(usize, u64)| format!(" {commands} commands, {pause} ms,");
@@ -168,19 +166,19 @@ pub(super) fn lag(dice: &mut Dice, ground: &Ground) -> Scenario {
 
 /// A follower's answers to L1 arrive when L1 leads again, in a later term, and the follower's
 /// entries have been replaced (StaleReply).
-pub(super) fn stale_reply(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn stale_reply(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     // Entries for which L1 waits because an answer is held back go with the next heartbeat.
     const HEARTBEAT_MS: u64 = 110;
     const COMMIT_MS: u64 = 150;
 
-    let which = dice.count(0, ground.servers);
+    let which = dice.count(0, context.servers);
     let is_held = dice.chance(0.5);
-    let commands = ground.commands(dice, 1, 6);
+    let commands = context.commands(dice, 1, 6);
     let after = dice.from(3, 60);
-    let next = ground.commands(dice, 0, 3);
+    let next = context.commands(dice, 0, 3);
     let next_after = dice.from(10, 150);
     let one_fresh = dice.chance(0.7);
-    let more = ground.commands(dice, 2, 6);
+    let more = context.commands(dice, 2, 6);
     let more_after = dice.from(5, 40);
     let rest = dice.from(20, 150);
 

@@ -2,7 +2,7 @@
 //!
 //! To add one, write its function, list it in [`ScenarioKind`], and put it at the end of a bag in `recipes.rs`.
 //!
-//! Boundary: a list. What scenarios have in common is in `scenario.rs`.
+//! What scenarios have in common is in `scenario.rs`.
 
 mod crashes;
 mod elections;
@@ -12,11 +12,11 @@ mod snapshots;
 
 use labsim::time::Duration;
 
-use super::dice::Dice;
 use super::director::{DEAF_LIMIT_MS, Director, LEADER_LIMIT_MS, Leader, NEXT_LIMIT_MS};
 use super::heal::catch_up_test;
-use super::scenario::{Down, Ground, Scenario};
-use super::triggers::{Deed, Moment, Trigger, without_crash};
+use super::rng::Dice;
+use super::scenario::{Down, Scenario, ScenarioContext};
+use super::triggers::{FaultAction, Moment, Trigger, without_crash};
 
 /// A scenario as it is listed in a bag, before its numbers are drawn.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -45,13 +45,9 @@ pub enum ScenarioKind {
     RivalChanges,
 }
 
-/// The former name of [`ScenarioKind`].
-#[deprecated = "it is called `ScenarioKind`"]
-pub type Kind = ScenarioKind;
-
 impl ScenarioKind {
     /// Its name in a report, and its function.
-    fn entry(self) -> (&'static str, fn(&mut Dice, &Ground) -> Scenario) {
+    fn entry(self) -> (&'static str, fn(&mut Dice, &ScenarioContext) -> Scenario) {
         match self {
             Self::AllCrash => ("all crash", crashes::all_crash),
             Self::Bump => ("bump", elections::bump),
@@ -83,8 +79,8 @@ impl ScenarioKind {
     }
 
     /// Draws its numbers.
-    pub(super) fn draw(self, dice: &mut Dice, ground: &Ground) -> Scenario {
-        self.entry().1(dice, ground)
+    pub(super) fn draw(self, dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+        self.entry().1(dice, context)
     }
 
     /// True if other faults would spoil it: it depends on a precise order of messages, so most of its networks are
@@ -115,21 +111,5 @@ impl ScenarioKind {
     /// begin.
     pub(super) fn arms_itself(self) -> bool {
         self == Self::Bump
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::adversary::{Plan, RECIPE_2D, Recipe};
-
-    #[test]
-    #[expect(deprecated, reason = "it is what older recipes were written with")]
-    fn a_recipe_with_former_names_is_drawn() {
-        use crate::adversary::Kind;
-
-        let recipe = Recipe { bag: &[(Kind::Figure8, 1), (Kind::Lag, 2)], ..RECIPE_2D };
-        let plan = Plan::draw(&recipe, 7);
-        assert_eq!(plan.episodes.iter().filter(|episode| episode.kind == Kind::Lag).count(), 2);
-        assert!(Kind::Figure8.is_delicate() && !Kind::Lag.is_delicate());
     }
 }

@@ -1,23 +1,21 @@
 //! Servers that need a snapshot, and messages that a snapshot has overtaken (§7).
-//!
-//! Boundary: scenarios for services that make snapshots.
 
 use super::*;
 
 /// One server misses entries that the others have only in a snapshot. Then servers that have just
 /// been restarted must bring others up to date.
-pub(super) fn snapshot(dice: &mut Dice, ground: &Ground) -> Scenario {
-    let k = ground.snapshot_every;
+pub(super) fn snapshot(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+    let k = context.snapshot_every;
     let count = dice.count(1, 3);
     let at_end = dice.chance(0.6);
     // The leader misses them; if false, a follower.
     let is_leader = dice.chance(0.5);
-    let which = dice.count(0, ground.servers);
+    let which = dice.count(0, context.servers);
     // The messages to it are held back before it is cut off.
     let held_before = dice.chance(0.3);
     // How many commands it accepts alone, if it led.
     let alone = dice.count(1, 2 * k);
-    let down = if dice.chance(0.4) { ground.crash() } else { Down::Isolate };
+    let down = if dice.chance(0.4) { context.crash() } else { Down::Isolate };
     // The numbers of commands at the others, and whether their leader changes afterwards.
     let rounds: Vec<_> = (0..count).map(|_| (dice.count(k / 2, 2 * k), dice.chance(0.3))).collect();
     // The messages to it are held back when it comes back.
@@ -27,14 +25,14 @@ pub(super) fn snapshot(dice: &mut Dice, ground: &Ground) -> Scenario {
     let after = dice.count(0, k);
     let rest = dice.from(50, 300);
     // Which servers crash at the end, and how many commands they must replicate after that.
-    let restarted: Vec<_> = (0..ground.servers).filter(|_| at_end && dice.chance(0.6)).collect();
+    let restarted: Vec<_> = (0..context.servers).filter(|_| at_end && dice.chance(0.6)).collect();
     let restarted_commands = dice.count(1, k);
     // How much longer it stays away. If that is long, it has been a candidate without success, and
     // the leader learns its term from the answer to a snapshot.
     let late = if dice.chance(0.4) { dice.from(600, 1300) } else { 0 };
     let crash = dice.chance(0.5).then(|| {
         let moments = [Moment::SnapshotLeaves, Moment::SnapshotTold, Moment::SnapshotSaved, Moment::Writes];
-        Trigger { at: dice.one_of(&moments), deed: Deed::Crash(dice.from(1, 300)), p: 0.5, times: 2 }
+        Trigger { at: dice.one_of(&moments), deed: FaultAction::Crash(dice.from(1, 300)), p: 0.5, times: 2 }
     });
 
     let mut text = if held_before { "held, ".to_owned() } else { String::new() };
@@ -108,9 +106,9 @@ fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, boo
 
 /// The leader's last entry is in its snapshot, and there is no new command. A follower that missed
 /// those entries must still get them, through heartbeats and the messages that follow them.
-pub(super) fn idle(dice: &mut Dice, ground: &Ground) -> Scenario {
-    let which = dice.count(0, ground.servers);
-    let missed = dice.count(1, ground.snapshot_every);
+pub(super) fn idle(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+    let which = dice.count(0, context.servers);
+    let missed = dice.count(1, context.snapshot_every);
     // If it stays away for long after that, it comes back with a higher term.
     let quiet = if dice.chance(0.5) { dice.from(120, 250) } else { dice.from(500, 900) };
 
@@ -130,13 +128,13 @@ pub(super) fn idle(dice: &mut Dice, ground: &Ground) -> Scenario {
 /// follower, and it receives a snapshot of the first of them. So the request begins before the
 /// follower's snapshot and ends after it: the entries that the follower lacks must be appended
 /// (AppendEntries.4). The snapshot comes twice, and a third time when the follower has moved on.
-pub(super) fn overlap(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn overlap(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     // Entries without an answer are sent again with the next heartbeat, together with all later ones.
     const HEARTBEAT_MS: u64 = 110;
     const LATE: f64 = 0.5;
 
-    let k = ground.snapshot_every;
-    let which = dice.count(0, ground.servers);
+    let k = context.snapshot_every;
+    let which = dice.count(0, context.servers);
     let commands = dice.count(k + 1, 2 * k + 2);
     // The delay of the request with them, and the longest delay of later messages.
     let slow = dice.from(110, 150);
@@ -177,12 +175,12 @@ pub(super) fn overlap(dice: &mut Dice, ground: &Ground) -> Scenario {
 
 /// A follower with a higher term refuses L1's snapshot. Its answer arrives when L1 leads again, in
 /// a term that is as high: the answer is no evidence of the follower's log (StaleReply).
-pub(super) fn refused_snapshot(dice: &mut Dice, ground: &Ground) -> Scenario {
+pub(super) fn refused_snapshot(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     const TRIES: u32 = 3;
     const LEARN_MS: u64 = 150;
 
-    let k = ground.snapshot_every;
-    let which = dice.count(0, ground.servers);
+    let k = context.snapshot_every;
+    let which = dice.count(0, context.servers);
     let missed = dice.count(k, 2 * k);
     // How much longer the follower is away, as a candidate that cannot win.
     let away = dice.from(500, 900);

@@ -1,6 +1,6 @@
 //! The bytes of a history: those of a file, or standard input.
 //!
-//! Boundary: a path in, bytes out. What they say, `linear` knows.
+//! What they say, `linear` knows.
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};

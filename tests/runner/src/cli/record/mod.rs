@@ -6,8 +6,6 @@
 //!
 //! The records of earlier releases begin with the names of tests, and a digest of the executable. They can be read as
 //! well, and so can the output of `--json`, which begins with a run and ends with a summary.
-//!
-//! Boundary: from files to sums. They are used in `run.rs` and `report.rs`.
 
 mod runs;
 mod shelf;
@@ -25,7 +23,7 @@ pub(super) use self::runs::Runs;
 pub(super) use self::shelf::Shelf;
 pub(super) use self::writer::Writer;
 use crate::report::{Card, Mistakes, RunLine, RunSummary, Verdict};
-use crate::run::{Mode, Patience, SeedRange, parse_strictness};
+use crate::run::{FailFast, Mode, SeedRange, parse_strictness};
 use grading::check::{Class, Kind};
 use grading::suites::Registry;
 use grading::watch::Strictness;
@@ -109,7 +107,7 @@ pub(super) struct Made {
     /// How long it took, pauses between parts left out.
     pub(super) wall: Duration,
     /// The time that they have cost for nothing.
-    pub(super) patience: Patience,
+    pub(super) patience: FailFast,
     /// How many were found a second time, and not counted again.
     pub(super) repeated: u64,
     /// Runs that passed in one file, and failed in another. They count as failed.

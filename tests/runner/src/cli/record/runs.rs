@@ -1,8 +1,6 @@
 //! Sets of runs: tests, and the seeds of each.
 //!
 //! A sweep makes its runs seed by seed, so a set of a million is a few ranges.
-//!
-//! Boundary: names and numbers. The registry knows whether a test exists.
 
 use std::collections::BTreeMap;
 

@@ -6,7 +6,7 @@
 //! A single run, made to examine a failure, is not a sweep to continue: `--resume` skips it when it is over, and
 //! `--failed` when it has passed.
 //!
-//! Boundary: finds the file. `mod.rs` reads it.
+//! `mod.rs` reads it.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Seek, SeekFrom};

@@ -2,8 +2,6 @@
 //!
 //! It is locked meanwhile, so that no other command continues it. An added line is on disk at once, unless the power
 //! fails.
-//!
-//! Boundary: one file, from its first line to its last.
 
 use std::fs::{File, TryLockError};
 use std::io::{Read, Seek, SeekFrom, Write};

@@ -1,7 +1,4 @@
 //! The report on a run whose process ended with it.
-//!
-//! Boundary: words. It knows only how the process ended, why it was killed if it was, and the
-//! output of the run.
 
 use std::process::ExitStatus;
 

@@ -1,6 +1,6 @@
 //! The resources that a run may use, and those that a process has used.
 //!
-//! Boundary: numbers. `supervisor` decides which processes are ended for them.
+//! `supervisor` decides which processes are ended for them.
 
 use std::time::Duration;
 

@@ -6,8 +6,6 @@
 //!
 //! Each worker process has a thread here, which gives it one job after the other. The caller's thread receives the
 //! results, and delivers them in order.
-//!
-//! Boundary: processes and jobs. Knows no test, and prints nothing except, on request, the output of runs.
 
 mod death;
 mod limits;
@@ -28,7 +26,7 @@ use grading::watch::Strictness;
 use parking_lot::Mutex;
 
 pub use self::limits::Limits;
-pub use self::patience::{Patience, had_to_be_stopped};
+pub use self::patience::{FailFast, had_to_be_stopped};
 pub use self::pool::Pool;
 pub(super) use self::process::AS_WORKER;
 pub use self::process::VERB;
@@ -95,12 +93,12 @@ pub fn supervise_runs(
     begins: impl FnMut(usize, Job),
     each: impl FnMut(Run) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    supervise_rest(&mut Patience::default(), jobs, setting, strictness, begins, each)
+    supervise_rest(&mut FailFast::default(), jobs, setting, strictness, begins, each)
 }
 
 /// As [`supervise_runs`], if earlier runs of the same sweep have used up some of the patience.
 pub(crate) fn supervise_rest(
-    patience: &mut Patience,
+    patience: &mut FailFast,
     jobs: &Jobs,
     setting: &Setting,
     strictness: Strictness,
@@ -132,7 +130,7 @@ impl Pass {
 /// As [`supervise_rest`], with one run for each job.
 fn make_each(
     pass: &Pass,
-    patience: &mut Patience,
+    patience: &mut FailFast,
     jobs: &Jobs,
     setting: &Setting,
     mut begins: impl FnMut(usize, Job),
@@ -191,7 +189,7 @@ impl Drop for Over<'_> {
 /// As [`make_each`], with all results at the end.
 pub(super) fn results(
     pass: &Pass,
-    patience: &mut Patience,
+    patience: &mut FailFast,
     jobs: &Jobs,
     setting: &Setting,
     begins: impl FnMut(usize, Job),
@@ -221,7 +219,7 @@ struct Sweep<'a> {
     pass: &'a Pass,
     jobs: &'a Jobs,
     setting: &'a Setting,
-    patience: Mutex<&'a mut Patience>,
+    patience: Mutex<&'a mut FailFast>,
     /// The first job that no worker has received.
     next: AtomicU64,
     /// Jobs of workers that could not be replaced.

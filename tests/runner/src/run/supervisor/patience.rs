@@ -3,9 +3,6 @@
 //! A run that spins or blocks costs some seconds until that is certain, and a test that does so
 //! under one seed mostly does so under all. So after three runs in a row that had to be stopped,
 //! the remaining seeds are not tried, and count as failed.
-//!
-//! Boundary: decides by results, in the order of the jobs, so that the speed of the workers does
-//! not matter.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,14 +20,14 @@ const LOSS_MIN: Duration = Duration::from_secs(1);
 
 /// The time that the runs so far have cost for nothing.
 #[derive(Debug, Default)]
-pub struct Patience {
+pub struct FailFast {
     /// The test whose turn it is, and how many of its latest runs in a row had to be stopped.
     in_a_row: Option<(&'static str, u32)>,
     /// Tests that were given up, with the kind of their last failure, and whether a notice was given.
     given_up: BTreeMap<&'static str, (Kind, bool)>,
 }
 
-impl Patience {
+impl FailFast {
     /// Takes in the result whose turn it is, after which its test may be given up.
     pub(super) fn learn(&mut self, result: &RunResult) {
         let kind = result.broken.as_ref().map(|broken| broken.kind);
@@ -73,13 +70,13 @@ pub fn had_to_be_stopped(result: &RunResult) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use grading::check::Broken;
+    use grading::check::Violation;
     use grading::suites;
 
     /// The verdicts on the seeds of a test, `s` for a run that had to be stopped: how many are
     /// tried?
     fn tried(runs: &str) -> usize {
-        let mut patience = Patience::default();
+        let mut patience = FailFast::default();
         let test = suites::all().next().expect("there are tests");
         runs.bytes()
             .zip(0..)
@@ -88,7 +85,7 @@ mod tests {
                 if patience.instead_of(job, Mode::Simulated, Strictness::Lenient).is_some() {
                     return false;
                 }
-                let broken = Broken::unnamed(Kind::Stuck, "no end".to_owned());
+                let broken = Violation::unnamed(Kind::Stuck, "no end".to_owned());
                 patience.learn(&RunResult {
                     broken: (*run != b'.').then_some(broken),
                     abandoned: matches!(run, b's' | b'q'),
@@ -112,11 +109,11 @@ mod tests {
 
     #[test]
     fn what_is_not_tried_has_failed_and_is_said_once() {
-        let mut patience = Patience::default();
+        let mut patience = FailFast::default();
         let mut tests = suites::all();
         let (test, other) = (tests.next().expect("a test"), tests.next().expect("another"));
         for seed in 0..3 {
-            let broken = Some(Broken::unnamed(Kind::Limit, "too slow".to_owned()));
+            let broken = Some(Violation::unnamed(Kind::Limit, "too slow".to_owned()));
             let job = Job { test, seed };
             patience.learn(&RunResult {
                 broken,

@@ -1,6 +1,6 @@
 //! Worker processes for runs that are chosen one by one, by the results of those before.
 //!
-//! Boundary: keeps processes between runs. A sweep, whose runs are known from the start, is in `mod.rs`.
+//! A sweep, whose runs are known from the start, is in `mod.rs`.
 
 use std::io::Write;
 use std::sync::atomic::AtomicBool;

@@ -3,7 +3,7 @@
 //! A thread reads the pipe, so that the worker never waits for a reader, and turns the data into [`Event`]s. It counts
 //! the output itself: a flood stops here, and fills no queue.
 //!
-//! Boundary: one process. Which jobs it gets is decided in `mod.rs`.
+//! Which jobs it gets is decided in `mod.rs`.
 
 use std::collections::BTreeSet;
 use std::io::{PipeReader, Read, Write};

@@ -5,7 +5,7 @@
 //! later, and a correct one can finish. Only a process that gets almost no processor time for the
 //! whole limit is ended without a verdict.
 //!
-//! Boundary: adds up time. `mod.rs` decides which processes are ended for it.
+//! `mod.rs` decides which processes are ended for it.
 
 use std::time::Duration;
 

@@ -4,8 +4,6 @@
 //! process, the first ones are found out. `thread_local_dice` and those with std's dice obey the seed, and so do two
 //! that test the supervisor: a run has an OS thread of its own, and on Linux std's clocks and random numbers come from
 //! the simulation. On other systems they do differ.
-//!
-//! Boundary: one function for each program.
 
 use std::cell::Cell;
 use std::collections::HashMap;

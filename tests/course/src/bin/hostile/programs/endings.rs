@@ -1,6 +1,4 @@
 //! Programs that end their process, some without a message.
-//!
-//! Boundary: one function for each program.
 
 use std::process::Command;
 

@@ -1,6 +1,4 @@
 //! Programs that use more and more of the machine.
-//!
-//! Boundary: one function for each program.
 
 use std::hint::black_box;
 use std::io::Write;

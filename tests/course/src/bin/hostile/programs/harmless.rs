@@ -1,6 +1,4 @@
 //! Programs that look as bad as others, but are correct. Each asserts the facts that it relies on.
-//!
-//! Boundary: one function for each program.
 
 use std::hint::black_box;
 use std::process::{Command, Stdio};

@@ -2,8 +2,6 @@
 //!
 //! Each has a timer running, as every Raft has. So it is not found out because no thread can run,
 //! except where two threads of one kind wait for each other at once.
-//!
-//! Boundary: one function for each program.
 
 use labrpc::{Network, Service};
 use labsim::channel;

@@ -1,6 +1,4 @@
 //! Programs that run for ever without progress.
-//!
-//! Boundary: one function for each program.
 
 use std::hint::black_box;
 

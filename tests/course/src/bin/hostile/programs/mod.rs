@@ -2,8 +2,7 @@
 //!
 //! The bodies ignore their [`Lab`], which has no servers.
 //!
-//! Boundary: bad programs and their expected reports. The code that survives them is in
-//! `tests::run` and in labsim.
+//! The code that survives them is in `tests::run` and in labsim.
 
 mod dice;
 mod endings;

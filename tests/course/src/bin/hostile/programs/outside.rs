@@ -1,6 +1,4 @@
 //! Programs that wait for the machine instead of the simulator.
-//!
-//! Boundary: one function for each program.
 
 use std::io::Read;
 

@@ -1,6 +1,4 @@
 //! Programs that panic: in a thread, in a handler, in a destructor, and one that ignores its end.
-//!
-//! Boundary: one function for each program.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

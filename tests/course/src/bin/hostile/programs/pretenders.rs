@@ -1,6 +1,4 @@
 //! Programs that look worse than they are, or try to look better.
-//!
-//! Boundary: one function for each program.
 
 use std::io::Write;
 

@@ -1,0 +1,45 @@
+//! A test that waits in vain names the threads that are blocked.
+
+use std::time::Duration;
+
+use labsim::node::Node;
+use labsim::{Config, channel, simulate};
+use tests::check::Finding;
+use tests::harness::{Lab, RunArtifacts, Setup};
+use tests::story::Story;
+use tests::watch::FindingLog;
+
+/// A thread of the leader or of a follower blocks in a send, and later the test gives up.
+fn waited(setup: Setup, at_leader: bool) -> (Finding, Story) {
+    let findings = FindingLog::default();
+    let installed = findings.clone();
+    let outcome = simulate(Config::seed(1).record(true), move || {
+        installed.install();
+        let lab = Lab::new(&setup, RunArtifacts::default());
+        let server = (lab.check_one_leader() + usize::from(!at_leader)) % 3;
+        let (answer, _kept) = channel::bounded(0);
+        Node::named(&format!("S{server}")).expect("it is a server").spawn("worker", move || _ = answer.send(()));
+        lab.run_for(Duration::from_secs(2));
+        lab.fail_waiting("NoProgress", Duration::from_secs(1), &[0, 1, 2], "no answer")
+    });
+    let finding = findings.cause_of(&outcome.result.err().expect("the test gives up"));
+    let story = Story::of_finding(&outcome.record, 3, Some(&finding));
+    (finding, story)
+}
+
+#[test]
+fn a_blocked_thread_is_named_with_its_line_and_since_when() {
+    let (finding, story) = waited(Setup::reliable(3).key_value(None), true);
+    let line = &finding.notes[0];
+    assert!(line.starts_with("`worker` of S") && line.contains(file!()) && line.contains("since"), "{line}");
+    let wait = story.steps.iter().find(|step| step.text.contains("begins to wait in a send")).expect("it is a step");
+    assert!(wait.place.as_ref().is_some_and(|place| place.starts_with(file!())), "{wait:?}");
+    assert_eq!((Some(wait.at), finding.thread.as_deref()), (finding.since, Some("worker")));
+}
+
+#[test]
+fn a_blocked_thread_that_need_not_be_the_cause_is_listed_and_not_blamed() {
+    let (finding, story) = waited(Setup::reliable(3).key_value(None), false);
+    assert!(finding.notes.last().is_some_and(|line| line.starts_with("`worker` of S")), "{:?}", finding.notes);
+    assert_eq!((finding.thread, &*story.headline), (None, "No answer"));
+}

@@ -1,0 +1,27 @@
+//! Programs that were written with the names of earlier releases compile, and mean the same.
+
+#![allow(deprecated)]
+
+use tests::adversary::{Kind, Plan, RECIPE_2D, Recipe};
+
+#[test]
+fn a_recipe_with_former_names_is_drawn() {
+    let recipe = Recipe { bag: &[(Kind::Figure8, 1), (Kind::Lag, 2)], ..RECIPE_2D };
+    let plan = Plan::draw(&recipe, 7);
+    assert_eq!(plan.episodes.iter().filter(|episode| episode.kind == Kind::Lag).count(), 2);
+    assert!(Kind::Figure8.is_delicate() && !Kind::Lag.is_delicate());
+}
+
+#[test]
+fn a_renamed_struct_is_built_and_matched_under_its_former_name() {
+    use tests::check::{Broken, Kind, Violation};
+    let made = Broken { is_omission: true, ..Broken::new(Kind::Safety, "Monotone", "a term fell") };
+    let Broken { rule, .. } = Violation::new(Kind::Safety, "Monotone", "a term fell").by_omission();
+    assert_eq!((made.rule, made.is_omission), (rule, true));
+}
+
+#[test]
+fn the_variants_of_a_renamed_enum_are_imported_under_its_former_name() {
+    use tests::harness::Happening::Takes;
+    assert!(matches!(Takes { server: 1 }, tests::harness::ServerEvent::Takes { server: 1 }));
+}

@@ -1,0 +1,190 @@
+//! Clients of the key-value service, if a part has one.
+//!
+//! Each client calls one server after the other until it has an answer, as real clients do, and
+//! sometimes makes no calls for a while. So commands come in bursts, and when all clients wait for
+//! answers, no new command comes. Their requests come twice, or late: a copy may arrive when its
+//! client has moved on (§8).
+//!
+//! The faults of the servers meanwhile are in `scenarios`.
+
+use std::fmt;
+use std::sync::Arc;
+
+use labsim::decision::Kind::Operation;
+use labsim::links::Link;
+use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use labsim::time::Duration;
+
+use super::director::Director;
+use super::heal::{leave_core, repair_all};
+use super::rng::Dice;
+use crate::harness::{Client, ClientHandle, ELECTION_TIME, Lab, Service};
+
+/// Clients write and read each other's keys. This is the number of keys.
+const KEYS: u64 = 2;
+
+/// How long a client writes at most to cause a snapshot, in milliseconds. A call to a crashed server may take 7 seconds.
+const WRITING_LIMIT_MS: u64 = 10_000;
+
+/// The number of clients, and the faults of their requests.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) struct Calls {
+    clients: usize,
+    /// The probability that a request comes twice.
+    doubled: f64,
+    /// The probability that a request is late, and the longest delay in milliseconds.
+    late: (f64, u64),
+}
+
+impl Calls {
+    /// Draws the clients of one run.
+    pub(super) fn draw(dice: &mut Dice) -> Self {
+        Self {
+            clients: dice.count(2, 4),
+            doubled: dice.one_of(&[0.1, 0.3, 0.5]),
+            late: (dice.one_of(&[0.1, 0.3]), dice.one_of(&[50, 300, 1000])),
+        }
+    }
+
+    /// Starts the clients.
+    pub(super) fn begin(self, lab: &Lab) -> Callers {
+        let is_over = Arc::new(AtomicBool::new(false));
+        let all: Vec<usize> = (0..lab.count()).collect();
+        let client = |_| {
+            let is_over = Arc::clone(&is_over);
+            lab.client(&all, move |client| work(client, &is_over))
+        };
+        let working = (0..self.clients).map(client).collect();
+        let Self { doubled, late: (late, late_ms), .. } = self;
+        lab.change_client_requests(|link| {
+            let reorder_delay = Duration::ZERO..Duration::from_millis(late_ms);
+            *link = Link { duplicate: doubled, reorder: late, reorder_delay, ..Link::PERFECT };
+        });
+        Callers { working, is_over }
+    }
+}
+
+impl fmt::Display for Calls {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { clients, doubled, late: (late, late_ms) } = self;
+        let [doubled, late] = [doubled, late].map(|p| (100.0 * p).round());
+        write!(f, "{clients} clients, whose requests come twice ({doubled} %) or late ({late} %, by 0-{late_ms} ms)")
+    }
+}
+
+/// Clients at work.
+pub(super) struct Callers {
+    working: Vec<ClientHandle<()>>,
+    is_over: Arc<AtomicBool>,
+}
+
+impl Callers {
+    /// The last act: after all faults are repaired, the run fails unless every call gets its
+    /// answer, a bare majority serves a new client, and all answers are those of one store.
+    pub(super) fn heal_test(self, director: &mut Director<'_>) {
+        let lab = director.lab;
+        // From now on there are no new calls: those that wait must get their answers without them.
+        self.is_over.store(true, Ordering::Relaxed);
+        repair_all(director);
+        lab.change_client_requests(|link| *link = Link::PERFECT);
+        self.working.into_iter().chain(director.writers.drain(..)).for_each(|client| lab.finish(client));
+
+        leave_core(lab);
+        lab.with_client(|client| client.append("0", "core,"));
+        lab.heal();
+        lab.with_client(|client| (0..KEYS).for_each(|key| _ = client.get(&key.to_string())));
+        lab.judge_history();
+        if makes_snapshots(lab) {
+            lab.run_for(ELECTION_TIME);
+            lab.check_sizes();
+        }
+    }
+}
+
+impl Director<'_> {
+    /// Lets one more client write without a pause, until the server `away` needs a snapshot to catch up. The other
+    /// clients write too little for that. Does nothing unless the service is a key-value service with snapshots.
+    pub(super) fn write_until_snapshot(&mut self, away: usize) {
+        let lab = self.lab;
+        if !makes_snapshots(lab)
+            || !lab.keeps(Operation, 0, || format!("a client writes until S{away} needs a snapshot"))
+        {
+            return;
+        }
+        let (written, is_over) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+        let all: Vec<usize> = (0..lab.count()).collect();
+        let (its_written, its_end) = (Arc::clone(&written), Arc::clone(&is_over));
+        self.writers.push(lab.client(&all, move |client| {
+            for count in (0..).take_while(|_| !its_end.load(Ordering::Relaxed)) {
+                // Short values: long commands would cause more snapshots per command than thrift allows.
+                let value = format!("{}.{count:010}", client.number());
+                client.put("filler", &value);
+                its_written.fetch_add(value.len(), Ordering::Relaxed);
+            }
+        }));
+        self.wait(WRITING_LIMIT_MS, |_| {
+            let written = written.load(Ordering::Relaxed);
+            let mut others = all.iter().filter(|server| **server != away);
+            others.all(|server| lab.has_dropped(*server, written)).then_some(())
+        });
+        is_over.store(true, Ordering::Relaxed);
+    }
+}
+
+fn makes_snapshots(lab: &Lab) -> bool {
+    matches!(lab.service(), Service::KeyValue { max_raft_state: Some(_) })
+}
+
+/// The work of one client until `is_over`.
+fn work(client: &mut Client, is_over: &AtomicBool) {
+    if !client.takes_part() {
+        return;
+    }
+    for count in 0.. {
+        if is_over.load(Ordering::Relaxed) {
+            return;
+        }
+        let key = client.draws.below(KEYS).to_string();
+        let text = format!("{}.{count},", client.number());
+        match client.draws.below(10) {
+            0 if client.keeps_call(count, "Put", &key) => client.put(&key, &text),
+            1..5 if client.keeps_call(count, "Append", &key) => client.append(&key, &text),
+            5.. if client.keeps_call(count, "Get", &key) => _ = client.get(&key),
+            _ => {}
+        }
+        let longest_ms = if client.draws.chance(0.1) { 400 } else { 40 };
+        let pause = Duration::from_millis(client.draws.below(longest_ms));
+        client.lab().run_for(pause);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::{RunArtifacts, Setup};
+    use labrpc::Moment;
+    use labsim::{Config, simulate};
+    use parking_lot::Mutex;
+
+    #[test]
+    fn requests_come_twice_and_all_calls_are_answered() {
+        let outcome = simulate(Config::seed(3), || {
+            let lab = Lab::new(&Setup::reliable(3).key_value(None), RunArtifacts::default());
+            let counts = Arc::new(Mutex::new((0, 0)));
+            let (counted, servers) = (Arc::clone(&counts), lab.count());
+            lab.network().observe(move |passing| match passing.moment {
+                _ if (passing.caller.id().0 as usize) < servers => {}
+                Moment::RequestLeaves => counted.lock().0 += 1,
+                Moment::RequestArrives => counted.lock().1 += 1,
+                Moment::ReplyLeaves | Moment::ReplyArrives => {}
+            });
+            let mut director = Director::new(&lab);
+            let callers = Calls { clients: 2, doubled: 1.0, late: (0.5, 300) }.begin(&lab);
+            director.pass(3000);
+            let (left, arrived) = *counts.lock();
+            assert!(left > 20 && arrived > left * 3 / 2, "{arrived} of {left}");
+            callers.heal_test(&mut director);
+        });
+        outcome.result.unwrap();
+    }
+}

@@ -1,0 +1,66 @@
+//! The values in events, and the names of roles and servers, which the recorder and the readers of a record share.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use labsim::record::Value;
+use parking_lot::Mutex;
+use raft_interface::{RoleName, ServerId};
+use serde_json::Value as Json;
+
+/// The limit of counts, times and indexes. Their sums cannot overflow, and a web page reads them exactly.
+const NUMBER_MAX: u64 = 1 << 53;
+
+/// Converts JSON to the value of an event's field.
+pub fn from_json(value: Json) -> Value {
+    let whole = |number: &Json| number.as_u64().filter(|number| *number <= NUMBER_MAX);
+    match value {
+        Json::Null => Value::Nothing,
+        Json::Bool(flag) => Value::Flag(flag),
+        Json::Number(_) => {
+            whole(&value).map_or_else(|| Value::Fraction(value.as_f64().unwrap_or_default()), Value::Number)
+        }
+        Json::String(text) => Value::Text(Cow::Owned(text)),
+        Json::Array(all) => match all.iter().map(whole).collect() {
+            Some(numbers) => Value::Numbers(numbers),
+            None => Value::List(all.into_iter().map(from_json).collect()),
+        },
+        Json::Object(fields) => {
+            Value::Fields(fields.into_iter().map(|(name, value)| (intern(name), from_json(value))).collect())
+        }
+    }
+}
+
+/// Keeps the name of a kind or a field for as long as the program runs. There are only a few hundred such names.
+pub fn intern(name: String) -> &'static str {
+    static ALL: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut all = ALL.lock();
+    if let Some(known) = all.get(name.as_str()) {
+        return known;
+    }
+    let new: &'static str = Box::leak(name.into_boxed_str());
+    all.insert(new);
+    new
+}
+
+/// The name of a role, in events and in sentences.
+pub fn role_name(role: RoleName) -> &'static str {
+    match role {
+        RoleName::Follower => "follower",
+        RoleName::Candidate => "candidate",
+        RoleName::Leader => "leader",
+    }
+}
+
+/// The names of the servers, with a separator between them.
+pub fn names(servers: &[ServerId], between: &str) -> String {
+    servers.iter().map(ServerId::to_string).collect::<Vec<_>>().join(between)
+}
+
+/// Servers in a sentence: `S0, S1 and S2`.
+pub fn listed(servers: &[ServerId]) -> String {
+    match servers {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", names(others, ", ")),
+        _ => names(servers, ""),
+    }
+}

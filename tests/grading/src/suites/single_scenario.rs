@@ -1,0 +1,72 @@
+//! One scenario of an adversary by itself.
+//!
+//! It is a test of its own, with a name that chooses it on the command line: `adversary_2b --only
+//! 3`. So where runs are counted by the names of their tests, it is never mistaken for the whole
+//! test. It earns no points, and need not reach the whole test's coverage goals.
+//!
+//! Scenarios are defined in `adversary`.
+
+use parking_lot::Mutex;
+
+use super::{LabTest, Registry, Setup, adversary};
+
+/// The part of such a test's name between the name of the whole test and the number.
+const ONLY: &str = " --only ";
+
+impl LabTest {
+    /// The names of the scenarios that its runs play, in the order of their numbers; none, unless
+    /// it is the test of an adversary.
+    pub fn scenarios(&self) -> Vec<&'static str> {
+        let recipe = adversary::recipe(self.name);
+        recipe.map_or_else(Vec::new, |recipe| recipe.scenarios().map(|kind| kind.name()).collect())
+    }
+
+    /// The same test with only that scenario.
+    ///
+    /// # Errors
+    ///
+    /// If it has no scenario of that number.
+    pub fn only(&'static self, number: u64) -> Result<&'static Self, String> {
+        // A test stays known until the program ends.
+        static KNOWN: Mutex<Vec<&LabTest>> = Mutex::new(Vec::new());
+        let (name, scenarios) = (self.name, self.scenarios());
+        if scenarios.is_empty() {
+            return Err(format!("{name} plays no scenarios; only the tests of the adversary do, such as adversary_2a"));
+        }
+        if usize::try_from(number).ok().and_then(|number| scenarios.get(number)).is_none() {
+            let listed = scenarios.iter().enumerate().map(|(number, name)| format!("{number} {name}"));
+            let listed = listed.collect::<Vec<_>>().join(", ");
+            return Err(format!("{name} has no scenario {number}; it plays {listed}"));
+        }
+        let name = format!("{name}{ONLY}{number}");
+        let mut known = KNOWN.lock();
+        if let Some(test) = known.iter().find(|test| test.name == name) {
+            return Ok(test);
+        }
+        let setup = Setup { only: Some(number), ..self.setup };
+        let test = Self { name: name.leak(), setup, points: 0, must_see: &[], ..*self };
+        known.push(Box::leak(Box::new(test)));
+        Ok(known[known.len() - 1])
+    }
+}
+
+impl Registry {
+    /// The test with one scenario that has this name, if there is one.
+    pub(super) fn find_only(&self, name: &str) -> Option<&'static LabTest> {
+        let (whole, number) = name.split_once(ONLY)?;
+        self.find(whole)?.only(number.parse().ok()?).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::suites::find;
+
+    #[test]
+    fn a_wrong_scenario_is_answered_with_the_list() {
+        let ask = |name, number| find(name).expect("it is there").only(number).expect_err("there is none");
+        assert!(ask("reelection_2a", 0).starts_with("reelection_2a plays no scenarios"));
+        let error = ask("adversary_2d", 800);
+        assert!(error.starts_with("adversary_2d has no scenario 800; it plays 0 snapshot, 1 snapshot, "), "{error}");
+    }
+}

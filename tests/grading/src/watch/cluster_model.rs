@@ -1,0 +1,622 @@
+//! What is known of each server: its published views, the possible contents of its disk, and its
+//! open requests.
+//!
+//! Watchers judge by this. In doubt it always favours the server. A disk *may* have data that was
+//! synced after it was published, or in the same critical section that created it. A request is
+//! open from its arrival until its answer has left, and the answer may describe the server at any
+//! moment in between.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use labsim::time::Instant;
+use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
+
+use raft_config::Configuration;
+
+use super::configurations::Members;
+use super::source_lines::Sections;
+use super::{Log, MessageEvent, OnDisk, PendingRequest, RaftMessage, RequestSummary};
+
+/// How many AppendEntries that a server has refused are kept.
+const REFUSED_KEPT: usize = 64;
+
+/// All servers of a run.
+#[derive(Debug, Default)]
+pub struct ClusterModel {
+    servers: Vec<Server>,
+    /// How late threads and disks may be. None: nothing is judged by its time.
+    pub(super) slack: Option<Duration>,
+    /// No server crashes, so what a server knows need not be on its disk.
+    pub(super) is_volatile: bool,
+    /// The request of each call, by its number, from 1 on, and when it left.
+    calls: Vec<Option<(RequestSummary, Duration)>>,
+    /// The entries of each term as its leader has shown them.
+    pub(super) written: BTreeMap<EntryId, Shown>,
+    /// The first commit of each entry, by index, from 1 on, before the event that is judged now.
+    pub(super) commits: Vec<Commit>,
+    /// The leader of each term that has sent a message as such.
+    leaders: BTreeMap<Term, ServerId>,
+    pub(super) members: Members,
+    /// When one server last made a call of another that is not in the paper.
+    pub(super) other_calls: BTreeMap<(ServerId, ServerId), Duration>,
+    /// The calls of InstallSnapshot whose reply left although the snapshot was not stored: it was declined, or is
+    /// installed later.
+    unstored: BTreeSet<u64>,
+}
+
+/// One server, in its present life.
+#[derive(Clone, Debug, Default)]
+pub struct Server {
+    /// Its last view. None before it has published anything.
+    pub last_view: Option<LastView>,
+    /// Its log in that view.
+    pub log: Log,
+    /// Its beliefs about its peers in that view.
+    pub progress: Vec<PeerProgress>,
+    /// Its election timer in its last view. None if it has never shown one, `Some(None)` if it is off.
+    pub timer: Option<Option<Instant>>,
+    /// The possible contents of its disk.
+    pub disk: OnDisk,
+    /// It has crashed, and has not been started since.
+    pub is_down: bool,
+    /// How many snapshots its service has made, all restarts included.
+    pub snapshots_made: u64,
+    /// How many views it has published in this life.
+    pub views: u64,
+    /// Its disk was written and synced after its last view. This happened in the current critical
+    /// section, whose other changes are not known here.
+    pub is_synced: bool,
+    /// The writes before the last sync have made a file shorter.
+    pub has_trimmed: bool,
+    /// When its disk was written.
+    written: Written,
+    /// Its beliefs about its peers when it was last elected.
+    pub elected_with: Vec<PeerProgress>,
+    /// The highest role that it has shown in each term.
+    roles: BTreeMap<Term, RoleName>,
+    /// The snapshots that it has received, by their last entries.
+    pub snapshots: Vec<EntryId>,
+    /// The requests that it has received, and not answered.
+    pub open: Vec<PendingRequest>,
+    /// The last AppendEntries of its term that it has refused: it may have kept their entries until
+    /// they fit its log.
+    pub refused: VecDeque<PendingRequest>,
+    /// The last answer to an AppendEntries that came from each peer: the term of the request, and
+    /// whether it was a success.
+    pub answers: BTreeMap<ServerId, (Term, bool)>,
+    /// The last entry that each peer has confirmed to it, by the term of its request.
+    confirmed: BTreeMap<(Term, ServerId), Index>,
+    /// The end of the last snapshot to which each peer has replied without having stored it, by the term of the request.
+    pub(super) unstored: BTreeMap<(Term, ServerId), Index>,
+    /// The highest commit index that it has shown.
+    pub(super) highest_commit: Index,
+    /// The end of the snapshot in its first view.
+    pub(super) first_base: Index,
+    /// The configuration that it has last read from a snapshot, with the snapshot's last index.
+    pub(super) base_configuration: Option<(Index, Configuration)>,
+    /// The source lines that have changed its state.
+    pub(super) sections: Sections,
+}
+
+/// When a disk was written, as far as this affects its possible contents: one thread may write
+/// first and publish afterwards, and another thread may sync in between.
+#[derive(Clone, Copy, Debug, Default)]
+struct Written {
+    since_sync: bool,
+    /// A file has become shorter since the last sync.
+    trims: bool,
+    /// The disk was written since the last view with a change that must be saved.
+    since_change: bool,
+    /// The disk was written between the last two views with such a change.
+    before_change: bool,
+}
+
+/// The numbers of a view.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the fields are those of `View`")]
+pub struct LastView {
+    /// When it was published.
+    pub at: Duration,
+    pub term: Term,
+    pub role: RoleName,
+    pub voted_for: Option<ServerId>,
+    pub commit_index: Index,
+    pub last_applied: Index,
+}
+
+/// The difference between a server's view and its view before.
+#[derive(Clone, Default, Debug)]
+pub struct ViewDiff {
+    /// The view that it had published before, since its last start.
+    pub before: Option<LastView>,
+    /// The last entry of its snapshot in that view.
+    pub base_before: EntryId,
+    /// The first index from which entries were removed, other than into a snapshot, and those
+    /// entries.
+    pub removed: Option<(Index, Vec<Shown>)>,
+    /// The term that its log had before at the end of its new snapshot, if that index was in the log.
+    pub was_at_base: Option<Term>,
+    /// The last entry that it had before and still has.
+    pub kept_to: Index,
+    /// Its beliefs about its peers in the view before.
+    pub progress_before: Vec<PeerProgress>,
+}
+
+/// The first commit of an entry: it decides which entry is committed at that index.
+#[derive(Clone, Copy, Debug)]
+pub struct Commit {
+    pub(super) entry: Shown,
+    pub(super) by: ServerId,
+    /// The term that the server was in.
+    pub(super) in_term: Term,
+    pub(super) at: Duration,
+}
+
+impl LastView {
+    fn of(view: &View, at: Duration) -> Self {
+        let View { term, role, voted_for, commit_index, last_applied, .. } = *view;
+        Self { at, term, role, voted_for, commit_index, last_applied }
+    }
+
+    /// True if the server leads that term.
+    pub fn leads(&self, term: Term) -> bool {
+        (self.role, self.term) == (RoleName::Leader, term)
+    }
+}
+
+impl Server {
+    /// Everything that it has published may be on its disk now.
+    fn settle(&mut self) {
+        let Some(last_view) = &self.last_view else { return };
+        self.disk = OnDisk {
+            term: last_view.term,
+            voted_for: last_view.voted_for,
+            base: self.log.base,
+            view: self.views,
+            agrees_to: self.log.last().index,
+            tail: Vec::new(),
+        };
+    }
+
+    /// Its disk may have exactly that entry.
+    pub fn has_on_disk(&self, id: EntryId) -> bool {
+        self.disk.contains(&self.log, id)
+    }
+
+    /// The last entry that its disk may have.
+    pub fn last_on_disk(&self) -> EntryId {
+        self.disk.last(&self.log)
+    }
+
+    /// True if it has shown itself in that role, or a higher one, in that term.
+    pub fn was(&self, role: RoleName, term: Term) -> bool {
+        self.roles.get(&term).is_some_and(|highest| *highest >= role)
+    }
+
+    /// The last entry that `peer` has confirmed in answer to requests of `term`.
+    pub fn confirmed(&self, term: Term, peer: ServerId) -> Index {
+        self.confirmed.get(&(term, peer)).copied().unwrap_or(0)
+    }
+
+    /// The last entry that `peer` has confirmed in answer to requests of any other term that this
+    /// server has led since its last start, with that term.
+    pub fn confirmed_otherwise(&self, term: Term, peer: ServerId) -> Option<(Term, Index)> {
+        let others = self.confirmed.iter().filter(|((asked, by), _)| *asked != term && *by == peer);
+        others.map(|((asked, _), index)| (*asked, *index)).max_by_key(|(_, index)| *index)
+    }
+
+    /// Updates every open request with the present state of the log.
+    fn update_open(&mut self) {
+        let (log, views) = (&self.log, self.views);
+        for open in &mut self.open {
+            let has_last = match open.asked {
+                RequestSummary::Append { prev, last, .. } => {
+                    let has_prev = log.contains(prev);
+                    open.could_accept |= has_prev;
+                    open.could_refuse |= !has_prev || prev.index < log.base.index;
+                    open.had_last.is_none() && log.contains(last) && open.lacks(log).is_none()
+                }
+                RequestSummary::Install { last, .. } => log.contains(last),
+                RequestSummary::Vote { term, candidate, last } => {
+                    let is_behind = log.last() <= last;
+                    let is_taken = self.last_view.is_some_and(|last_view| {
+                        let has_voted = last_view.voted_for.is_some_and(|voted_for| voted_for != candidate);
+                        last_view.term > term
+                            || last_view.term == term && (last_view.role != RoleName::Follower || has_voted)
+                    });
+                    open.could_accept |= is_behind;
+                    open.could_refuse |= !is_behind || is_taken;
+                    false
+                }
+            };
+            if has_last {
+                open.had_last.get_or_insert(views);
+            }
+        }
+    }
+}
+
+impl ClusterModel {
+    /// For a cluster of this number of servers that have published nothing yet.
+    pub fn new(servers: usize) -> Self {
+        Self {
+            servers: vec![Server::default(); servers],
+            slack: Some(Duration::ZERO),
+            members: Members::new(servers),
+            ..Self::default()
+        }
+    }
+
+    /// Threads and disks may be this late from now on, if that is more than before.
+    pub fn allow(&mut self, slack: Duration) {
+        self.slack = self.slack.map(|before| before.max(slack));
+    }
+
+    /// How late threads and disks may be.
+    pub fn slack(&self) -> Duration {
+        self.slack.unwrap_or_default()
+    }
+
+    /// One of the servers.
+    pub fn server(&self, server: ServerId) -> &Server {
+        &self.servers[server.0 as usize]
+    }
+
+    /// All servers, in order.
+    pub fn servers(&self) -> impl Iterator<Item = (ServerId, &Server)> {
+        (0..).map(ServerId).zip(&self.servers)
+    }
+
+    /// The other members of that server's configuration.
+    pub fn peers(&self, of: ServerId) -> impl Iterator<Item = ServerId> {
+        self.in_force(of).configuration.members().map(|(id, _)| ServerId(id)).filter(move |peer| *peer != of)
+    }
+
+    /// The number of servers.
+    pub fn count(&self) -> usize {
+        self.servers.len()
+    }
+
+    /// The size of a majority of all servers.
+    pub fn majority(&self) -> usize {
+        crate::model::quorum::majority_of(self.servers.len())
+    }
+
+    /// The request of a call, if it is one of Raft's.
+    pub fn asked(&self, call: u64) -> Option<RequestSummary> {
+        self.call(call).map(|(asked, _)| asked)
+    }
+
+    /// When the request of a call left, if it is one of Raft's.
+    pub fn asked_at(&self, call: u64) -> Option<Duration> {
+        self.call(call).map(|(_, left)| left)
+    }
+
+    fn call(&self, call: u64) -> Option<(RequestSummary, Duration)> {
+        self.calls.get(usize::try_from(call).ok()?).copied().flatten()
+    }
+
+    /// True if that server has asked for votes in that term.
+    pub fn has_asked_for_votes(&self, server: ServerId, in_term: Term) -> bool {
+        self.calls.iter().rev().flatten().any(|(asked, _)| match asked {
+            RequestSummary::Vote { term, candidate, .. } => (*term, *candidate) == (in_term, server),
+            _ => false,
+        })
+    }
+
+    /// True once any of Raft's messages was seen: a Raft with message types of its own is not judged
+    /// by its messages.
+    pub fn has_heard(&self) -> bool {
+        !self.calls.is_empty()
+    }
+
+    /// The most entries in one AppendEntries.
+    pub fn entries_max(&self) -> Index {
+        let entries = self.calls.iter().flatten().map(|(asked, _)| match asked {
+            RequestSummary::Append { prev, last, .. } => last.index - prev.index,
+            _ => 0,
+        });
+        entries.max().unwrap_or(0)
+    }
+
+    /// The candidate that receives the sender's vote in a message, and the term: a vote belongs to
+    /// the term of its request, even if the answer leaves in a later one.
+    pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
+        match event.said {
+            RaftMessage::RequestVote(args) => Some((args.term, args.candidate)),
+            RaftMessage::Vote(reply) if reply.granted => {
+                Some((self.asked(event.call).map_or(reply.term, |asked| asked.term()), event.to))
+            }
+            _ => None,
+        }
+    }
+
+    /// A server has read the configuration as of `index` from a snapshot.
+    pub(super) fn note_base(&mut self, server: ServerId, index: Index, configuration: &Configuration) {
+        if let Some(known) = self.servers.get_mut(server.0 as usize) {
+            known.base_configuration = Some((index, configuration.clone()));
+        }
+    }
+
+    /// True if another server than `candidate` has won `term`. Its majority has no vote for the candidate in it, so a
+    /// server that forgets such a vote cannot help a second leader.
+    pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
+        self.leaders.get(&term).is_some_and(|leader| *leader != candidate)
+    }
+
+    /// A server is about to crash.
+    pub fn crashes(&mut self, server: ServerId) {
+        self.servers[server.0 as usize].is_down = true;
+    }
+
+    /// True if `peer` may have on its disk the same log as `leader` up to `index`: a leader may
+    /// count that copy, whichever way it learned of it.
+    pub fn is_stored(&self, leader: ServerId, peer: ServerId, index: Index) -> bool {
+        let Some(term) = self.server(leader).log.term_at(index) else { return false };
+        let peer = self.server(peer);
+        peer.last_view.is_some() && peer.has_on_disk(EntryId { term, index })
+    }
+
+    /// A server starts, and knows what its disk has. The possible contents of the disk are kept;
+    /// all other knowledge is about its time before the restart.
+    pub fn begin_life(&mut self, server: ServerId) {
+        let known = &mut self.servers[server.0 as usize];
+        let Server { log, disk, snapshots_made, .. } = std::mem::take(known);
+        *known = Server { log, disk, snapshots_made, ..Server::default() };
+    }
+
+    /// A server's disk was written. `trims`: a file is shorter now.
+    pub fn written(&mut self, server: ServerId, trims: bool) {
+        let written = &mut self.servers[server.0 as usize].written;
+        (written.since_sync, written.since_change) = (true, true);
+        written.trims |= trims;
+    }
+
+    /// A server's disk was synced. If nothing was written to it, it has no new contents.
+    pub fn synced(&mut self, server: ServerId) {
+        let model = &mut self.servers[server.0 as usize];
+        let Written { since_sync, since_change, before_change, trims } = model.written;
+        model.written = Written { since_sync: false, trims: false, ..model.written };
+        model.has_trimmed = trims;
+        if since_sync || since_change || before_change {
+            model.is_synced = true;
+            model.settle();
+        }
+    }
+
+    /// The highest index that was committed before the event that is judged now.
+    pub fn highest_commit(&self) -> Index {
+        self.commits.len() as Index
+    }
+
+    /// True if a view is the first to commit one of its entries. (The first view after a start has
+    /// the snapshot, which was committed earlier.)
+    pub fn commits_first(&self, diff: &ViewDiff, view: &View) -> bool {
+        let before = diff.before.map_or(view.base.index, |before| before.commit_index);
+        view.commit_index > before.max(self.highest_commit())
+    }
+
+    /// A server shows its commit index, in which no watcher has found anything wrong.
+    pub fn commit(&mut self, by: ServerId, commit_index: Index, moment: Duration) {
+        let Server { log, last_view, .. } = &self.servers[by.0 as usize];
+        let in_term = last_view.map_or(0, |last_view| last_view.term);
+        for index in self.highest_commit() + 1..=commit_index {
+            // An entry that is only in a snapshot was shown by no server.
+            let entry = log.at(index).unwrap_or(Shown { term: 0, digest: 0 });
+            self.commits.push(Commit { entry, by, in_term, at: moment });
+        }
+    }
+
+    /// The commit index in a leader's message, if it is higher than any that a server has shown: a
+    /// thread that was started in a critical section may send before the section is over.
+    pub fn announces(&self, event: &MessageEvent<'_>) -> Option<Index> {
+        let RaftMessage::AppendEntries(args) = event.said else { return None };
+        let last_view = self.server(event.from).last_view.filter(|last_view| last_view.leads(args.term))?;
+        let is_news = event.leaves && args.leader_commit > self.highest_commit().max(last_view.commit_index);
+        is_news.then_some(args.leader_commit)
+    }
+
+    /// A server publishes. Returns whether the view is the same as its last one: most critical
+    /// sections change nothing.
+    pub fn is_repeated(&mut self, view: &View) -> bool {
+        let known = &mut self.servers[view.server.0 as usize];
+        if known.timer.is_some() || view.election_deadline.is_some() {
+            if known.timer != Some(view.election_deadline) {
+                known.sections.note_timer();
+            }
+            known.timer = Some(view.election_deadline);
+        }
+        known.sections.note_view();
+        let is_same = known.last_view.is_some_and(|last_view| last_view == LastView::of(view, last_view.at))
+            && view.changed.is_empty()
+            && (known.log.base, known.log.last()) == (view.base, view.last)
+            && known.progress == view.progress;
+        if is_same && known.is_synced {
+            known.is_synced = false;
+            known.settle();
+        }
+        is_same
+    }
+
+    /// A server publishes a view that differs from its last one.
+    pub fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
+        let model = &mut self.servers[view.server.0 as usize];
+        let (before, base_before) = (model.last_view, model.log.base);
+        if before.is_none() {
+            model.log = Log::default(); // The old log is from before the restart.
+            model.first_base = view.base.index;
+        }
+        model.sections.note_change(before, view);
+        model.highest_commit = model.highest_commit.max(view.commit_index);
+        let was_at_base = model.log.term_at(view.base.index);
+        let kept_to = model.log.last().index.min(view.changed_from.saturating_sub(1));
+        let removed = model.log.fold(view);
+        if let Some((first, removed)) = &removed {
+            model.disk.keep_removed(*first, removed);
+        }
+        model.views += 1;
+        if before.is_none_or(|before| before.term != view.term) {
+            model.refused.clear();
+        }
+        let is_its_own = !model.snapshots.contains(&view.base);
+        model.snapshots_made += u64::from(before.is_some() && view.base.index > base_before.index && is_its_own);
+        let has_kept = before.is_some_and(|before| {
+            (before.term, before.voted_for, base_before) == (view.term, view.voted_for, view.base)
+        }) && removed.is_none()
+            && view.changed.is_empty();
+        if !has_kept {
+            let before_change = model.written.since_change;
+            model.written = Written { since_change: false, before_change, ..model.written };
+        }
+        model.last_view = Some(LastView::of(view, moment));
+        let highest = model.roles.entry(view.term).or_insert(view.role);
+        *highest = view.role.max(*highest);
+        // Data that was synced since its last view may have been created in this critical section;
+        // and its first view after a start comes from its disk.
+        if self.is_volatile || model.is_synced || before.is_none() {
+            model.settle();
+        }
+        model.is_synced = false;
+        let progress_before = std::mem::replace(&mut model.progress, view.progress.clone());
+        model.update_open();
+        if view.role == RoleName::Leader {
+            if !before.is_some_and(|before| before.leads(view.term)) {
+                model.elected_with.clone_from(&view.progress);
+            }
+            for (index, entry) in (view.changed_from..).zip(&view.changed).filter(|(_, entry)| entry.term == view.term)
+            {
+                self.written.entry(EntryId { term: entry.term, index }).or_insert(*entry);
+            }
+        }
+        self.find_configuration(view.server);
+        ViewDiff { before, base_before, removed, was_at_base, kept_to, progress_before }
+    }
+
+    /// A message leaves or arrives. Call this before the watchers that judge the message, and
+    /// [`close`](Self::close) after them.
+    pub fn hear(&mut self, event: &MessageEvent<'_>) {
+        let Some(asked) = RequestSummary::read(&event.said) else {
+            return self.hear_answer(event);
+        };
+        if event.leaves {
+            let call = usize::try_from(event.call).expect("calls can be counted");
+            self.calls.resize(self.calls.len().max(call + 1), None);
+            self.calls[call] = Some((self.corrected(event.from, asked), event.at));
+            if event.is_a_leaders() {
+                self.leaders.entry(event.term()).or_insert(event.from);
+            }
+            if let RaftMessage::AppendEntries(args) = event.said {
+                args.entries.iter().for_each(|entry| self.read_command(&entry.command));
+            }
+            return;
+        }
+        let asked =
+            if matches!(asked, RequestSummary::Vote { .. }) { self.asked(event.call).unwrap_or(asked) } else { asked };
+        let known = &mut self.servers[event.to.0 as usize];
+        if let Some(open) = known.open.iter_mut().find(|open| open.call == event.call) {
+            open.count += 1;
+            return;
+        }
+        let (term_before, commit_index) = (known.last_view.map_or(0, |last_view| last_view.term), known.highest_commit);
+        let snapshot = if let RequestSummary::Install { last, .. } = asked { Some(last) } else { None };
+        known.snapshots.extend(snapshot.filter(|last| !known.snapshots.contains(last)));
+        let terms = match event.said {
+            RaftMessage::AppendEntries(args) => args.entries.iter().map(|entry| entry.term).collect(),
+            _ => Vec::new(),
+        };
+        known.open.push(PendingRequest {
+            call: event.call,
+            count: 1,
+            since: event.at,
+            asked,
+            terms,
+            term_before,
+            was_committed: snapshot.is_some_and(|last| last.index <= commit_index),
+            could_accept: false,
+            could_refuse: false,
+            had_last: None,
+        });
+        known.update_open();
+    }
+
+    /// An answer arrives: its receiver now knows the entries that it confirms.
+    fn hear_answer(&mut self, event: &MessageEvent<'_>) {
+        let Some(asked) = self.asked(event.call) else { return };
+        if event.leaves {
+            if let RequestSummary::Install { last, .. } = asked {
+                self.note_whether_stored(event, last);
+            }
+            return;
+        }
+        let is_unstored = self.unstored.contains(&event.call);
+        let known = &mut self.servers[event.to.0 as usize];
+        if known.last_view.is_some_and(|view| view.term < event.term()) {
+            known.sections.await_handler();
+        }
+        if let RaftMessage::Appended(reply) = event.said {
+            known.answers.insert(event.from, (asked.term(), reply.success));
+        }
+        if let Some(last) = asked.confirmed_by(&event.said) {
+            let table = if is_unstored { &mut known.unstored } else { &mut known.confirmed };
+            let most = table.entry((asked.term(), event.from)).or_default();
+            *most = last.index.max(*most);
+        }
+    }
+
+    /// The reply to a snapshot leaves. It has no field that says "stored", so it confirms only what may be on the disk.
+    fn note_whether_stored(&mut self, event: &MessageEvent<'_>, last: EntryId) {
+        let server = self.server(event.from);
+        let was_committed = self.open(event.from, event.call).is_some_and(|open| open.was_committed);
+        if server.last_view.is_none() || was_committed || server.is_synced || server.has_on_disk(last) {
+            self.unstored.remove(&event.call);
+        } else {
+            self.unstored.insert(event.call);
+        }
+    }
+
+    /// The last entry that the sender of a reply confirms to have.
+    pub(super) fn confirmed_by(&self, event: &MessageEvent<'_>) -> Option<EntryId> {
+        self.asked(event.call)?.confirmed_by(&event.said).filter(|_| !self.unstored.contains(&event.call))
+    }
+
+    /// A candidate that understates its last entry is warned of that. Its voters are judged by its true log.
+    fn corrected(&self, sender: ServerId, asked: RequestSummary) -> RequestSummary {
+        let (RequestSummary::Vote { term, candidate, last }, server) = (asked, self.server(sender)) else {
+            return asked;
+        };
+        let is_present = server.last_view.is_some_and(|view| (view.role, view.term) == (RoleName::Candidate, term));
+        RequestSummary::Vote { term, candidate, last: if is_present { last.max(server.log.last()) } else { last } }
+    }
+
+    /// The open request that a server's answer belongs to.
+    pub fn open(&self, server: ServerId, call: u64) -> Option<&PendingRequest> {
+        self.server(server).open.iter().find(|open| open.call == call)
+    }
+
+    /// An answer has left: its request is closed.
+    pub fn close(&mut self, event: &MessageEvent<'_>) {
+        if !event.leaves || RequestSummary::read(&event.said).is_some() {
+            return;
+        }
+        let Server { open, refused, last_view, log, .. } = &mut self.servers[event.from.0 as usize];
+        let Some(at) = open.iter().position(|open| open.call == event.call) else { return };
+        open[at].count -= 1;
+        if open[at].count > 0 {
+            return;
+        }
+        let open = open.remove(at);
+        let is_of_its_term = last_view.is_some_and(|last_view| last_view.term == open.asked.term());
+        if matches!(event.said, RaftMessage::Appended(reply) if !reply.success)
+            && is_of_its_term
+            && !open.terms.is_empty()
+        {
+            if refused.len() == REFUSED_KEPT {
+                // With pipelining there are many, and the log has the entries of most.
+                let is_stored = |open: &PendingRequest| open.brought().last().is_some_and(|last| log.contains(last));
+                refused.remove(refused.iter().position(is_stored).unwrap_or(0));
+            }
+            refused.push_back(open);
+        }
+    }
+}

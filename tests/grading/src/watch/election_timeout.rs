@@ -1,0 +1,509 @@
+//! Followers.2 (§5.2): a server becomes a candidate when an election timeout has
+//! passed since it last had a reason to wait, not before, and not much later.
+//!
+//! The reasons to wait are: its start; a message from the leader of its term, even one that it
+//! refused because of a gap; a vote that it gave; its own candidacy. How long a deposed leader
+//! waits is not specified, so its first wait is not judged.
+//!
+//! The exact moment at which a server restarted its timer is not visible. It was after the message
+//! arrived, and before the answer left. The server gets the benefit of the doubt at both ends. The
+//! moment of its decision to become a candidate is not visible either: it may be shortly before the
+//! request for votes, so a message that arrived in between is no reason to wait.
+//!
+//! A server may also become a candidate, and learn of a higher term before it has sent any request:
+//! its timer has restarted, and no message shows that. If the server publishes views, they show it.
+//! If not, a higher term that arrives when its timer may have fired counts as such a moment.
+//!
+//! A call that is not in the paper may be a pre-vote (§9.6 of the thesis), which puts the candidacy off, or a chunk of a
+//! snapshot. So it may be a reason to wait, and need not be one. A call named TimeoutNow (§3.10) allows one early
+//! candidacy.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use labsim::sync::last_section;
+use labsim::time::Instant;
+use raft_interface::{RoleName, ServerId, Term, View};
+
+use super::source_lines::Section;
+use super::watcher::Watcher;
+use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, at, millis};
+use crate::check::{Code, Finding};
+use crate::student::student;
+
+/// A timer may fire this much too early: a message waits in a thread.
+const EARLY: Duration = Duration::from_millis(5);
+/// And this much too late: a thread waits for its turn, or for a lock.
+const LATE: Duration = Duration::from_millis(60);
+
+/// When each server last had a reason to wait.
+#[derive(Debug, Default)]
+pub struct ElectionTimeout {
+    servers: BTreeMap<ServerId, ServerState>,
+    /// The arrival and the term of each request that is not answered yet.
+    arrived: BTreeMap<u64, (Duration, Term)>,
+}
+
+#[derive(Debug, Default)]
+struct ServerState {
+    /// The last reasons, in order. Of the reasons that are older than a decision may be, only the
+    /// last is kept. None if it is not known.
+    reasons: VecDeque<Reason>,
+    /// The last term in which it was a candidate, as its requests say.
+    last_election: Term,
+    /// The candidacy in its last view, and since when.
+    shows: Option<(Term, Duration)>,
+    /// It publishes views.
+    is_shown: bool,
+    /// The deadline of its election timer, from its last view.
+    deadline: Option<Instant>,
+    /// The deadline that it had before it became a candidate.
+    due: Option<Instant>,
+    /// When and where it last changed the deadline, other than by becoming a candidate.
+    moved: Option<(Duration, Section)>,
+    /// When it last took part in a call that is not in the paper. Any wait may have lasted until then.
+    other_call: Duration,
+    /// It has received a TimeoutNow since its last candidacy, so its next candidacy may come at any time.
+    is_told_to_campaign: bool,
+    /// When and where it last became a follower in a higher term.
+    adopted: Option<(Duration, Section)>,
+    /// The highest term that it has received.
+    received: Term,
+    /// The highest term that it has sent or received.
+    term: Term,
+    /// The last vote that it has given in a message.
+    voted: Option<(Term, ServerId)>,
+}
+
+/// A reason to wait, and the earliest and latest moment at which it came.
+#[derive(Clone, Copy, Debug)]
+struct Reason {
+    since: Duration,
+    until: Duration,
+    what: &'static str,
+    /// The critical section that has handled it.
+    section: Section,
+}
+
+impl Watcher for ElectionTimeout {
+    fn begin_life(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
+        let state = self.servers.entry(server).or_default();
+        (state.shows, state.deadline, state.due, state.moved) = (None, None, None, None);
+        state.reasons.clear();
+        state.note(model, Reason { since: moment, until: moment, what: "it started", section: None });
+    }
+
+    fn other_call(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
+        self.servers.entry(server).or_default().other_call = moment;
+    }
+
+    fn timeout_now(&mut self, server: ServerId) {
+        self.servers.entry(server).or_default().is_told_to_campaign = true;
+    }
+
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+        self.servers.entry(view.server).or_default().shows_deadline(moment, view);
+        Ok(())
+    }
+
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let state = self.servers.entry(view.server).or_default();
+        state.shows_deadline(moment, view);
+        if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
+            state.adopted = Some((moment, last_section()));
+        }
+        // The vote on its disk was perhaps sent before the restart.
+        if let (None, Some(candidate)) = (diff.before, view.voted_for) {
+            state.voted = Some((view.term, candidate));
+        }
+        state.shows(model, moment, view);
+        Ok(())
+    }
+
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let state = self.servers.entry(if event.leaves { event.from } else { event.to }).or_default();
+        state.hears_of_a_term(model, event);
+        if !event.leaves {
+            state.received = state.received.max(event.term());
+            if RequestSummary::read(&event.said).is_some() {
+                self.arrived.insert(event.call, (event.at, event.term()));
+            }
+            return Ok(());
+        }
+        let arrived = self.arrived.remove(&event.call);
+        let (what, vote) = match event.said {
+            RaftMessage::RequestVote(args) => return state.begins_election(model, event.from, args.term, event.at),
+            RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) => {
+                state.reasons.clear(); // It leads: it does not wait for a leader.
+                return Ok(());
+            }
+            RaftMessage::Vote(reply) if !reply.granted => return Ok(()),
+            RaftMessage::Vote(_) => ("it gave a vote", model.vote(event)),
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) => ("it heard of its leader", None),
+        };
+        let is_repeated = vote.is_some() && vote == state.voted;
+        state.voted = vote.or(state.voted);
+        // An answer in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
+        let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
+            return Ok(());
+        };
+        match state.reasons.back_mut() {
+            // Its timer may still count from the moment when it gave that vote.
+            Some(last) if is_repeated => last.until = event.at,
+            _ => state.note(model, Reason { since, until: event.at, what, section: last_section() }),
+        }
+        Ok(())
+    }
+}
+
+impl ServerState {
+    /// It publishes the deadline of its election timer.
+    fn shows_deadline(&mut self, moment: Duration, view: &View) {
+        if self.deadline == view.election_deadline {
+            return; // Nearly always.
+        }
+        let due = std::mem::replace(&mut self.deadline, view.election_deadline);
+        let is_new = view.term > self.last_election && self.shows.is_none_or(|(term, _)| term != view.term);
+        if is_new && (view.role == RoleName::Candidate || view.voted_for == Some(view.server)) {
+            self.due = due;
+        } else {
+            self.moved = Some((moment, last_section()));
+        }
+    }
+
+    fn shows(&mut self, model: &ClusterModel, moment: Duration, view: &View) {
+        self.is_shown = true;
+        let leads = view.role == RoleName::Leader;
+        if leads {
+            self.reasons.clear();
+        }
+        // A candidate has voted for itself, and may show that role only when the vote is on disk. A candidate without
+        // its own vote is slow to follow a new term.
+        let is_candidate = !leads && view.voted_for == Some(view.server);
+        // A follower that has learned its term from a message may have kept its vote of the term before.
+        let is_doubtful = view.role == RoleName::Follower && view.term <= self.received;
+        if is_candidate && is_doubtful && self.shows.is_none_or(|(term, _)| term != view.term) {
+            self.shows = None;
+            self.reasons.back_mut().into_iter().for_each(|last| last.until = moment);
+            return;
+        }
+        let before = self.shows;
+        let kept = before.filter(|(term, _)| is_candidate && *term == view.term);
+        self.shows = kept.or(is_candidate.then_some((view.term, moment)));
+        let hidden = before.filter(|(term, _)| kept.is_none() && !leads && *term > self.last_election);
+        if let Some((term, since)) = hidden {
+            self.last_election = term; // Its requests may leave yet: it saves first.
+            // It may have followed a leader of that term since.
+            if self.reasons.back().is_none_or(|last| last.since <= since) {
+                self.note(model, Reason { since, until: since, what: "it became a candidate", section: None });
+            }
+        }
+    }
+
+    fn note(&mut self, model: &ClusterModel, reason: Reason) {
+        let decided = reason.since.saturating_sub(EARLY + model.slack());
+        while self.reasons.get(1).is_some_and(|second| second.since <= decided) {
+            self.reasons.pop_front();
+        }
+        self.reasons.push_back(reason);
+    }
+
+    /// A higher term may hide a candidacy of a server that publishes no views.
+    fn hears_of_a_term(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        if event.term() <= self.term {
+            return;
+        }
+        self.term = event.term();
+        let (timeout, slack) = (student().election_timeout(), model.slack());
+        if !event.leaves
+            && !self.is_shown
+            && let Some(last) = self.reasons.back_mut()
+            && event.at + EARLY + slack >= last.since + timeout.start
+            && event.at <= last.until.max(self.other_call) + timeout.end + LATE + slack
+        {
+            last.until = event.at;
+        }
+    }
+
+    fn begins_election(
+        &mut self,
+        model: &ClusterModel,
+        me: ServerId,
+        term: Term,
+        moment: Duration,
+    ) -> Result<(), Finding> {
+        if term <= self.last_election {
+            return Ok(()); // The same candidacy, to another server.
+        }
+        let (timeout, slack) = (student().election_timeout(), model.slack());
+        self.last_election = term;
+        self.shows = None;
+        let moved = self.moved.take();
+        let due = self.due.take().and_then(Instant::since_start);
+        let decided = moment.saturating_sub(EARLY + slack);
+        let last = self.reasons.iter().rfind(|reason| reason.since <= decided).copied();
+        let candidacy = model.server(me).sections.role;
+        self.note(model, Reason { since: decided, until: moment, what: "it became a candidate", section: candidacy });
+        let may_be_early = std::mem::take(&mut self.is_told_to_campaign);
+        let Some(Reason { since, until, what, section }) = last else { return Ok(()) };
+        let until = until.max(self.other_call);
+        let (longest, shortest) = (moment - since, moment.saturating_sub(until));
+        let is_late = shortest > timeout.end + LATE + slack;
+        let (code, waited, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {
+            (Code::ElectionTooEarly, longest, timeout.start)
+        } else if is_late {
+            (Code::ElectionTooLate, shortest, timeout.end)
+        } else {
+            return Ok(());
+        };
+        let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= since);
+        // The record of that moment shows why it set its deadline.
+        let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
+        let (seen, place) = match (again, due) {
+            (Some((moved, place)), _) => {
+                (format!("; it set its timer again at {}, which is no reason to wait", at(moved)), place)
+            }
+            (None, Some(due)) if is_late && due + LATE < moment => {
+                (format!("; its timer was to ring at {}, and no thread acted on that until now", at(due)), candidacy)
+            }
+            (None, Some(_)) if !is_late && !was_set => ("; it has not set its timer since".to_owned(), section),
+            (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
+            (None, None) if is_late => match self.adopted.filter(|(adopted, _)| *adopted > until + EARLY) {
+                Some((adopted, place)) => {
+                    (format!("; it adopted a higher term at {}, which is no reason to wait", at(adopted)), place)
+                }
+                None => (String::new(), None),
+            },
+            (None, None) => (String::new(), section),
+        };
+        let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
+        let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
+        let finding =
+            finding.subject(what).since(since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
+        Err(finding.detail(format!(", and raft::ELECTION_TIMEOUT is {start} to {end} ms{seen}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::Violation;
+    use crate::watch::Watcher;
+    use crate::watch::testing::{message_event, view_of};
+    use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
+
+    /// Something that happens to S0, and when in milliseconds.
+    #[derive(Clone, Copy)]
+    enum Event {
+        Starts(u64),
+        Leads,
+        /// It asks for votes in that term.
+        Begins(u64, Term),
+        /// It publishes a view as a candidate of a term, or as a follower.
+        Shows(u64, Term, bool),
+        /// It publishes a view as a follower of a term, with its vote.
+        Votes(u64, Term, u32),
+        /// It restarts, with that term and vote on its disk.
+        Restarts(u64, Term, u32),
+        /// It publishes a view as a candidate of a term in which it has not voted for itself.
+        Keeps(u64, Term),
+        /// It receives a TimeoutNow.
+        TimeoutNow,
+        /// It sets its timer.
+        Waits(u64),
+        /// It sets its timer as a candidate of that term.
+        Moves(u64, Term),
+        /// It receives an answer in a term.
+        Answer(u64, Term),
+        /// It answers the leader of a term, in the same term or another.
+        Heard(u64, Term, Term),
+        /// It refuses to vote for another candidate of a term.
+        Other(u64, Term),
+        /// It receives a request for votes in a term, and grants it or not.
+        Asked(u64, Term, bool),
+    }
+    use Event::{Answer, Asked, Begins, Heard, Keeps, Leads, Moves, Other, Restarts, Shows, Starts, Votes, Waits};
+
+    fn state(watcher: &mut ElectionTimeout) -> &mut ServerState {
+        watcher.servers.entry(ServerId(0)).or_default()
+    }
+
+    fn judged(steps: &[Event]) -> Result<(), Violation> {
+        let (mut watcher, model) = (ElectionTimeout::default(), ClusterModel::new(3));
+        for (call, step) in (1..).zip(steps) {
+            let at = |millis, event| MessageEvent { at: Duration::from_millis(millis), call, ..event };
+            let asks = |term, candidate| RequestVoteArgs { term, candidate, last: EntryId::default() };
+            match *step {
+                Starts(millis) => watcher.begin_life(&model, ServerId(0), Duration::from_millis(millis)),
+                Leads => state(&mut watcher).reasons.clear(),
+                Event::TimeoutNow => super::Watcher::timeout_now(&mut watcher, ServerId(0)),
+                Begins(millis, term) => {
+                    let args = asks(term, ServerId(0));
+                    watcher.hear(&model, &at(millis, message_event(0, 1, true, RaftMessage::RequestVote(&args))))?;
+                }
+                Shows(millis, term, is_candidate) => {
+                    let role = if is_candidate { RoleName::Candidate } else { RoleName::Follower };
+                    let voted_for = is_candidate.then_some(ServerId(0));
+                    let view = View { term, role, voted_for, ..view_of(0) };
+                    state(&mut watcher).shows(&model, Duration::from_millis(millis), &view);
+                }
+                Votes(millis, term, voted_for) | Restarts(millis, term, voted_for) => {
+                    let view = View { term, voted_for: Some(ServerId(voted_for)), ..view_of(0) };
+                    if let Restarts(..) = *step {
+                        watcher.begin_life(&model, ServerId(0), Duration::from_millis(millis));
+                        watcher.observe(&model, &ViewDiff::default(), &view, Duration::from_millis(millis))?;
+                    }
+                    state(&mut watcher).shows(&model, Duration::from_millis(millis), &view);
+                }
+                Keeps(millis, term) => {
+                    let view = View { term, role: RoleName::Candidate, ..view_of(0) };
+                    state(&mut watcher).shows(&model, Duration::from_millis(millis), &view);
+                }
+                Waits(millis) => {
+                    let election_deadline = Some(Instant::now());
+                    let view = View { election_deadline, ..view_of(0) };
+                    state(&mut watcher).shows_deadline(Duration::from_millis(millis), &view);
+                }
+                Moves(millis, term) => {
+                    let (election_deadline, role) = (Some(Instant::now()), RoleName::Candidate);
+                    let view = View { term, role, election_deadline, ..view_of(0) };
+                    state(&mut watcher).shows_deadline(Duration::from_millis(millis), &view);
+                }
+                Answer(millis, term) => {
+                    let reply = RequestVoteReply { term, granted: false };
+                    watcher.hear(&model, &at(millis, message_event(1, 0, false, RaftMessage::Vote(&reply))))?;
+                }
+                Heard(millis, asked, answered) => {
+                    let args = raft_interface::AppendEntriesArgs {
+                        term: asked,
+                        leader: ServerId(1),
+                        prev: EntryId::default(),
+                        entries: Vec::new(),
+                        leader_commit: 0,
+                    };
+                    let reply = AppendEntriesReply { term: answered, ..Default::default() };
+                    watcher.hear(&model, &at(millis, message_event(1, 0, false, RaftMessage::AppendEntries(&args))))?;
+                    watcher.hear(&model, &at(millis, message_event(0, 1, true, RaftMessage::Appended(&reply))))?;
+                }
+                Other(millis, term) => {
+                    let (args, reply) = (asks(term, ServerId(2)), RequestVoteReply { term, granted: false });
+                    watcher.hear(&model, &at(millis, message_event(2, 0, false, RaftMessage::RequestVote(&args))))?;
+                    watcher.hear(&model, &at(millis, message_event(0, 2, true, RaftMessage::Vote(&reply))))?;
+                }
+                Asked(millis, term, granted) => {
+                    let (args, reply) = (asks(term, ServerId(1)), RequestVoteReply { term, granted });
+                    watcher.hear(&model, &at(millis, message_event(1, 0, false, RaftMessage::RequestVote(&args))))?;
+                    watcher.hear(&model, &at(millis, message_event(0, 1, true, RaftMessage::Vote(&reply))))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn a_server_may_become_a_candidate_after_an_election_timeout_2a() {
+        judged(&[Starts(0), Begins(250, 1), Begins(750, 2)]).unwrap();
+        judged(&[Starts(0), Heard(200, 1, 1), Begins(600, 2)]).unwrap();
+        judged(&[Starts(0), Asked(200, 1, true), Begins(600, 2)]).unwrap();
+        judged(&[Starts(0), Begins(300, 1), Begins(301, 1)]).unwrap(); // It asks another server.
+        judged(&[Starts(0), Begins(300, 1), Leads, Begins(900, 2)]).unwrap();
+        judged(&[Starts(0), Heard(298, 1, 1), Begins(300, 2)]).unwrap(); // It had decided.
+    }
+
+    /// A request that arrives twice is answered twice, but the vote is given once.
+    #[test]
+    fn a_repeated_vote_may_restart_the_timer_or_not_2a() {
+        for elected in [460, 960] {
+            judged(&[Starts(0), Asked(200, 1, true), Asked(400, 1, true), Begins(elected, 2)]).unwrap();
+            // It refused another candidate meanwhile.
+            let refused = Other(300, 1);
+            judged(&[Starts(0), Asked(200, 1, true), refused, Asked(400, 1, true), Begins(elected, 2)]).unwrap();
+        }
+        // The vote was given before the server restarted, and perhaps never left.
+        judged(&[Starts(0), Restarts(100, 1, 1), Asked(200, 1, true), Begins(360, 2)]).unwrap();
+        judged(&[Starts(0), Restarts(100, 1, 2), Asked(200, 2, true), Begins(360, 3)]).expect_err("it is a new vote");
+        let too_early = "too early: it gave a vote 200 ms before";
+        let broken =
+            judged(&[Starts(0), Asked(200, 1, true), Asked(400, 2, true), Begins(600, 3)]).expect_err(too_early);
+        assert!(broken.message.contains(too_early), "{}", broken.message);
+    }
+
+    #[test]
+    fn a_timeout_now_allows_one_early_candidacy() {
+        judged(&[Starts(0), Heard(200, 1, 1), Event::TimeoutNow, Begins(210, 2)]).unwrap();
+        judged(&[Starts(0), Event::TimeoutNow, Begins(100, 1), Begins(200, 2)]).expect_err("the second is too early");
+    }
+
+    #[test]
+    fn a_role_that_is_kept_in_a_new_term_is_no_new_candidacy_2a() {
+        judged(&[Starts(0), Shows(300, 1, true), Keeps(500, 7), Begins(620, 8)]).unwrap();
+    }
+
+    /// It is a candidate, and learns of a higher term before it has sent any request.
+    #[test]
+    fn a_candidacy_without_messages_restarts_the_timer_2a() {
+        judged(&[Starts(0), Answer(300, 7), Begins(750, 8)]).unwrap(); // It publishes nothing.
+        judged(&[Starts(0), Shows(300, 1, true), Shows(301, 7, false), Begins(750, 8)]).unwrap();
+        // It has voted for itself, and becomes a candidate when that is on disk.
+        judged(&[Starts(0), Votes(300, 1, 0), Shows(301, 7, false), Begins(750, 8)]).unwrap();
+        judged(&[Starts(0), Votes(300, 1, 0), Heard(400, 1, 1), Shows(420, 7, false), Begins(850, 8)]).unwrap();
+        // Its requests leave when it is no longer a candidate.
+        judged(&[Starts(0), Shows(300, 1, true), Shows(301, 7, false), Begins(340, 1), Begins(750, 8)]).unwrap();
+        for (steps, why) in [
+            (&[Starts(0), Answer(100, 7), Begins(650, 8)][..], "too late: it started 650 ms before"),
+            (&[Starts(0), Shows(300, 0, false), Answer(300, 7), Begins(750, 8)], "too late: it started 750 ms before"),
+        ] {
+            let broken = judged(steps).expect_err(why);
+            assert!(broken.message.contains(why), "{}", broken.message);
+        }
+    }
+
+    /// The mistake is the event that moved the timer, so the report has its moment.
+    #[test]
+    fn a_timer_that_is_set_for_no_reason_is_reported_2a() {
+        let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Begins(700, 2)];
+        let broken = judged(&steps).expect_err("600 ms are too many");
+        assert!(broken.message.ends_with("250 to 500 ms"), "{}", broken.message);
+        assert_eq!(broken.moments, []);
+        let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Waits(300), Begins(700, 2)];
+        let broken = judged(&steps).expect_err("600 ms are too many");
+        let again = "250 to 500 ms; it set its timer again at 0.300s, which is no reason to wait";
+        assert!(broken.message.ends_with(again), "{}", broken.message);
+        assert_eq!(broken.moments, [Duration::from_millis(300)]);
+    }
+
+    /// After its requests have left, it moves its timer again while it is still a candidate.
+    #[test]
+    fn a_candidate_that_moves_its_timer_is_reported_2a() {
+        let steps = [Starts(0), Waits(0), Shows(300, 1, true), Begins(300, 1), Moves(500, 1), Begins(900, 2)];
+        let broken = judged(&steps).expect_err("600 ms are too many");
+        assert!(
+            broken.message.ends_with("it set its timer again at 0.500s, which is no reason to wait"),
+            "{}",
+            broken.message
+        );
+    }
+
+    #[test]
+    fn an_election_too_early_or_too_late_is_reported_with_the_reason_2a() {
+        let rows: [(&[Event], &str); 7] = [
+            (&[Starts(0), Begins(200, 1)], "too early: it started 200 ms before"),
+            (&[Starts(0), Begins(600, 1)], "too late: it started 600 ms before"),
+            (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early: it became a candidate 105 ms before"),
+            // The leader's request was refused, but it still counts as heard.
+            (&[Starts(0), Heard(200, 1, 1), Begins(300, 2)], "too early: it heard of its leader 100 ms before"),
+            (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], "too early: it gave a vote 100 ms before"),
+            // Neither a refusal nor a leader of an earlier term is a reason to wait longer.
+            (
+                &[Starts(0), Shows(0, 0, false), Asked(400, 1, false), Begins(700, 2)],
+                "too late: it started 700 ms before",
+            ),
+            (&[Starts(0), Shows(0, 0, false), Heard(400, 1, 2), Begins(700, 3)], "too late: it started 700 ms before"),
+        ];
+        for (steps, why) in rows {
+            let broken = judged(steps).expect_err(why);
+            assert_eq!(broken.rule, Some("Followers.2"));
+            assert!(broken.message.contains(why), "{}", broken.message);
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! The source lines that have changed a server's state: a finding that is made later leads back to them.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use labsim::sync::last_section;
+use labsim::thread::{self, ThreadId};
+use raft_interface::View;
+
+use super::LastView;
+
+/// The place where a critical section began.
+pub(super) type Section = Option<&'static Location<'static>>;
+
+/// The last critical sections of one server that have changed each part of its state.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Sections {
+    /// Its role or its term.
+    pub(super) role: Section,
+    /// The entries of its log.
+    pub(super) log: Section,
+    /// Its commit index.
+    pub(super) commit: Section,
+    /// Its applied index.
+    pub(super) applied: Section,
+    /// The deadline of its election timer, and when that was set.
+    pub(super) timer: Section,
+    pub(super) timer_set_at: Duration,
+    /// The section that has handled the last reply with a higher term.
+    pub(super) higher_reply: Section,
+    /// The thread that has received that reply, until its next critical section.
+    receiver: Option<ThreadId>,
+}
+
+impl Sections {
+    /// The calling thread receives a reply with a higher term.
+    pub(super) fn await_handler(&mut self) {
+        (self.higher_reply, self.receiver) = (last_section(), Some(thread::current().id()));
+    }
+
+    /// The calling thread publishes a view.
+    pub(super) fn note_view(&mut self) {
+        if self.receiver.take_if(|receiver| *receiver == thread::current().id()).is_some() {
+            self.higher_reply = last_section();
+        }
+    }
+
+    /// That view has another election deadline than the one before.
+    pub(super) fn note_timer(&mut self) {
+        (self.timer, self.timer_set_at) = (last_section(), labsim::elapsed());
+    }
+
+    /// That view differs from the one before.
+    pub(super) fn note_change(&mut self, before: Option<LastView>, view: &View) {
+        let here = last_section();
+        if before.is_none_or(|before| (before.role, before.term) != (view.role, view.term)) {
+            (self.role, self.receiver) = (here, None);
+        }
+        if !view.changed.is_empty() {
+            self.log = here;
+        }
+        if before.is_none_or(|before| before.commit_index != view.commit_index) {
+            self.commit = here;
+        }
+        // Any thread may publish the first view, so that view shows the applier only if it has applied something new.
+        if before.map_or(view.last_applied > view.base.index, |before| before.last_applied != view.last_applied) {
+            self.applied = here;
+        }
+    }
+}

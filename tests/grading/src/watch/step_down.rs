@@ -1,0 +1,230 @@
+//! AllServers.2 (§5.1): a server that finds a higher term in an answer soon becomes a follower.
+//!
+//! `terms.rs` catches a server that sends a message in a term that is over. A server may also send
+//! nothing more, or learn the term from a leader a moment later. It has still broken the rule: it
+//! remained candidate or leader of a term that it knew to be over. The thread that receives the
+//! answer may first hand it to another thread, so some time is allowed.
+//!
+//! If the server's role or term has changed since it sent the request, it may drop the answer
+//! unread: it learns the term from the next one.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use raft_interface::{RoleName, ServerId, Term, View};
+
+use super::watcher::Watcher;
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff};
+use crate::check::{Code, Finding};
+
+/// An answer may take this long to pass through its receiver's threads.
+const PROMPT: Duration = Duration::from_millis(50);
+
+/// Servers that have received a higher term, and have not followed it yet.
+#[derive(Debug, Default)]
+pub struct StepDown {
+    /// In the order in which the answers came.
+    due: VecDeque<HigherTerm>,
+}
+
+/// An answer in a higher term.
+#[derive(Clone, Copy, Debug)]
+struct HigherTerm {
+    server: ServerId,
+    role: RoleName,
+    /// The term that the server was in.
+    own: Term,
+    /// The higher term, the server that sent it, and when.
+    term: Term,
+    by: ServerId,
+    at: Duration,
+}
+
+impl Watcher for StepDown {
+    fn crashes(&mut self, server: ServerId) {
+        self.due.retain(|answer| answer.server != server);
+    }
+
+    fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
+        self.crashes(server);
+    }
+
+    /// Servers must have followed by now the higher terms that are due.
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+        let allowed = PROMPT + model.slack();
+        while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + allowed <= moment) {
+            self.due.pop_front();
+            let HigherTerm { server, role, own, by, .. } = answer;
+            let Some(last_view) = model.server(server).last_view else { continue };
+            let has_voted = by == server && last_view.voted_for == Some(server);
+            if (last_view.role, last_view.term) == (role, own) && !has_voted {
+                return Err(answer.finding(model, moment));
+            }
+        }
+        Ok(())
+    }
+
+    /// A candidate has voted for itself. A server that shows another role without that vote was a
+    /// candidate of an earlier term, and has learned of a new one, in which it must follow.
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        _diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
+        let View { server, role, term, voted_for, .. } = *view;
+        if role != RoleName::Follower && voted_for != Some(server) {
+            self.due.push_back(HigherTerm { server, role, own: term, term, by: server, at: moment });
+        }
+        self.check_due(model, moment)
+    }
+
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let asks_as = match event.said {
+            RaftMessage::Vote(_) => Some(RoleName::Candidate),
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) => Some(RoleName::Leader),
+            _ => None,
+        };
+        let (server, term, by, at) = (event.to, event.term(), event.from, event.at);
+        if let Some(LastView { role, term: own, .. }) = model.server(server).last_view.filter(|_| !event.leaves)
+            && term > own
+            && asks_as == Some(role)
+            && model.asked(event.call).is_some_and(|asked| asked.term() == own)
+        {
+            self.due.push_back(HigherTerm { server, role, own, term, by, at });
+        }
+        self.check_due(model, at)
+    }
+}
+
+impl HigherTerm {
+    fn finding(&self, model: &ClusterModel, moment: Duration) -> Finding {
+        let Self { server, role, own, term, by, at: since } = *self;
+        let sections = model.server(server).sections;
+        let finding = if by != server {
+            Finding::of(Code::HigherTermIgnored, server, moment)
+                .peer(by)
+                .actual(own)
+                .expected(term)
+                .place(sections.higher_reply)
+        } else if model.has_asked_for_votes(server, own) {
+            Finding::of(Code::CandidateWithoutOwnVote, server, moment).place(sections.role)
+        } else {
+            Finding::of(Code::RoleKeptInNewTerm, server, moment).place(sections.role)
+        };
+        let role = if role == RoleName::Leader { "leads" } else { "is a candidate in" };
+        finding.term(own).subject(role).since(since).evidence([since]).by_omission()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raft_interface::{RequestVoteReply, View};
+
+    use super::*;
+    use crate::watch::Watcher;
+    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view};
+
+    fn campaigns(term: Term) -> View {
+        View { role: RoleName::Candidate, ..view(S0, term, &[]) }
+    }
+
+    /// S0 shows `first`, sends `asked`, shows `then`, receives the answer in term 7, and shows
+    /// `last`. What is reported after this number of milliseconds?
+    fn judged(
+        asked: RaftMessage<'_>,
+        [first, then, last]: [View; 3],
+        answer: RaftMessage<'_>,
+        millis: u64,
+    ) -> Option<String> {
+        let mut cluster = Cluster::new(2);
+        cluster.model.allow(Duration::from_millis(10));
+        cluster.publish(&first);
+        let call = cluster.ask(S0, S1, asked);
+        cluster.publish(&then);
+        let mut watcher = StepDown::default();
+        watcher.hear(&cluster.model, &cluster.message_event(call, S1, S0, false, answer)).unwrap();
+        cluster.publish(&last);
+        let broken = watcher.check_due(&cluster.model, cluster.moment + Duration::from_millis(millis)).err()?;
+        assert_eq!(broken.rule, Some("AllServers.2"));
+        Some(broken.message)
+    }
+
+    #[test]
+    fn a_server_follows_a_higher_term_in_an_answer_2a() {
+        let (asks, refusal) = (request_vote(3, S0, id(0, 0)), RequestVoteReply { term: 7, granted: false });
+        let of_votes =
+            |views, millis| judged(RaftMessage::RequestVote(&asks), views, RaftMessage::Vote(&refusal), millis);
+        let stubborn = [campaigns(3), campaigns(3), campaigns(3)];
+        let message = of_votes(stubborn.clone(), 1000).expect("the time is over");
+        assert!(
+            message.starts_with("S0 is a candidate in term 3 still at ")
+                && message.contains("S1 has answered it with term 7")
+        );
+        assert_eq!(of_votes(stubborn, 20), None, "it may be handling the answer");
+        assert_eq!(of_votes([campaigns(3), campaigns(3), view(S0, 7, &[])], 1000), None, "it has followed");
+        assert_eq!(of_votes([campaigns(3), campaigns(3), campaigns(8)], 1000), None, "it has become a candidate again");
+        assert_eq!(
+            of_votes([campaigns(3), campaigns(4), campaigns(4)], 1000),
+            None,
+            "the answer to an old request may be dropped"
+        );
+        let follows = view(S0, 3, &[]);
+        assert_eq!(
+            of_votes([campaigns(3), follows.clone(), follows], 1000),
+            None,
+            "so may one to a server that is no longer a candidate"
+        );
+
+        let (heartbeat, refusal) = (append(3, S0, id(0, 0), &[]), no(7));
+        let leads = view(S0, 3, &[]).leads();
+        let of_leaders = |views, millis| {
+            judged(RaftMessage::AppendEntries(&heartbeat), views, RaftMessage::Appended(&refusal), millis)
+        };
+        let message = of_leaders([leads.clone(), leads.clone(), leads.clone()], 1000).expect("the time is over");
+        assert!(message.starts_with("S0 leads term 3 still at "), "{message}");
+        assert_eq!(of_leaders([leads.clone(), leads, view(S0, 7, &[])], 1000), None);
+    }
+
+    #[test]
+    fn a_candidate_without_its_own_vote_must_follow_2a() {
+        let judged = |then: &View, asks: bool| {
+            let mut cluster = Cluster::new(2);
+            cluster.model.allow(Duration::from_millis(10));
+            let mut watcher = StepDown::default();
+            let keeps = campaigns(4);
+            for view in [&keeps, then] {
+                cluster.show(&mut watcher, view).unwrap();
+            }
+            if asks {
+                let args = request_vote(4, S0, id(0, 0));
+                cluster.ask(S0, S1, RaftMessage::RequestVote(&args));
+            }
+            watcher.check_due(&cluster.model, cluster.moment + Duration::from_millis(40)).unwrap();
+            watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).err()
+        };
+        let keeps = judged(&campaigns(4), false).expect("it is a candidate still");
+        assert_eq!(keeps.rule, Some("AllServers.2"));
+        assert!(keeps.message.contains("has learned of that term, and has to follow"), "{}", keeps.message);
+        assert_eq!(
+            judged(&campaigns(4), true).and_then(|broken| broken.rule),
+            Some("Candidates.1"),
+            "it is a candidate"
+        );
+        assert_eq!(judged(&view(S0, 4, &[]), false), None, "a moment later it follows");
+        assert_eq!(judged(&campaigns(4).votes_for(S0), false), None, "it has voted for itself");
+    }
+
+    #[test]
+    fn a_crashed_server_need_not_follow_2c() {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&campaigns(3));
+        let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
+        let mut watcher = StepDown::default();
+        let refusal = RequestVoteReply { term: 7, granted: false };
+        watcher.hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&refusal))).unwrap();
+        watcher.crashes(S0);
+        watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).unwrap();
+    }
+}

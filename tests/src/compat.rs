@@ -1,0 +1,138 @@
+//! The names that earlier releases exported, and that a test of today does not need. Programs that use them go on
+//! working. They are hidden from the docs, and the lists do not grow.
+//!
+//! A renamed struct has a deprecated alias. A renamed enum is exported under both names instead, since `use` cannot
+//! import variants through an alias.
+
+/// Declares the former name of a struct.
+macro_rules! renamed {
+    ($($former:ident $(<$parameter:tt>)? = $module:ident :: $present:ident;)*) => {$(
+        #[doc(hidden)]
+        #[deprecated = concat!("it is called ", stringify!($present))]
+        pub type $former $(<$parameter>)? = $module::$present $(<$parameter>)?;
+    )*};
+}
+
+pub(crate) mod adversary {
+    use grading::adversary;
+    #[doc(hidden)]
+    pub use grading::adversary::{Client, Episode, FaultAction as Deed, Plan, ScenarioKind as Kind};
+
+    renamed! { Weather = adversary::FaultProfile; }
+}
+
+pub(crate) mod check {
+    use grading::check;
+    #[doc(hidden)]
+    pub use grading::check::{IDS, Id, MEMBERSHIP, PROMISES, RULES, Signature, often, says, section, sections};
+
+    renamed! {
+        Broken = check::Violation;
+        Spent = check::ResourceUsage;
+    }
+}
+
+pub(crate) mod cli {
+    #[doc(hidden)]
+    pub use runner::cli::{COURSE_VERBS, finish, print, processors, progress_bar, with_own_code, workspace};
+}
+
+#[doc(hidden)]
+pub mod events {
+    pub use grading::events::{
+        Recorder, amend, applies, calls, checks, explains, installs, invokes, kills, results, returns, short_digest,
+        violation,
+    };
+    pub use story::events::{
+        Fold, Header, Life, LogFormat, Recorded, VERSION, chain, complete, node_of, read_ndjson, why, words,
+        write_events, write_log, write_ndjson,
+    };
+
+    #[deprecated = "it is in `story`"]
+    pub type Story = story::Story;
+}
+
+pub(crate) mod harness {
+    #[doc(hidden)]
+    pub use crate::observed::ServerEvent as Happening;
+    use grading::harness;
+    #[doc(hidden)]
+    pub use grading::harness::{Events, Reports, advice};
+
+    renamed! {
+        Trail = harness::RunArtifacts;
+        Working<T> = harness::ClientHandle;
+    }
+}
+
+#[doc(hidden)]
+pub mod report {
+    use runner::report;
+    #[expect(deprecated, reason = "programs may use it")]
+    pub use runner::report::are_alike;
+    pub use runner::report::{
+        Card, PartPoints, ReportDeduplicator, RunLine, RunSummary, Tally, Verdict, announce, failure, file_of,
+        keep_page, micros, notices, page_of, passed, run_line, summary_line, test_line, to_stderr, way_to_fail,
+        write_history, write_page, write_page_of, write_record,
+    };
+
+    renamed! { Told = report::ReportDeduplicator; }
+}
+
+pub(crate) mod run {
+    use runner::run;
+    #[doc(hidden)]
+    pub use runner::run::{
+        CausedBy, Died, FailFast, Job, Jobs, Limits, Mode, Output, Pool, Run, RunResult, Saved, SeedRange, Setting,
+        ShrinkBudget, Shrinker, ShrunkRun, Smaller, VERB, again_alone, had_to_be_stopped, has_ended, interrupted,
+        note_signals, parse_seed, run_alone, run_once, run_recorded, run_until_known, run_watching, serve, smaller,
+        sources, supervise, supervise_after, supervise_runs, sweep,
+    };
+
+    renamed! {
+        Effort = run::ShrinkBudget;
+        Patience = run::FailFast;
+    }
+}
+
+#[doc(hidden)]
+pub mod story {
+    pub use story::{
+        Fact, Field, LockOrder, NamedLock, Relation, Step, Story, between_faults, diff, first_effect, labelled,
+        repairs, stepped,
+    };
+}
+
+pub(crate) mod suites {
+    #[doc(hidden)]
+    pub use grading::suites::{Scoring, Weights, demands_thrift};
+}
+
+pub(crate) mod watch {
+    use crate::observed;
+    #[doc(hidden)]
+    pub use crate::observed::RaftMessage as Said;
+    use grading::watch;
+    #[doc(hidden)]
+    pub use grading::watch::{
+        Applies, ApplyProgress, ClusterModel, Commit, Committed, Coverage, ElectionSafety, ElectionTimeout, FindingLog,
+        LastView, Liveness, Log, LogMatching, OnDisk, OneVotePerTerm, PendingRequest, Persisted, Promise, Quorum,
+        Reason, RecoveryCheck, RequestSummary, RequestSummary as Asked, SendDeadline, Server, StepDown, Strictness,
+        Terms, ViewDiff, Watcher, Watchers, install, show, threads,
+    };
+
+    renamed! {
+        Applying = watch::ApplyProgress;
+        Campaigns = watch::ElectionTimeout;
+        Face = watch::LastView;
+        Heeded = watch::StepDown;
+        Known = watch::ClusterModel;
+        Open = watch::PendingRequest;
+        Prompt = watch::SendDeadline;
+        Shadows = watch::RecoveryCheck;
+        Sight = watch::Goal;
+        Sights = watch::Coverage;
+        Step = watch::ViewDiff;
+        Wire<'a> = observed::MessageEvent;
+    }
+}

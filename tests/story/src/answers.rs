@@ -1,0 +1,33 @@
+//! Replies that come too late.
+
+use super::failed::fact;
+use super::{FailedRun, Field, Story, step};
+use crate::events::Message;
+
+/// A reply to a request of an earlier term is counted in a later term.
+pub(super) fn stale(failed: &FailedRun<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let now = failed.now(server)?.term;
+    // A wrong match index may be noticed only after further replies.
+    let is_meant = |reply: &Message<'_>| !reply.is_request && failed.peer().is_none_or(|peer| reply.from == peer);
+    let (arrival, asked, request) = failed.events_of(server).rev().find_map(|arrival| {
+        let asked = failed.request_of(arrival.arrived().filter(|reply| is_meant(reply) && !reply.is_refusal())?)?;
+        Some((arrival, asked, asked.sent().filter(|request| (1..now).contains(&request.term))?))
+    })?;
+    let (peer, then) = (request.to, request.term);
+    let counts = if failed.end.at.saturating_sub(arrival.at).as_millis() > 50 { "has counted" } else { "counts" };
+    let steps = [
+        Some(step(asked, format!("{server} calls {} on {peer} in term {then}", request.method))),
+        failed.end_of_office(server, asked, &format!("gives up term {then}")),
+        failed.role(server, arrival).filter(|role| role.event > asked.number),
+        Some(step(arrival, format!("{peer}'s answer arrives"))),
+    ];
+    Some(Story {
+        headline: format!("{server} counts an answer of term {then} in term {now}"),
+        facts: vec![
+            fact(asked, Field::Role, format!("asked in term {then}")),
+            fact(arrival, Field::Role, format!("counted in term {now}")),
+        ],
+        ..failed.story_until(steps, failed.last_step(format!("{server} {counts} it in term {now}")))
+    })
+}

@@ -1,0 +1,445 @@
+//! How the servers handled a client's call: which of them appended it, as which entry, what
+//! happened to that entry, and the answer.
+//!
+//! A service is the student's own, so only its messages and its log are known. An entry belongs to
+//! a request if that request has caused it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
+
+use super::failed::{Event, fact};
+use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
+use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
+use crate::events::format::short;
+use crate::events::{Body, Message, TypedEvent};
+use grading::check::{Code, Rule};
+
+/// How many calls of clients are reported.
+const CALLS_SHOWN: usize = 2;
+/// How many tries of a call are reported: the first ones, and the last.
+const TRIES_SHOWN: usize = 3;
+/// The longest answer that is shown whole.
+const ANSWER_CHARS_MAX: usize = 40;
+/// The longest call that is shown whole.
+const CALL_CHARS_MAX: usize = 50;
+
+/// A client's call, as far as a record shows it.
+#[derive(Debug)]
+struct Served<'a> {
+    invoke: Event<'a>,
+    client: u64,
+    what: String,
+    /// The event with which the client has its result.
+    result: Option<Event<'a>>,
+    tries: Vec<Try<'a>>,
+    /// The client has its answer: the number of the reply.
+    accepted: Option<u64>,
+    /// The snapshots that servers have installed, or have started from, since the call began.
+    restored: Vec<Restored<'a>>,
+    /// The entries that requests of the client's earlier calls have caused since this call began.
+    late_copies: Vec<(Event<'a>, Index)>,
+}
+
+/// A request that has reached a server. A clerk without an answer sends another one, and a network
+/// may duplicate them.
+#[derive(Debug)]
+struct Try<'a> {
+    arrival: Event<'a>,
+    server: ServerId,
+    /// The server has appended it to its log.
+    entry: Option<(Event<'a>, EntryId)>,
+    /// Another entry has replaced it: the event, and the term of the new entry.
+    replaced: Option<(Event<'a>, Term)>,
+    /// The server has stopped leading, or has crashed, before it answered.
+    deposed: Option<Event<'a>>,
+    crashed: Option<Event<'a>>,
+    /// The reply, and the last applied index of its server at that time.
+    answer: Option<(Event<'a>, Index)>,
+}
+
+/// The event with which a server takes over a snapshot, and the snapshot's last index.
+type Restored<'a> = (Event<'a>, Index);
+
+/// The server whose answer is wrong, and the event with which it gave that answer.
+type Reader<'a> = Option<(ServerId, Event<'a>)>;
+
+/// The visible mistake in a call: the same bug gives the same verdict.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Verdict {
+    /// Its entry had been replaced before it was answered.
+    Replaced,
+    /// The log has it twice, with an earlier call of the same client between the two.
+    TwiceAroundLateCopy,
+    /// The log has it twice, and the reader has its state from a snapshot that ends between the two.
+    TwiceBesideSnapshot,
+    /// The log has it twice.
+    Twice,
+    /// It was answered, but the log has no entry for it.
+    NotInLog,
+}
+
+/// How much a step tells. If there are too many steps, those of the first weight are left out first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Weight {
+    PlainAnswer,
+    Other,
+    Entry,
+    Mistake,
+    Call,
+}
+
+/// How the servers handled the client calls that are evidence, and the mistake. None if there are no such calls.
+pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
+    let finding = failed.finding;
+    let invokes = failed.before.iter().filter(|event| finding.moments.contains(&event.at));
+    let calls: Vec<Served<'_>> = invokes.filter_map(|invoke| Served::find(failed, invoke)).take(CALLS_SHOWN).collect();
+    // The last call is the one with the wrong answer.
+    let reader = calls.last()?.answered().map(|(one, reply, _)| (one.server, reply));
+    // A call may be in the log twice. Only a client's answer shows that it was executed twice.
+    let is_doubled = finding.rule == Some(Rule::ExactlyOnce);
+    let is_shown = |verdict: &Verdict| is_doubled || matches!(verdict, Verdict::Replaced | Verdict::NotInLog);
+    let verdict = calls.iter().filter_map(|call| call.verdict(reader)).filter(is_shown).min();
+    let wrong = calls.iter().find(|call| call.verdict(reader) == verdict);
+    let hint = match verdict {
+        Some(Verdict::TwiceAroundLateCopy) => Some(
+            "a late copy of an earlier call of this client lies between the call's two entries: such a copy must not \
+             change what the service knows of the client's later calls",
+        ),
+        Some(Verdict::TwiceBesideSnapshot) => Some(
+            "the server that shows the call twice has its state from a snapshot that ends between the call's two \
+             entries: a snapshot has to carry which calls were executed",
+        ),
+        Some(Verdict::Twice) => Some("the log has the call twice: the service must know which calls it has executed"),
+        _ if finding.waited_since.is_some() && calls.iter().any(Served::is_left_waiting) => Some(
+            "a server has stopped leading with the call's entry, and has never answered: a call has to end then, or after \
+             a time limit",
+        ),
+        _ => None,
+    };
+    let headline = match verdict {
+        Some(Verdict::Replaced) => "A call is answered although its entry was replaced",
+        _ if is_doubled => "One call of a client is executed twice",
+        _ if finding.code == Code::NotLinearizable => "No order explains the clients' calls",
+        _ => "",
+    };
+    let mut story = Story {
+        headline: headline.to_owned(),
+        hint: hint.map(str::to_owned),
+        steps: merged(&calls, |call| call.describe(failed, reader, verdict)),
+        facts: wrong.and_then(|call| call.facts(verdict?)).unwrap_or_default(),
+        mistake: verdict.map(|verdict| format!("{verdict:?}")),
+        ..Story::default()
+    };
+    if let ([write, read], Some((_, reply))) = (&calls[..], reader) {
+        if !is_doubled {
+            old_answer(&mut story, write, read);
+        }
+        // What has changed in between: the reader's state, or else the leader.
+        let restored = write.restored_by(reader).filter(|_| story.facts.is_empty()).and_then(takes_over);
+        let between = write.invoke.number..reply.number;
+        let won = failed.before.iter().rfind(|event| between.contains(&event.number) && event.won_term().is_some());
+        if story.steps.len() < STEPS_MAX {
+            story.steps.extend(restored.or_else(|| failed.said(won?)));
+        }
+    }
+    story.steps = at_most(story.steps);
+    Some(story)
+}
+
+/// How the servers handled the call that took longest.
+pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
+    let took = |result: Event<'_>| {
+        let RaftEvent::Result { invoke } = result.what else { return None };
+        Some((result.at.saturating_sub(failed.trace.event(invoke)?.at), invoke))
+    };
+    let (took, invoke) = failed.before.iter().filter_map(took).max()?;
+    let call = Served::find(failed, failed.trace.event(invoke)?)?;
+    let result = step(
+        call.result?,
+        format!("client {} has its answer after {} ms; no call took longer", call.client, took.as_millis()),
+    );
+    Some(failed.story(call.describe(failed, None, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
+}
+
+/// The steps of the calls in one list that is short enough. The first step of each call and the very last one stay.
+fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<(Weight, Step)>) -> Vec<Step> {
+    let of_call = |(call, served)| describe(served).into_iter().map(move |(weight, step)| (call, weight, step));
+    let mut all: Vec<(usize, Weight, Step)> = calls.iter().enumerate().flat_map(of_call).collect();
+    all.sort_by_key(|(.., step)| step.event);
+    while all.len() > STEPS_MAX {
+        all.remove((0..all.len() - 1).min_by_key(|at| (all[*at].1, Reverse(all[*at].0))).expect("there are many"));
+    }
+    // After a step of another call, "it" would mean that one.
+    let mut last = 0;
+    let named = |(call, weight, mut step): (usize, Weight, Step)| {
+        if std::mem::replace(&mut last, call) != call && weight != Weight::Call {
+            step.text = format!("{}: {}", calls[call].what, step.text);
+        }
+        step
+    };
+    all.into_iter().map(named).collect()
+}
+
+fn takes_over((event, to): Restored<'_>) -> Option<Step> {
+    Some(step(event, format!("{} takes over a snapshot that ends with entry {to}", event.node?)))
+}
+
+/// A read that began after a write had its answer, and was answered by a server that had not applied that write.
+fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Option<()> {
+    let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
+    let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
+    write.result.filter(|result| result.number < read.invoke.number)?;
+    story.headline = format!("{server} answers a read without entry {entry}, whose client had its answer already");
+    story.hint = read.tries.iter().all(|one| one.entry.is_none()).then(|| {
+        "the read has no entry in the log; before a leader answers such a read, it asks a majority whether it still leads, \
+         and applies all that is committed"
+            .to_owned()
+    });
+    story.facts = vec![
+        fact(wrote, Field::Message, format!("{} has applied up to {has}", writer.server)),
+        fact(reply, Field::Message, format!("{server} answers later, and has applied up to {applied}")),
+    ];
+    Some(())
+}
+
+impl<'a> Served<'a> {
+    /// The call that an event begins, if it is an `invoke`.
+    fn find(failed: &FailedRun<'a>, invoke: Event<'a>) -> Option<Self> {
+        let Invoke { client, what } = invoke.what else { return None };
+        let (earlier, later) =
+            failed.before.split_at(failed.before.partition_point(|event| event.number <= invoke.number));
+        let end = later.iter().position(is!(RaftEvent::Result { invoke: of } if of == invoke.number));
+        let open = &later[..end.unwrap_or(later.len())];
+        let requests = |events: &'a [TypedEvent<'a>]| {
+            events.iter().filter_map(TypedEvent::sent).filter(|sent| sent.is_request && Some(sent.from) == invoke.node)
+        };
+        // A clerk may ask for something else first, such as a session. Its last request is the call itself.
+        let method = requests(open).next_back().map(|last| last.method);
+        let own: BTreeSet<u64> =
+            requests(open).filter(|sent| Some(sent.method) == method).map(|sent| sent.call).collect();
+        let old: BTreeSet<u64> = requests(earlier).map(|sent| sent.call).collect();
+        let arrives = |event: Event<'_>, calls: &BTreeSet<u64>, is_request| {
+            event.arrived().is_some_and(|message| message.is_request == is_request && calls.contains(&message.call))
+        };
+        let restored = |event: Event<'a>| match &event.what {
+            Boot(whole) => Some((event, whole.state.log.base.index)),
+            // A snapshot that goes beyond what the server has applied is not its own.
+            Snapshot(base) if base.index > applied_before(failed, event)? => Some((event, base.index)),
+            _ => None,
+        };
+        // The last `append` that each message has caused, by the number of its arrival.
+        let appends = later.iter().filter(is!(Append { .. }));
+        let appended: BTreeMap<u64, Event<'a>> =
+            appends.filter_map(|event| Some((failed.trace.origin(event)?.number, event))).collect();
+        let late_copy = |(arrival, append): (&u64, &Event<'a>)| {
+            arrives(failed.trace.event(*arrival)?, &old, true).then_some((*append, first_entry(append)?.index))
+        };
+        let arrivals = later.iter().filter(|event| arrives(event, &own, true));
+        Some(Self {
+            invoke,
+            client,
+            what: shortened(what, CALL_CHARS_MAX),
+            result: end.map(|end| &later[end]),
+            tries: arrivals
+                .filter_map(|event| Try::find(failed, event, appended.get(&event.number).copied()))
+                .collect(),
+            accepted: open
+                .iter()
+                .rfind(|event| arrives(event, &own, false))
+                .and_then(|event| event.raw.causes.last().copied()),
+            restored: later.iter().filter_map(restored).collect(),
+            late_copies: appended.iter().filter_map(late_copy).collect(),
+        })
+    }
+
+    /// The try whose answer the client has accepted, with the reply, and what its server had applied then.
+    fn answered(&self) -> Option<(&Try<'a>, Event<'a>, Index)> {
+        self.tries.iter().find_map(|one| {
+            let (reply, applied) = one.answer.filter(|(reply, _)| Some(reply.number) == self.accepted)?;
+            Some((one, reply, applied))
+        })
+    }
+
+    /// True if the client's last request is still with a server that appended it, and then stopped leading.
+    fn is_left_waiting(&self) -> bool {
+        let is_left = |last: &Try<'_>| last.entry.is_some() && last.deposed.is_some() && last.crashed.is_none();
+        self.tries.last().is_some_and(|last| last.answer.is_none() && is_left(last))
+    }
+
+    /// The call's entries that were not replaced.
+    fn kept(&self) -> impl Iterator<Item = (Event<'a>, EntryId)> {
+        self.tries.iter().filter(|one| one.replaced.is_none()).filter_map(|one| one.entry)
+    }
+
+    /// True if the call has an entry up to this index, and another entry after it.
+    fn is_parted_at(&self, index: Index) -> bool {
+        self.kept().any(|(_, entry)| entry.index <= index) && self.kept().any(|(_, entry)| entry.index > index)
+    }
+
+    /// The snapshot from which the reader had its state when it answered.
+    fn restored_by(&self, reader: Reader<'_>) -> Option<Restored<'a>> {
+        let (server, reply) = reader?;
+        let last = self.restored.iter().rfind(|(event, _)| event.node == Some(server) && event.number < reply.number);
+        last.copied().filter(|(_, to)| *to > 0)
+    }
+
+    /// A late copy of an earlier call whose entry lies between two entries of this call.
+    fn late_copy(&self) -> Option<(Event<'a>, Index)> {
+        self.late_copies.iter().copied().find(|(_, index)| self.is_parted_at(*index))
+    }
+
+    /// The visible mistake in the call, if there is one.
+    fn verdict(&self, reader: Reader<'_>) -> Option<Verdict> {
+        let (answered, reply, _) = self.answered()?;
+        if answered.replaced.is_some_and(|(event, _)| event.number < reply.number) {
+            return Some(Verdict::Replaced);
+        }
+        match self.kept().count() {
+            0 => Some(Verdict::NotInLog),
+            1 => None,
+            _ if self.late_copy().is_some() => Some(Verdict::TwiceAroundLateCopy),
+            _ if self.restored_by(reader).is_some_and(|(_, to)| self.is_parted_at(to)) => {
+                Some(Verdict::TwiceBesideSnapshot)
+            }
+            _ => Some(Verdict::Twice),
+        }
+    }
+
+    /// What the client knows of its call, and what became of it in the log.
+    fn facts(&self, verdict: Verdict) -> Option<Vec<Fact>> {
+        let ((answered, reply, _), mut kept) = (self.answered()?, self.kept());
+        let both = match verdict {
+            Verdict::Replaced => [
+                (answered.replaced?.0, format!("the call's entry {} is replaced", answered.entry?.1.index)),
+                (reply, "the client gets an answer that it accepts".to_owned()),
+            ],
+            Verdict::NotInLog => return None,
+            _ => {
+                let ((_, first), (again, second)) = (kept.next()?, kept.last()?);
+                let twice =
+                    format!("it is appended as entries {} and {}, and takes effect again", first.index, second.index);
+                [(self.invoke, "the client makes the call once".to_owned()), (again, twice)]
+            }
+        };
+        Some(both.map(|(event, text)| fact(event, Field::Message, text)).into())
+    }
+
+    /// A step for the call, and one for each event that matters to the mistake.
+    fn describe(&self, failed: &FailedRun<'_>, reader: Reader<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
+        let (mut steps, mut silent) = (Vec::new(), Vec::new());
+        let answered = self.answered().map(|(one, ..)| one.arrival.number);
+        let matters = |one: &&Try<'_>| one.entry.is_some() || answered.is_none_or(|it| it == one.arrival.number);
+        let tries: Vec<&Try<'_>> = self.tries.iter().filter(matters).collect();
+        let chosen = tries.iter().enumerate().filter(|(nth, _)| *nth + 1 < TRIES_SHOWN || *nth + 1 == tries.len());
+        for (_, one) in chosen {
+            let server = one.server;
+            let mut add = |weight, event, what: &str| steps.push((weight, step(event, format!("{server} {what}"))));
+            if let Some((event, EntryId { index, term })) = one.entry {
+                add(Weight::Entry, event, &format!("appends it as entry {index} of term {term}"));
+                // A server that has answered correctly may stop leading at any time.
+                if let Some(event) = one.deposed.filter(|_| one.answer.is_none() || one.replaced.is_some()) {
+                    add(Weight::Other, event, "stops leading");
+                }
+                if let Some((event, term)) = one.replaced {
+                    add(Weight::Entry, event, &format!("gets another entry {index}, of term {term}, in its place"));
+                }
+            } else if one.answer.is_none() {
+                add(Weight::Other, one.arrival, "has the request");
+            }
+            if let Some((event, applied)) = one.answer {
+                let says = if let Some(Message { body: Body::Other(Some(says)), .. }) = event.sent() {
+                    says
+                } else {
+                    "nothing"
+                };
+                let (weight, remark) = if one.entry.is_none() && wrong == Some(Verdict::NotInLog) {
+                    (Weight::Mistake, ", and has appended nothing for it")
+                } else if one.replaced.is_some_and(|(replaced, _)| replaced.number < event.number) {
+                    (Weight::Mistake, ", although its entry was replaced")
+                } else {
+                    (Weight::PlainAnswer, "")
+                };
+                add(
+                    weight,
+                    event,
+                    &format!("has applied up to {applied}, and answers {}{remark}", short(says, ANSWER_CHARS_MAX)),
+                );
+            } else if let Some(event) = one.crashed {
+                add(Weight::Other, event, "crashes before it has answered");
+            } else {
+                silent.push((Weight::Other, failed.last_step(format!("{server} has not answered"))));
+            }
+        }
+        let between = match self.late_copy() {
+            Some((event, index)) => event.node.map(|server| {
+                step(
+                    event,
+                    format!(
+                        "{server} appends a late copy of an earlier call of client {} as entry {index}",
+                        self.client
+                    ),
+                )
+            }),
+            None => self.restored_by(reader).filter(|(_, to)| self.is_parted_at(*to)).and_then(takes_over),
+        };
+        steps.extend(between.map(|step| (Weight::Mistake, step)));
+        steps.sort_by_key(|(_, step)| step.event);
+        let left_out = tries.len().saturating_sub(TRIES_SHOWN);
+        let more = if left_out == 0 { String::new() } else { format!(" (and {left_out} more tries)") };
+        let mut call = step(self.invoke, format!("client {} calls {}{more}", self.client, self.what));
+        // That a server takes it into its log comes with the call.
+        if steps.first().is_some_and(|(weight, _)| *weight == Weight::Entry) {
+            let (_, first) = steps.remove(0);
+            call = Step { text: format!("{}; {}", call.text, first.text), ..first };
+        }
+        [(Weight::Call, call)].into_iter().chain(steps).chain(silent).collect()
+    }
+}
+
+impl<'a> Try<'a> {
+    /// What became of the request that has come with `arrival`, and has caused `append`. A call may have thousands of
+    /// tries, so each reads only its own part of the record.
+    fn find(failed: &FailedRun<'a>, arrival: Event<'a>, append: Option<Event<'a>>) -> Option<Self> {
+        let server = arrival.arrived()?.to;
+        let after = |since: Event<'_>| {
+            let later = &failed.before[failed.before.partition_point(|event| event.number <= since.number)..];
+            later.iter().filter(move |event| event.node == Some(server))
+        };
+        let reply = after(arrival).find(|event| event.sent().is_some_and(|sent| sent.delivery == Some(arrival.number)));
+        let open = || after(arrival).take_while(|event| reply.is_none_or(|reply| event.number < reply.number));
+        let entry = append.and_then(|event| Some((event, first_entry(event)?)));
+        let replaced = entry.and_then(|(event, was)| {
+            after(event)
+                .find_map(|event| Some((event, event.appended(was.index).filter(|new| new.term != was.term)?.term)))
+        });
+        Some(Self {
+            arrival,
+            server,
+            entry,
+            replaced,
+            deposed: open()
+                .take_while(|event| !matches!(event.what, Crash))
+                .find(is!(Role { before: RoleName::Leader, .. })),
+            crashed: open().find(is!(Crash)),
+            answer: reply.map(|reply| (reply, applied_before(failed, reply).unwrap_or_default())),
+        })
+    }
+}
+
+/// The last applied index that the server of an event had shown before it.
+fn applied_before(failed: &FailedRun<'_>, event: Event<'_>) -> Option<Index> {
+    let earlier = &failed.before[..failed.before.partition_point(|other| other.number < event.number)];
+    earlier.iter().rev().filter(|other| other.node == event.node).find_map(|other| match &other.what {
+        Applied { index, .. } => Some(*index),
+        Boot(whole) | State(whole) => Some(whole.state.applied),
+        _ => None,
+    })
+}
+
+/// The first entry that an `append` adds.
+fn first_entry(event: Event<'_>) -> Option<EntryId> {
+    let Append { from, entries } = &event.what else { return None };
+    Some(EntryId { index: *from, term: entries.first()?.term })
+}

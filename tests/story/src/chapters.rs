@@ -1,0 +1,64 @@
+//! What there is to see in a run that passed: leaders, split votes, repaired logs, crashes, and partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raft_interface::{RoleName, ServerId, Term};
+
+use super::{Step, step};
+use crate::events::format::{names, span};
+use crate::events::{ClusterState, RaftEvent, Trace, TypedEvent};
+
+/// The most chapters.
+const CHAPTERS_MAX: usize = 40;
+
+/// The sorts of chapters. If there are too many, the first sort is left out first.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Topic {
+    Partition,
+    Change,
+    Leader,
+}
+
+pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
+    let mut cluster = ClusterState::new(servers);
+    let won: BTreeSet<Term> = trace.events.iter().filter_map(TypedEvent::won_term).collect();
+    let mut candidates: BTreeMap<Term, Vec<ServerId>> = BTreeMap::new();
+    let chapter = |event: &TypedEvent<'_>| {
+        cluster.step(event);
+        if event.raw.field("groups").is_some() {
+            return Some((Topic::Partition, step(event, partition(&cluster))));
+        }
+        let server = event.node?;
+        if let Some(term) = event.won_term() {
+            return Some((Topic::Leader, step(event, format!("{server} leads term {term}"))));
+        }
+        let text = match &event.what {
+            RaftEvent::Members { text, .. } if cluster.server(server)?.role == RoleName::Leader => {
+                format!("{server} appends {text}")
+            }
+            RaftEvent::Crash => format!("{server} crashes"),
+            RaftEvent::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),
+            _ => {
+                // A candidate that reaches no majority takes no votes from another candidate.
+                let term =
+                    event.candidacy().filter(|term| !won.contains(term) && !cluster.isolated().contains(&server))?;
+                let all = candidates.entry(term).or_default();
+                all.push(server);
+                (all.len() == 2).then(|| format!("{} split the votes of term {term}", names(all, " and ")))?
+            }
+        };
+        Some((Topic::Change, step(event, text)))
+    };
+    let mut all: Vec<(Topic, Step)> = trace.events.iter().filter_map(chapter).collect();
+    for left_out in [Topic::Partition, Topic::Change] {
+        if all.len() > CHAPTERS_MAX {
+            all.retain(|(topic, _)| *topic != left_out);
+        }
+    }
+    all.into_iter().take(CHAPTERS_MAX).map(|(_, step)| step).collect()
+}
+
+fn partition(cluster: &ClusterState) -> String {
+    let groups: Vec<String> = cluster.groups().iter().map(|group| names(group, " ")).collect();
+    if groups.len() == 1 { "All links are up".to_owned() } else { format!("A partition: {}", groups.join(" | ")) }
+}

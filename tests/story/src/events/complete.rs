@@ -1,0 +1,155 @@
+//! Fields that are known only when a run is over, since they depend on later events.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use labsim::record::{Field, Record, Value};
+use raft_interface::ServerId;
+
+use super::{ClusterState, RaftEvent, Trace, TypedEvent};
+
+/// Links that change within this time count as one change.
+const TOGETHER: Duration = Duration::from_micros(200);
+
+/// Adds `groups`, `led_to`, `answered_by` and `entry` to the events that lack them.
+pub fn complete(record: &mut Record, servers: usize) {
+    let trace = Trace::new(record);
+    let fields = [groups(&trace, servers), timers(&trace), answers(&trace)].concat();
+    add_fields(record, fields);
+}
+
+/// Adds each field to the event with its number, unless the event has such a field.
+pub(crate) fn add_fields(record: &mut Record, fields: Vec<(u64, Field)>) {
+    for (number, (name, value)) in fields {
+        let at = record.events.partition_point(|event| event.number < number);
+        if record.events[at].field(name).is_none() {
+            record.events[at].fields.push((name, value));
+        }
+    }
+}
+
+/// A change of the network. A partition changes many links, each with an event of its own.
+pub(crate) struct LinkChange<'a> {
+    /// The last of those events.
+    pub(crate) event: &'a TypedEvent<'a>,
+    /// The links before and after all of them.
+    pub(crate) before: ClusterState,
+    pub(crate) after: ClusterState,
+}
+
+/// The changes of the links between servers, in order.
+pub(crate) fn link_changes<'a>(events: &'a [TypedEvent<'a>], servers: usize) -> Vec<LinkChange<'a>> {
+    let is_link = |event: &&TypedEvent<'_>| matches!(event.what, RaftEvent::Link { from, to, .. } if (from.max(to).0 as usize) < servers);
+    let links: Vec<_> = events.iter().filter(is_link).collect();
+    let mut cluster = ClusterState::new(servers);
+    let change = |together: &[&'a TypedEvent<'a>]| {
+        let before = cluster.clone();
+        together.iter().for_each(|event| cluster.step(event));
+        Some(LinkChange { event: together.last()?, before, after: cluster.clone() })
+    };
+    links.chunk_by(|one, next| next.at < one.at + TOGETHER).filter_map(change).collect()
+}
+
+/// Servers as the value of a field.
+pub(crate) fn server_numbers(servers: &[ServerId]) -> Value {
+    Value::Numbers(servers.iter().map(|server| server.0.into()).collect())
+}
+
+/// Which servers reach each other, where that changes.
+fn groups(trace: &Trace<'_>, servers: usize) -> Vec<(u64, Field)> {
+    let field = |change: LinkChange<'_>| {
+        let now = Some(change.after.groups()).filter(|now| *now != change.before.groups())?;
+        Some((change.event.number, ("groups", Value::List(now.iter().map(|group| server_numbers(group)).collect()))))
+    };
+    link_changes(&trace.events, servers).into_iter().filter_map(field).collect()
+}
+
+/// The first message or change of state that each timer has led to.
+fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    use RaftEvent::{Append, Applied, Commit, Role, Send, Term, Timer};
+    let mut led_to: BTreeMap<u64, Option<u64>> = BTreeMap::new();
+    for event in &trace.events {
+        match event.what {
+            Timer { .. } => drop(led_to.insert(event.number, None)),
+            Send(_) | Term { .. } | Role { .. } | Append { .. } | Commit { .. } | Applied { .. } => {
+                if let Some(first) = trace.origin(event).and_then(|cause| led_to.get_mut(&cause.number)) {
+                    first.get_or_insert(event.number);
+                }
+            }
+            _ => {}
+        }
+    }
+    led_to.into_iter().map(|(timer, effect)| (timer, ("led_to", effect.into()))).collect()
+}
+
+/// The server whose reply ended a client's call, and the entry that it appended for the request.
+fn answers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    let appended = |event: &TypedEvent<'_>| {
+        let RaftEvent::Append { from, .. } = event.what else { return None };
+        Some((trace.origin(event)?.number, from))
+    };
+    let appended: BTreeMap<u64, u64> = trace.events.iter().filter_map(appended).collect();
+    let answer = |result: &TypedEvent<'_>| {
+        let RaftEvent::Result { invoke } = result.what else { return None };
+        let arrival = trace.origin(result).filter(|cause| cause.number > invoke)?;
+        let reply = arrival.arrived().filter(|message| !message.is_request)?;
+        let entry = reply
+            .delivery
+            .or_else(|| trace.event(*arrival.raw.causes.last()?)?.sent()?.delivery)
+            .and_then(|request| appended.get(&request))
+            .copied();
+        Some([("answered_by", reply.from.0.into()), ("entry", entry.into())].map(|field| (result.number, field)))
+    };
+    trace.events.iter().filter_map(answer).flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::testing::Written;
+
+    fn completed(mut record: Record, name: &str) -> Vec<(u64, Value)> {
+        complete(&mut record, 3);
+        let once = record.clone();
+        complete(&mut record, 3);
+        assert_eq!(record, once, "a file that has the fields gets no more");
+        record.events.iter().filter_map(|event| Some((event.number, event.field(name)?.clone()))).collect()
+    }
+
+    #[test]
+    fn the_last_link_of_a_partition_has_the_groups() {
+        let mut written = Written::default();
+        for (kind, from, to) in [("cut", 0_u64, 1_u64), ("cut", 0, 2), ("cut", 7, 1), ("cut", 1, 0), ("heal", 0, 2)] {
+            written.add(0, kind, 0, &[("from", from.into()), ("to", to.into())]);
+        }
+        written.0[0].at = written.0[1].at;
+        let groups = |all: [&[u64]; 2]| Value::List(all.map(|group| group.to_vec().into()).into());
+        assert_eq!(completed(written.record(), "groups"), [(2, groups([&[0], &[1, 2]])), (5, groups([&[0, 2], &[1]]))]);
+    }
+
+    #[test]
+    fn a_timer_names_its_first_effect() {
+        let mut written = Written::default();
+        let idle = written.add(0, "timer", 0, &[]);
+        let rung = written.add(0, "timer", idle, &[]);
+        let term = written.add(0, "term", rung, &[]);
+        written.add(0, "role", term, &[]);
+        assert_eq!(completed(written.record(), "led_to"), [(idle, Value::Nothing), (rung, term.into())]);
+    }
+
+    #[test]
+    fn a_result_names_its_server_and_entry() {
+        let mut written = Written::default();
+        let invoke = written.add(5, "invoke", 0, &[]);
+        let request = written.message("deliver", (5, 2), ("Put", "request", 1), invoke, &[]);
+        written.appends(2, request, 8, &[1]);
+        let reply = written.message("deliver", (2, 5), ("Put", "reply", 1), 0, &[("delivery", request.into())]);
+        let result = written.add(5, "result", reply, &[("invoke", invoke.into())]);
+        // The clerk answers the next call by itself.
+        let next = written.add(5, "invoke", result, &[]);
+        written.add(5, "result", next, &[("invoke", next.into())]);
+        let record = written.record();
+        assert_eq!(completed(record.clone(), "answered_by"), [(result, Value::Number(2))]);
+        assert_eq!(completed(record, "entry"), [(result, Value::Number(8))]);
+    }
+}

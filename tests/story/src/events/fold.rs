@@ -1,0 +1,158 @@
+//! The state of every server after any event, in plain numbers: a public view of `state.rs`.
+
+use labsim::record::Event;
+use raft_interface::{EntryId, PeerProgress, ServerId};
+
+use super::state::{ClusterState, ServerState};
+use super::typed::{TypedEvent, node_of, role_name, role_of, server_id};
+use grading::model::{Log, item_after};
+
+/// The servers after the events so far.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Fold {
+    /// Each server's state; None before its first view.
+    pub servers: Vec<Option<Life>>,
+    /// Which ones are down.
+    pub down: Vec<bool>,
+    /// Which directed links are cut: from, to.
+    pub cut: Vec<(u64, u64)>,
+}
+
+/// The state of a server since its last start.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Life {
+    /// Its term.
+    pub term: u64,
+    /// `follower`, `candidate` or `leader`.
+    pub role: String,
+    /// The candidate that has its vote in that term.
+    pub vote: Option<u64>,
+    /// The last index and term in its snapshot.
+    pub base: (u64, u64),
+    /// The terms and digests of the entries after that.
+    pub entries: Vec<(u64, u64)>,
+    /// The highest index that it knows to be committed.
+    pub commit: u64,
+    /// The highest index that its service has received.
+    pub applied: u64,
+    /// The last index of its log that may be on its disk.
+    pub saved: u64,
+    /// The term and vote that may be on its disk, if the record has them.
+    pub disk: Option<(u64, Option<u64>)>,
+    /// For each peer of a leader: next and match index.
+    pub progress: Vec<(u64, u64, u64)>,
+}
+
+impl Life {
+    /// The last index and its term.
+    pub fn last(&self) -> (u64, u64) {
+        let index = self.base.0 + self.entries.len() as u64;
+        (index, self.entries.last().map_or(self.base.1, |(term, _)| *term))
+    }
+
+    /// The term and digest of the entry at an index. None if the log is shorter, or the snapshot covers it.
+    pub fn entry(&self, index: u64) -> Option<(u64, u64)> {
+        item_after(&self.entries, self.base.0, index).copied()
+    }
+
+    fn of(state: ServerState) -> Self {
+        let ServerState { term, role, vote, log, commit, applied, saved, disk, progress } = state;
+        Self {
+            term,
+            role: role_name(role).to_owned(),
+            vote: vote.map(number),
+            base: (log.base.index, log.base.term),
+            entries: log.entries,
+            commit,
+            applied,
+            saved,
+            disk: disk.map(|(term, vote)| (term, vote.map(number))),
+            progress: progress.iter().map(|peer| (number(peer.server), peer.next, peer.matched)).collect(),
+        }
+    }
+
+    fn into_state(self) -> ServerState {
+        let Self { term, role, vote, base, entries, commit, applied, saved, disk, progress } = self;
+        let peer = |(server, next, matched)| PeerProgress { server: server_id(server), next, matched };
+        ServerState {
+            term,
+            role: role_of(&role),
+            vote: vote.map(server_id),
+            log: Log { base: EntryId { index: base.0, term: base.1 }, entries },
+            commit,
+            applied,
+            saved,
+            disk: disk.map(|(term, vote)| (term, vote.map(server_id))),
+            progress: progress.into_iter().map(peer).collect(),
+        }
+    }
+}
+
+impl Fold {
+    /// This number of servers, before any event.
+    pub fn new(servers: usize) -> Self {
+        Self { servers: vec![None; servers], down: vec![false; servers], cut: Vec::new() }
+    }
+
+    /// The server that caused an event, or that the event is about.
+    pub fn server_of(&self, event: &Event) -> Option<usize> {
+        usize::try_from(node_of(event)?).ok().filter(|server| *server < self.servers.len())
+    }
+
+    /// The other servers that one reaches, in both directions.
+    pub fn joined_to(&self, server: u64) -> Vec<u64> {
+        self.links().joined_to(server_id(server)).into_iter().map(number).collect()
+    }
+
+    /// The servers in groups. Each is in the first group in which it reaches all others.
+    pub fn groups(&self) -> Vec<Vec<u64>> {
+        self.links().groups().into_iter().map(|group| group.into_iter().map(number).collect()).collect()
+    }
+
+    /// Takes the next event.
+    pub fn step(&mut self, event: &Event) {
+        let (mut cluster, server) = (self.links(), self.server_of(event));
+        if let Some(server) = server {
+            cluster.servers[server] = self.servers[server].take().map(Life::into_state);
+        }
+        cluster.step(&TypedEvent::decode(event));
+        if let Some(server) = server {
+            self.servers[server] = cluster.servers[server].take().map(Life::of);
+        }
+        self.cut = cluster.cut.into_iter().map(|(from, to)| (number(from), number(to))).collect();
+        self.down = cluster.down;
+    }
+
+    /// The cluster without the states of its servers.
+    fn links(&self) -> ClusterState {
+        let cut = self.cut.iter().map(|(from, to)| (server_id(*from), server_id(*to))).collect();
+        ClusterState { down: self.down.clone(), cut, ..ClusterState::new(self.servers.len()) }
+    }
+}
+
+fn number(server: ServerId) -> u64 {
+    server.0.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::testing::Written;
+
+    /// All states are recorded from time to time, including the last state of a server that has crashed.
+    #[test]
+    fn a_server_that_is_down_has_no_state() {
+        let mut written = Written::default();
+        written.boots(1, 1, 0);
+        written.add(0, "crash", 0, &[("target", 1_u64.into())]);
+        let state = [("server", 1_u64.into()), ("role", "leader".into())];
+        written.add(0, "state", 0, &state);
+        let mut fold = Fold::new(3);
+        written.0.iter().for_each(|event| fold.step(event));
+        assert_eq!((&fold.servers[1], fold.down[1]), (&None, true));
+        written.add(0, "restart", 0, &[("target", 1_u64.into())]);
+        written.add(0, "state", 0, &state);
+        written.0[3..].iter().for_each(|event| fold.step(event));
+        assert_eq!(fold.servers[1].as_ref().map(|life| life.role.as_str()), Some("leader"));
+    }
+}

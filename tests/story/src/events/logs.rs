@@ -1,0 +1,142 @@
+//! The whole record as lines for other tools.
+//!
+//! `dslogs`: the format that students of the course print by hand, for a script that many of them
+//! share. The script gives each server a column and each topic a colour. A line has the time in
+//! tenths of a millisecond, a topic of four letters, and text. The text's second character is the
+//! number of the column, except for the topic TEST, which spans all columns. `short`: one line of
+//! fixed columns for each event, which is easy to search and compare.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+
+use labsim::record::{Event, Record};
+
+use super::format::{exactly, node, thread, words};
+
+/// A format of log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LogFormat {
+    /// Tenths of a millisecond, topic, server, text.
+    Dslogs,
+    /// Number, time, node, kind, thread, text, in columns.
+    Short,
+}
+
+/// Writes a line for each event that matters. A timer without effect does not: a thread that polls
+/// every few milliseconds has thousands of them.
+///
+/// # Errors
+///
+/// The errors of `to`.
+pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
+    let led_on: BTreeSet<u64> =
+        record.events.iter().filter(leads_on).flat_map(|event| &event.causes).copied().collect();
+    for event in record.events.iter().filter(|event| event.kind != "timer" || led_on.contains(&event.number)) {
+        match format {
+            LogFormat::Dslogs => write_dslogs(record, event, to)?,
+            LogFormat::Short => write_short(record, event, to)?,
+        }
+    }
+    to.flush()
+}
+
+/// As `003051 VOTE S0 votes for S2 in term 1`.
+fn write_dslogs(record: &Record, event: &Event, to: &mut dyn Write) -> io::Result<()> {
+    let Some(topic) = topic(event) else { return Ok(()) };
+    let (node, what) = (node(record, event), words(record, event).replace('\n', " "));
+    let is_server = node.strip_prefix('S').is_some_and(|id| id.parse::<u32>().is_ok());
+    // Clients and the test itself have no column.
+    let topic = if is_server { topic } else { "TEST" };
+    let text = if node == "-" { what } else { format!("{node} {what}") };
+    writeln!(to, "{:06} {topic} {}", event.at.as_micros() / 100, plain(&text))
+}
+
+/// The text in a form that the script shows unchanged: the script reads square brackets as a colour
+/// or a style, unless a backslash is before them.
+fn plain(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    let mut backslashes = 0;
+    for (at, char) in text.char_indices() {
+        if char == '[' && is_tag(&text[at + 1..]) {
+            // Backslashes before the bracket count as well, and each of them is to be shown.
+            plain.extend(std::iter::repeat_n('\\', backslashes + 1));
+        }
+        backslashes = if char == '\\' { backslashes + 1 } else { 0 };
+        plain.push(char);
+    }
+    // The script adds the end of a colour after the text.
+    plain.extend(std::iter::repeat_n('\\', backslashes));
+    plain
+}
+
+/// The topics in the course's handouts and scripts.
+fn topic(event: &Event) -> Option<&'static str> {
+    Some(match (event.kind, event.text_of("method").unwrap_or_default()) {
+        ("vote", _) | ("send" | "deliver", "RequestVote") => "VOTE",
+        ("role", _) => "LEAD",
+        ("term", _) => "TERM",
+        ("send" | "deliver", "InstallSnapshot") | ("snapshot" | "installed", _) => "SNAP",
+        ("send" | "deliver", _) => "LOG1",
+        ("append" | "truncate", _) => "LOG2",
+        ("commit" | "applied" | "apply", _) => "CMIT",
+        ("sync", _) => "PERS",
+        ("loss" | "duplicate", _) => "DROP",
+        ("timer", _) => "TIMR",
+        ("call" | "return" | "invoke" | "result", _) => "CLNT",
+        ("check" | "cut" | "heal" | "link" | "crash" | "restart" | "pause" | "resume" | "boot", _) => "TEST",
+        ("note", _) => "INFO",
+        ("warning", _) => "WARN",
+        ("violation", _) => "ERRO",
+        _ => return None,
+    })
+}
+
+/// The text after a bracket: the name or the end of a style, up to the other bracket.
+fn is_tag(rest: &str) -> bool {
+    let begins = rest.starts_with(|next: char| next.is_ascii_lowercase() || matches!(next, '#' | '/' | '@'));
+    let end = rest.find(['[', ']']);
+    begins && end.is_some_and(|end| rest[end..].starts_with(']'))
+}
+
+fn write_short(record: &Record, event: &Event, to: &mut dyn Write) -> io::Result<()> {
+    let (number, at, node, kind) = (event.number, exactly(event.at), node(record, event), event.kind);
+    let name: String = thread(record, event).chars().take(20).collect();
+    let what = words(record, event).replace('\n', " ");
+    writeln!(to, "{number:>7} {at:>11} {node:<4} {kind:<10} {name:<20} {what}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::testing::Written;
+
+    #[test]
+    fn no_text_is_taken_for_a_colour() {
+        let rows = [
+            ("entries [1, 2] of [S0, S1]", "entries [1, 2] of [S0, S1]"),
+            ("[leader] [/] [#fff]", r"\[leader] \[/] \[#fff]"),
+            ("[open [x]", r"[open \[x]"),
+            (r"a\[x]", r"a\\\[x]"),
+            (r"ends in \", r"ends in \\"),
+            ("", ""),
+        ];
+        for (text, expected) in rows {
+            assert_eq!(plain(text), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_timer_is_logged_if_it_had_an_effect() {
+        let mut written = Written::default();
+        let idle = written.add(0, "timer", 0, &[]);
+        let last = written.add(0, "timer", idle, &[]);
+        written.add(0, "preempt", idle, &[]);
+        written.add(0, "crash", last, &[]);
+        let mut log = Vec::new();
+        write_log(LogFormat::Short, &written.record(), &mut log).expect("memory takes it");
+        let log = String::from_utf8(log).expect("a log is text");
+        let numbers: Vec<&str> = log.lines().filter_map(|line| line.split_whitespace().next()).collect();
+        assert_eq!(numbers, ["2", "3", "4"], "{log}");
+    }
+}

@@ -1,0 +1,128 @@
+//! The whole record as lines of JSON.
+//!
+//! The first line is the header; each further line is an event, in labsim's format. A reader checks
+//! `version`: it rises when the meaning of a field changes, or a field is removed.
+
+use std::borrow::Cow;
+use std::io::{self, Write};
+
+use labsim::record::{Event, Record, ThreadName};
+use serde::Serialize;
+
+use super::why::is_evidence;
+use grading::check::{Finding, Violation};
+
+/// The version of the format.
+///
+/// | version | has |
+/// |---|---|
+/// | 1 | all fields that the next row does not name |
+/// | 2 | `story` in the header; `term` and `vote` of a `saved` event; the same in `state`; `digest` of a command in `call` and `apply` |
+///
+/// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, all fields of a `violation`
+/// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, and what
+/// [`complete`](super::complete()) adds.
+pub const VERSION: u32 = 2;
+
+/// The header of a recorded run.
+#[derive(Clone, Default, Debug, Serialize)]
+pub struct Header {
+    /// [`VERSION`].
+    pub version: u32,
+    /// The fingerprint of the build that made the run: in another build, the seed makes another run.
+    pub fingerprint: String,
+    /// The test.
+    pub test: &'static str,
+    /// Its part.
+    pub part: &'static str,
+    /// Its seed, in decimal, as text: a web page reads numbers as floating-point numbers, which have fewer digits.
+    pub seed: String,
+    /// The command that runs it again.
+    pub rerun: String,
+    /// The text of its `.run` file, if it is not the run of the plain seed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+    /// The number of servers: they are the first nodes.
+    pub servers: usize,
+    /// The name of each thread, by its number in the events.
+    pub threads: Vec<ThreadName>,
+    /// The name of each node, by its number.
+    pub nodes: Vec<String>,
+    /// The planned network and faults, one per line.
+    pub faults: Vec<String>,
+    /// Virtual time at the end, in microseconds.
+    pub end_us: u64,
+    /// `pass` or `fail`.
+    pub verdict: &'static str,
+    /// The kind of failure.
+    pub kind: Option<&'static str>,
+    /// The promise or rule.
+    pub rule: Option<&'static str>,
+    /// The facts.
+    pub message: Option<String>,
+    /// The numbers of the events that are the evidence.
+    pub evidence: Vec<u64>,
+    /// The number of events.
+    pub events: u64,
+    /// The number of events that are missing here.
+    pub dropped: u64,
+    /// Steps of all threads.
+    pub steps: u64,
+    /// The number of calls.
+    pub rpcs: u64,
+    /// Bytes that crossed the network.
+    pub bytes: u64,
+    /// The digest of every step, in hexadecimal.
+    pub hash: String,
+    /// What happened, in a few steps: a [`Story`](crate::Story).
+    pub story: serde_json::Value,
+}
+
+impl Header {
+    /// Fills in the record's evidence for `broken`.
+    pub fn take(&mut self, record: &Record, broken: Option<&Violation>) {
+        self.threads.clone_from(&record.threads);
+        self.nodes.clone_from(&record.nodes);
+        self.events = record.events.last().map_or(0, |event| event.number);
+        self.dropped = record.dropped;
+        self.verdict = if broken.is_some() { "fail" } else { "pass" };
+        self.kind = broken.map(|broken| broken.kind.name());
+        self.rule = broken.and_then(|broken| broken.rule);
+        self.message = broken.map(|broken| broken.message.clone());
+        let finding = broken.map(Finding::from);
+        let is_meant = |event: &&Event| finding.as_ref().is_some_and(|finding| is_evidence(event, finding));
+        self.evidence = record.events.iter().filter(is_meant).map(|event| event.number).collect();
+    }
+}
+
+/// Writes a header and all events, a line each.
+///
+/// # Errors
+///
+/// The errors of `to`.
+pub fn write_ndjson(header: &Header, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    serde_json::to_writer(&mut *to, header)?;
+    to.write_all(b"\n")?;
+    write_events(&header.evidence, record, to)
+}
+
+/// Writes the lines that follow a header with this [evidence](Header::evidence).
+///
+/// # Errors
+///
+/// The errors of `to`.
+pub fn write_events(evidence: &[u64], record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    for event in &record.events {
+        let mut event = Cow::Borrowed(event);
+        if event.kind == "violation" {
+            // It ends the run, and has the numbers of its evidence.
+            let Event { number, causes, .. } = event.to_mut();
+            causes.extend(evidence.iter().filter(|cause| **cause < *number));
+            causes.sort_unstable();
+            causes.dedup();
+        }
+        serde_json::to_writer(&mut *to, &event)?;
+        to.write_all(b"\n")?;
+    }
+    to.flush()
+}

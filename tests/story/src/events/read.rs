@@ -1,0 +1,267 @@
+//! Reads what `ndjson.rs` has written, of this version and of all earlier ones.
+
+use std::io::BufRead;
+use std::time::Duration;
+
+use grading::events::values::{from_json, intern};
+use labsim::node::NodeId;
+use labsim::record::{Event, Record, ThreadName, Value};
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use super::typed::{TypedEvent, from_micros, is, moment, numbers};
+use super::{VERSION, complete};
+use grading::check::{Finding, IDS, Kind, Violation};
+
+/// A recorded run from a file.
+#[derive(Debug)]
+pub struct Recorded {
+    /// Its first line, as it is.
+    pub header: serde_json::Map<String, Json>,
+    /// Its events, up to the first line that is none.
+    pub record: Record,
+    /// The line after which nothing could be read, and why.
+    pub ends_at: Option<String>,
+}
+
+/// A line of a file, before its names are known to live long enough.
+#[derive(Deserialize)]
+struct Line {
+    number: u64,
+    at_us: f64,
+    node: Option<u32>,
+    #[serde(default)]
+    thread: u32,
+    kind: String,
+    #[serde(default)]
+    causes: Vec<u64>,
+    #[serde(default)]
+    fields: serde_json::Map<String, Json>,
+}
+
+/// Reads a recorded run.
+///
+/// # Errors
+///
+/// If the first line is no header, or is of a newer version of the format. A file that ends in the middle, or is damaged
+/// further on, is read up to there.
+pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
+    let mut lines = from.lines();
+    let first = lines.next().transpose().map_err(|error| format!("line 1: {error}"))?.unwrap_or_default();
+    let header: serde_json::Map<String, Json> = serde_json::from_str(first.trim_start_matches('\u{feff}'))
+        .map_err(|error| format!("line 1: this is no record that --ndjson has written: {error}"))?;
+    let version = header.get("version").and_then(Json::as_u64).ok_or("line 1: it has no `version`")?;
+    if version > VERSION.into() {
+        return Err(format!(
+            "it is of version {version} of the format, and this program reads up to {VERSION}: use the release that \
+             wrote it, or a later one"
+        ));
+    }
+    let mut record = Record {
+        threads: header.get("threads").and_then(Json::as_array).into_iter().flatten().map(thread).collect(),
+        nodes: header.get("nodes").and_then(|nodes| Vec::deserialize(nodes).ok()).unwrap_or_default(),
+        dropped: header.get("dropped").and_then(Json::as_u64).unwrap_or_default(),
+        events: Vec::new(),
+    };
+    let servers = header.get("servers").and_then(Json::as_u64).unwrap_or_default();
+    if servers > record.nodes.len() as u64 {
+        return Err(format!("line 1: it has {servers} servers, and {} nodes", record.nodes.len()));
+    }
+    let mut ends_at = None;
+    for (line, number) in lines.zip(2..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())) {
+        let last = record.events.last().map_or((0, Duration::ZERO), |event| (event.number, event.at));
+        let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last)).and_then(whole);
+        match event {
+            Ok(event) => record.events.push(event),
+            Err(why) => {
+                ends_at = Some(format!("line {number}: {why}"));
+                break;
+            }
+        }
+    }
+    let last = record.events.last().map_or(0, |event| event.number);
+    if let Some(all) = header.get("events").and_then(Json::as_u64).filter(|all| *all > last) {
+        ends_at.get_or_insert(format!("event {}: the file ends there, and the run had {all} events", last + 1));
+    }
+    complete(&mut record, servers as usize);
+    Ok(Recorded { header, record, ends_at })
+}
+
+fn thread(thread: &Json) -> ThreadName {
+    let name = thread.get("name").and_then(Json::as_str).unwrap_or_default().to_owned();
+    let node = thread.get("node").and_then(Json::as_u64).and_then(|node| u32::try_from(node).ok());
+    ThreadName { name: name.into(), node: node.map(NodeId) }
+}
+
+fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> {
+    let Line { number, at_us, node, thread, kind, causes, fields } =
+        serde_json::from_str(line).map_err(|error| format!("this is no event: {error}"))?;
+    if number <= last {
+        return Err(format!("event {number} comes after event {last}"));
+    }
+    if let Some(cause) = causes.iter().find(|cause| **cause >= number) {
+        return Err(format!("event {number} names event {cause} as a cause"));
+    }
+    let at = from_micros(at_us).ok_or_else(|| format!("at_us is {at_us}, which is no moment of a run"))?;
+    if at < last_at {
+        return Err(format!("event {number} has an earlier time than event {last}"));
+    }
+    Ok(Event {
+        number,
+        at,
+        node: node.map(NodeId),
+        thread,
+        kind: intern(kind),
+        causes,
+        fields: fields.into_iter().map(|(name, value)| (intern(name), from_json(value))).collect(),
+    })
+}
+
+/// The event, if it has the lists that a state is made of.
+fn whole(event: Event) -> Result<Event, String> {
+    let count = |name| numbers(&event, name).len();
+    let has_log = count("terms") == count("digests");
+    let has_peers = count("peers") == count("next") && count("peers") == count("matched");
+    let is_whole = match event.kind {
+        "append" => has_log && count("terms") > 0 && event.number_of("from").is_some(),
+        "boot" | "state" | "progress" => has_log && has_peers,
+        "order" => matches!(event.field("calls"), Some(Value::Numbers(_))),
+        _ => true,
+    };
+    if is_whole { Ok(event) } else { Err(format!("this `{}` event lacks a field", event.kind)) }
+}
+
+/// The finding of which `broken` is the view, as fully as the record has it.
+pub(crate) fn finding_of(record: &Record, broken: &Violation) -> Finding {
+    findings(record, "violation").find(|finding| finding.message() == broken.message).unwrap_or_else(|| broken.into())
+}
+
+fn findings<'a>(record: &'a Record, kind: &'a str) -> impl Iterator<Item = Finding> + 'a {
+    let events = record.events.iter().filter(move |event| event.kind == kind);
+    events.filter_map(|event| TypedEvent::decode(event).structure("finding"))
+}
+
+impl Recorded {
+    /// The number of servers.
+    pub fn servers(&self) -> usize {
+        let servers = self.header.get("servers").and_then(Json::as_u64).unwrap_or_default();
+        usize::try_from(servers).unwrap_or_default()
+    }
+
+    /// The finding that ended the run. Of a file without the field `finding`, it has only what [`broken`](Self::broken)
+    /// has.
+    pub fn finding(&self) -> Option<Finding> {
+        Some(finding_of(&self.record, &self.broken()?))
+    }
+
+    /// The warnings of the run, in order.
+    pub fn warnings(&self) -> Vec<Finding> {
+        findings(&self.record, "warning").collect()
+    }
+
+    /// The promise that was broken, as far as the file says it.
+    pub fn broken(&self) -> Option<Violation> {
+        let text = |name: &str| self.header.get(name).and_then(Json::as_str);
+        let kind = Kind::ALL.into_iter().find(|kind| Some(kind.name()) == text("kind"))?;
+        let evidence: Vec<u64> =
+            self.header.get("evidence").and_then(|numbers| Vec::deserialize(numbers).ok()).unwrap_or_default();
+        let violation = self.record.events.iter().rfind(|event| event.kind == "violation");
+        let since = |name| moment(violation?, name);
+        Some(Violation {
+            waited_since: since("waited_since_us"),
+            sent_since: since("sent_since_us"),
+            is_omission: violation.is_some_and(|event| is(event, "is_omission")),
+            rule: text("rule").and_then(|rule| IDS.into_iter().find(|known| *known == rule)),
+            moments: evidence.iter().filter_map(|number| Some(self.record.event(*number)?.at)).collect(),
+            ..Violation::unnamed(kind, text("message").unwrap_or_default())
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::testing::Written;
+    use crate::events::{Header, write_ndjson};
+
+    fn written(version: u32) -> (Record, Vec<u8>) {
+        let mut written = Written::default();
+        written.boots(0, 1, 0);
+        let fields = [("text", "\u{fc} \"</script>".into()), ("due_us", Value::Fraction(1.5)), ("on", true.into())];
+        written.add(1, "note", 1, &[&fields[..], &[("nested", vec![("a", Value::Nothing)].into())]].concat());
+        let mut record = written.record();
+        // An object has no order.
+        record.events.iter_mut().for_each(|event| event.fields.sort_by_key(|(name, _)| *name));
+        let mut header = Header { version, servers: 3, ..Header::default() };
+        header.take(&record, Some(&Violation::new(Kind::Safety, "Leaders.4", "it did").since([record.events[0].at])));
+        let mut bytes = Vec::new();
+        write_ndjson(&header, &record, &mut bytes).expect("memory takes it");
+        (record, bytes)
+    }
+
+    #[test]
+    fn an_index_that_no_run_has_is_no_index() {
+        let huge = u64::MAX;
+        let text = format!(
+            "{{\"version\":1,\"servers\":1,\"nodes\":[\"S0\"],\"kind\":\"safety\",\"rule\":\"AppendEntries.2\",\"message\":\"S0 x\"}}\n\
+             {{\"number\":1,\"at_us\":1,\"node\":0,\"kind\":\"boot\",\"fields\":{{\"server\":0,\"base\":{huge},\"from\":{huge},\"terms\":[{huge}]}}}}\n\
+             {{\"number\":2,\"at_us\":1,\"node\":0,\"kind\":\"deliver\",\"fields\":{{\"leg\":\"request\",\"method\":\"AppendEntries\",\
+             \"from\":0,\"to\":0,\"term\":{huge},\"prev\":{huge},\"prev_term\":1,\"terms\":[1]}}}}\n\
+             {{\"number\":3,\"at_us\":1,\"node\":0,\"kind\":\"violation\",\"causes\":[2]}}\n"
+        );
+        let read = read_ndjson(text.as_bytes()).expect("the first line is a header");
+        assert_eq!((read.record.events.len(), &read.ends_at), (3, &None));
+        assert_eq!(read.record.events[0].number_of("base"), None);
+        // Overflows would end it.
+        crate::Story::of(&read.record, read.servers(), read.broken().as_ref());
+    }
+
+    #[test]
+    fn a_record_is_read_as_it_was_written() {
+        for version in 1..=VERSION {
+            let (record, bytes) = written(version);
+            let read = read_ndjson(&bytes[..]).expect("it is one");
+            assert_eq!((&read.record, &read.ends_at, read.servers()), (&record, &None, 3));
+            let broken = read.broken().expect("it failed");
+            assert_eq!(
+                (broken.rule, &*broken.message, &broken.moments[..]),
+                (Some("Leaders.4"), "it did", &[record.events[0].at][..])
+            );
+        }
+    }
+
+    #[test]
+    fn missing_lines_and_fields_are_named_and_blank_lines_are_no_damage() {
+        let text = String::from_utf8(written(2).1).expect("it is text");
+        let ends_at = |text: &str| read_ndjson(text.as_bytes()).expect("it has a header").ends_at.unwrap_or_default();
+        assert_eq!(ends_at(&text.replace('\n', "\r\n\r\n")), "");
+        let cut: String = text.split_inclusive('\n').take(2).collect();
+        assert_eq!(ends_at(&cut), "event 2: the file ends there, and the run had 2 events");
+        assert_eq!(ends_at(&text.replace("\"note\"", "\"append\"")), "line 3: this `append` event lacks a field");
+    }
+
+    #[test]
+    fn a_damaged_record_is_read_up_to_there() {
+        let (record, mut bytes) = written(1);
+        bytes.truncate(bytes.len() - 9);
+        let read = read_ndjson(&bytes[..]).expect("it has a header");
+        assert_eq!(read.record.events, record.events[..1]);
+        assert!(read.ends_at.is_some_and(|why| why.starts_with("line 3: this is no event: EOF while parsing")));
+        let twice = [&written(1).1[..], b"{\"number\":1,\"at_us\":1,\"node\":null,\"kind\":\"note\"}"].concat();
+        let ends_at = read_ndjson(&twice[..]).expect("it has a header").ends_at;
+        assert_eq!(ends_at.as_deref(), Some("line 4: event 1 comes after event 2"));
+        let own_cause =
+            [&written(1).1[..], b"{\"number\":7,\"at_us\":1,\"node\":null,\"kind\":\"a\",\"causes\":[7]}"].concat();
+        let ends_at = read_ndjson(&own_cause[..]).expect("it has a header").ends_at;
+        assert_eq!(ends_at.as_deref(), Some("line 4: event 7 names event 7 as a cause"));
+        for (text, expected) in [
+            ("", "line 1: this is no record"),
+            ("{\"version\":99}\n", "it is of version 99 of the format, and this program reads up to"),
+            ("{}", "line 1: it has no `version`"),
+            ("{\"version\":1,\"servers\":9000000000}", "line 1: it has 9000000000 servers, and 0 nodes"),
+        ] {
+            let error = read_ndjson(text.as_bytes()).expect_err(text);
+            assert!(error.starts_with(expected), "{error}");
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Events into states: the state of every server and link after any event.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use raft_config::Configuration;
+use raft_interface::{Index, PeerProgress, RoleName, ServerId, Term};
+
+use super::typed::{RaftEvent, TypedEvent};
+use grading::model::{Log, quorum};
+
+/// The servers and their links after the events so far.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct ClusterState {
+    /// None for a server that is down, or has published nothing since its start.
+    pub(super) servers: Vec<Option<ServerState>>,
+    pub(super) down: Vec<bool>,
+    /// The directed links that are cut, those of clients included.
+    pub(super) cut: Vec<(ServerId, ServerId)>,
+    /// The number of servers in the first configuration, if it does not have all.
+    pub(super) first_members: Option<usize>,
+    /// The latest configuration in each log that has or had one.
+    pub(super) configurations: BTreeMap<ServerId, Configuration>,
+}
+
+/// The state of a server since its last start.
+#[derive(Clone, Debug)]
+pub(crate) struct ServerState {
+    pub(crate) term: Term,
+    pub(crate) role: RoleName,
+    pub(crate) vote: Option<ServerId>,
+    pub(crate) log: Log,
+    pub(crate) commit: Index,
+    pub(crate) applied: Index,
+    /// The last index of its log that may be on its disk.
+    pub(crate) saved: Index,
+    /// The term and the vote that may be on its disk, if the record has them.
+    pub(crate) disk: Option<(Term, Option<ServerId>)>,
+    pub(crate) progress: Vec<PeerProgress>,
+}
+
+impl ServerState {
+    fn step(&mut self, event: &RaftEvent<'_>) {
+        match *event {
+            RaftEvent::Term { term, .. } => (self.term, self.vote) = (term, None),
+            RaftEvent::Role { role, .. } => self.role = role,
+            RaftEvent::Vote { candidate, .. } => self.vote = candidate,
+            RaftEvent::Snapshot(base) => self.log.compact(base),
+            RaftEvent::Truncate(ref indexes) => drop(self.log.truncate(indexes.start)),
+            RaftEvent::Append { from, ref entries } => {
+                self.log.truncate(from);
+                self.log.extend(entries);
+            }
+            RaftEvent::Commit { index, .. } => self.commit = index,
+            RaftEvent::Applied { index, .. } => self.applied = index,
+            RaftEvent::Saved { index, disk } => (self.saved, self.disk) = (index, disk),
+            RaftEvent::Progress(ref progress) => self.progress.clone_from(progress),
+            _ => {}
+        }
+    }
+}
+
+impl ClusterState {
+    /// This number of servers, before any event.
+    pub(crate) fn new(servers: usize) -> Self {
+        Self { servers: vec![None; servers], down: vec![false; servers], ..Self::default() }
+    }
+
+    /// All servers, in order.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = ServerId> + use<> {
+        (0..).map(ServerId).take(self.servers.len())
+    }
+
+    /// False for a client.
+    pub(crate) fn is_server(&self, node: ServerId) -> bool {
+        (node.0 as usize) < self.servers.len()
+    }
+
+    /// None if the server is down, or has published nothing.
+    pub(crate) fn server(&self, server: ServerId) -> Option<&ServerState> {
+        self.servers.get(server.0 as usize)?.as_ref()
+    }
+
+    /// The servers that have a state.
+    pub(crate) fn states(&self) -> impl Iterator<Item = (ServerId, &ServerState)> {
+        self.ids().filter_map(|server| Some((server, self.server(server)?)))
+    }
+
+    pub(crate) fn is_down(&self, server: ServerId) -> bool {
+        self.down.get(server.0 as usize) == Some(&true)
+    }
+
+    /// The directed links between servers that are cut.
+    pub(crate) fn cut_links(&self) -> Vec<(ServerId, ServerId)> {
+        self.cut.iter().copied().filter(|(from, to)| self.is_server(*from) && self.is_server(*to)).collect()
+    }
+
+    /// The configuration by which a server has to count.
+    pub(crate) fn configuration(&self, server: ServerId) -> Cow<'_, Configuration> {
+        let first = || Configuration::Stable(quorum::servers_of(0..self.first_members.unwrap_or(self.servers.len())));
+        self.configurations.get(&server).map_or_else(|| Cow::Owned(first()), Cow::Borrowed)
+    }
+
+    /// The other servers to which a server has links in both directions.
+    pub(crate) fn joined_to(&self, server: ServerId) -> Vec<ServerId> {
+        let is_joined = |peer: &ServerId| !self.cut.contains(&(server, *peer)) && !self.cut.contains(&(*peer, server));
+        self.ids().filter(|peer| *peer != server && is_joined(peer)).collect()
+    }
+
+    /// The servers that are up, and reach no majority of their configuration.
+    pub(crate) fn isolated(&self) -> Vec<ServerId> {
+        let reaches_majority = |server: ServerId| {
+            let joined = self.joined_to(server);
+            let is_reached = |peer| peer == server || joined.contains(&peer) && !self.is_down(peer);
+            quorum::by_majority(&self.configuration(server), is_reached)
+        };
+        self.ids().filter(|server| !self.is_down(*server) && !reaches_majority(*server)).collect()
+    }
+
+    /// The servers in groups. Each is in the first group in which it reaches all others.
+    pub(crate) fn groups(&self) -> Vec<Vec<ServerId>> {
+        let mut groups: Vec<Vec<ServerId>> = Vec::new();
+        for server in self.ids() {
+            let joined = self.joined_to(server);
+            match groups.iter_mut().find(|group| group.iter().all(|peer| joined.contains(peer))) {
+                Some(group) => group.push(server),
+                None => groups.push(vec![server]),
+            }
+        }
+        groups
+    }
+
+    /// Takes the next event.
+    pub(crate) fn step(&mut self, event: &TypedEvent<'_>) {
+        if let RaftEvent::Link { from, to, is_cut, .. } = event.what {
+            self.cut.retain(|link| *link != (from, to));
+            self.cut.extend(is_cut.then_some((from, to)));
+        }
+        let Some(server) = event.node.filter(|node| self.is_server(*node)) else { return };
+        let (state, is_down) = (&mut self.servers[server.0 as usize], &mut self.down[server.0 as usize]);
+        match &event.what {
+            RaftEvent::Crash => (*state, *is_down) = (None, true),
+            RaftEvent::Restart => *is_down = false,
+            RaftEvent::Boot(whole) => {
+                // The server has read this state from its disk.
+                *state = Some(ServerState { disk: Some((whole.state.term, whole.state.vote)), ..whole.state.clone() });
+                self.first_members = whole.first_members;
+            }
+            // The last state of a server that is down no longer counts.
+            RaftEvent::State(whole) if !*is_down => {
+                let saved = whole.saved.or(state.as_ref().map(|known| known.saved)).unwrap_or(whole.state.saved);
+                let disk = whole.state.disk.or(state.as_ref().and_then(|known| known.disk));
+                *state = Some(ServerState { saved, disk, ..whole.state.clone() });
+            }
+            RaftEvent::Members { configuration: Some(configuration), .. } => {
+                self.configurations.insert(server, configuration.clone());
+            }
+            change => state.iter_mut().for_each(|state| state.step(change)),
+        }
+    }
+}

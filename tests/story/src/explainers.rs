@@ -1,0 +1,127 @@
+//! For each code, the functions that find the steps to its finding.
+//!
+//! Each function knows one course of events, and returns None unless the record shows it.
+
+use super::{
+    FailedRun, Story, answers, applied, calls, causes, disks, entries, indexes, logs, members, requests, roles,
+    snapshots, terms, threads, timers, traffic, votes, waits,
+};
+use grading::check::Code;
+
+type Explainer = fn(&FailedRun<'_>) -> Option<Story>;
+
+/// The headline, facts and steps: of the first explainer that finds its events, or else along the causes.
+pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
+    let finding = failed.finding;
+    // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.
+    let is_vague = matches!(finding.code, Code::TestFindsViolation | Code::TestFails | Code::ExpectationMissed);
+    let of_its_rule = Code::ALL.iter().filter(|code| is_vague && code.rule().is_some() && code.rule() == finding.rule);
+    let mut all = of_its_rule.chain([&finding.code]).flat_map(|code| explainers(*code));
+    all.find_map(|explainer| explainer(failed)).unwrap_or_else(|| causes::along_causes(failed))
+}
+
+fn explainers(code: Code) -> &'static [Explainer] {
+    use Code::*;
+    match code {
+        StaleAppendAccepted
+        | GapAccepted
+        | AppendRefused
+        | ConflictKept
+        | EntriesNotAppended
+        | CommitPastLog
+        | FollowerCommitsFirst
+        | StaleVoteGranted
+        | VoteForShorterLog
+        | VoteRefused
+        | StaleSnapshotInstalled
+        | AppendAcceptedInLowerTerm
+        | ReplyTermStale
+        | AcceptsInPastTerm
+        | CommandStoredDiffers => &[requests::answered],
+        CommitAfterGap | CommitOfConflict | CommitOfOtherEntry | CommandCommittedDiffers | LeaderCommitsOtherEntry => {
+            &[logs::differ, requests::answered]
+        }
+        EntriesRemoved | EntryNotSent | SuffixDropped | SuffixKept | LeaderRemovesEntries => &[logs::changed],
+        EntryNotOfLeader | IndexReused => &[logs::changed, logs::offered],
+        EntriesSentDiffer => &[logs::sent_twice],
+        LeaderLacksCommittedEntry | ElectableWithoutEntry | CommittedCommandLost => &[logs::incomplete],
+        OldSnapshotInstalled | TermFalls | CommitIndexFalls | AppliedIndexFalls | SnapshotIndexFalls => {
+            &[indexes::gone_back, requests::answered]
+        }
+        MatchIndexTooHigh | MatchIndexFalls | UnstoredSnapshotCounted => &[indexes::match_index],
+        StaleMatchIndex => &[answers::stale, indexes::match_index],
+        AppliedPastCommit | AppliedWithOtherTerm => &[applied::not_as_committed],
+        ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[applied::received],
+        HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => &[terms::ignored, roles::changed],
+        RoleKeptInNewTerm | TwoLeaders => &[roles::kept, votes::two_leaders, roles::changed],
+        TermsDisagree
+        | OldLeaderRemains
+        | LeaderWithoutQuorum
+        | CandidateWithoutOwnVote
+        | CandidateInOldTerm
+        | NeedlessStepDown => &[roles::changed],
+        ElectionTooEarly | ElectionTooLate | NoElection | NoNewElection => &[timers::restarts],
+        VoteRequestOfFollower
+        | VoteRequestWithoutCandidacy
+        | LastEntryOverstated
+        | LastEntryUnderstated
+        | LeaderMessageOfNonLeader
+        | EntryDiffersFromOwn
+        | MessageOfPastTerm
+        | SnapshotSentWithOtherTerm => &[roles::wrong_request, roles::changed],
+        TooFewVotes | MajorityNotUsed => &[roles::kept, members::counted, votes::miscounted],
+        StaleVotesCounted => &[answers::stale, members::counted, votes::miscounted],
+        SecondVote => &[votes::second_vote, disks::forgotten],
+        VoteTakenBack | VoteLeftOver => &[disks::forgotten, votes::vote_changed],
+        FirstHeartbeatLate | HeartbeatLate => &[traffic::silent],
+        LostRequestNotResent | CommandSentLate | RetryLate => &[traffic::exchange],
+        BatchTooLong => &[traffic::long_batch],
+        CommitOfOldTerm => &[members::counted, entries::committed_too_early, entries::committed],
+        CommitByNextIndex | CommitWithoutMajority => &[members::counted, entries::committed],
+        CommitByStaleReplies => &[answers::stale, entries::committed],
+        AppliedWithoutMajority => &[logs::offered],
+        DiskInconsistent | RestartFails => &[disks::synced_wrongly],
+        TermForgotten | VoteForgotten | EntryForgotten => &[disks::forgotten],
+        TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
+            &[disks::unsaved]
+        }
+        SnapshotNotDelivered => &[snapshots::not_delivered],
+        SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshots::history],
+        WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[threads::running],
+        Deadlock | ThreadStuck => &[threads::lock_cycle, threads::waiting, threads::running],
+        ApplyLate => &[threads::not_applied],
+        ThreadLeftAfterKill => &[threads::left_after_kill],
+        NoLeader | RemovedServerDisrupts => &[waits::elections, members::acted],
+        NoProgress | ClerkGivesUp => &[waits::blocked_thread, calls::calls, traffic::exchange, waits::elections],
+        LimitExceeded | SoftLimitExceeded => &[traffic::too_much, snapshots::longest_log],
+        NoSnapshotMade => &[snapshots::longest_log],
+        SnapshotNotInstalled => &[snapshots::history, snapshots::longest_log],
+        Thrift => &[traffic::too_much, waits::wasted],
+        TooSlow => &[calls::slowest, logs::offered],
+        MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
+        NotLinearizable | MinorityAnswers | ExecutedTwice => &[calls::calls],
+        WrongMajority
+        | MemberNeglected
+        | NonMemberCampaigns
+        | NewcomerBehind
+        | ChangeOutOfTurn
+        | RemovedLeaderLeavesEarly
+        | RemovedLeaderStays
+        | SnapshotHasOtherConfiguration => &[members::acted],
+        Panic | PanicBelowSnapshot => &[indexes::impossible],
+        TestFails | TestFindsViolation | ExpectationMissed => &[indexes::impossible, calls::calls, traffic::too_much],
+        _ => &[],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_code_of_a_rule_has_steps_of_its_own() {
+        let without: Vec<_> =
+            Code::ALL.iter().filter(|code| code.rule().is_some() && explainers(**code).is_empty()).collect();
+        assert!(without.is_empty(), "add these to `explainers`: {without:?}");
+    }
+}

@@ -1,0 +1,230 @@
+//! A failed run, and the steps that the stories of many codes have in common.
+
+use raft_interface::{EntryId, Index, RoleName, ServerId};
+
+use super::sentences::{entry, sentence};
+use super::{Fact, Field, Step, Story, at_most, headline, step};
+use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Role, Term, Timer, Warning};
+use crate::events::format::{node, thread};
+use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
+use grading::check::Finding;
+
+/// The longest text that is shown as a fact.
+const FACT_CHARS_MAX: usize = 100;
+
+/// An event of a failed run.
+pub(super) type Event<'a> = &'a TypedEvent<'a>;
+
+/// A run up to a finding.
+pub(super) struct FailedRun<'a> {
+    pub(super) trace: &'a Trace<'a>,
+    pub(super) servers: usize,
+    pub(super) finding: &'a Finding,
+    /// The events before the finding.
+    pub(super) before: &'a [TypedEvent<'a>],
+    /// The event of the finding.
+    pub(super) end: Event<'a>,
+    /// The servers at that moment.
+    pub(super) cluster: ClusterState,
+}
+
+impl<'a> FailedRun<'a> {
+    /// None if nothing was recorded.
+    pub(super) fn new(trace: &'a Trace<'a>, servers: usize, finding: &'a Finding) -> Option<Self> {
+        let events = &trace.events;
+        let is_its_warning = |event: Event<'_>| {
+            matches!(event.what, Warning) && event.structure::<Finding>("finding").as_ref() == Some(finding)
+        };
+        let at = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
+        let at = at.or(events.len().checked_sub(1))?;
+        let (before, end) = (&events[..at], &events[at]);
+        Some(Self { trace, servers, finding, before, end, cluster: folded(servers, before) })
+    }
+
+    /// The server at fault. If the finding names none, it is the server whose thread was running, unless that thread
+    /// has only noticed that something was not done.
+    pub(super) fn server(&self) -> Option<ServerId> {
+        let running = self.end.node.filter(|_| !self.finding.is_omission);
+        self.finding.node.map(ServerId).or(running).filter(|node| self.cluster.is_server(*node))
+    }
+
+    /// The other server that the finding is about.
+    pub(super) fn peer(&self) -> Option<ServerId> {
+        self.finding.peer.map(ServerId)
+    }
+
+    /// The events of a server before the finding.
+    pub(super) fn events_of(&self, server: ServerId) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        self.before.iter().filter(move |event| event.node == Some(server))
+    }
+
+    /// The last event of a server for which `is_it` holds.
+    pub(super) fn last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.events_of(server).rfind(|event| is_it(event))
+    }
+
+    /// The same, before another event.
+    pub(super) fn last_before(
+        &self,
+        server: ServerId,
+        until: Event<'_>,
+        is_it: impl Fn(Event<'a>) -> bool,
+    ) -> Option<Event<'a>> {
+        self.last(server, |event| event.number < until.number && is_it(event))
+    }
+
+    /// The same, at the very moment of the finding.
+    pub(super) fn just(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.last(server, is_it).filter(|event| event.at == self.end.at)
+    }
+
+    /// The last message that has reached a server, and for which `is_it` holds.
+    pub(super) fn last_arrival(&self, server: ServerId, is_it: impl Fn(Message<'a>) -> bool) -> Option<Event<'a>> {
+        self.last(server, |event| event.arrived().is_some_and(&is_it))
+    }
+
+    /// The event with which the request of a call left.
+    pub(super) fn request_of(&self, reply: Message<'_>) -> Option<Event<'a>> {
+        self.last(reply.to, |event| event.sent().is_some_and(|sent| sent.is_request && sent.call == reply.call))
+    }
+
+    /// The reply with which a server has answered a request that reached it.
+    pub(super) fn reply_to(&self, arrival: Event<'_>) -> Option<Message<'a>> {
+        let later = self.before.get(self.before.partition_point(|event| event.number <= arrival.number)..)?;
+        later.iter().filter_map(TypedEvent::sent).find(|reply| reply.delivery == Some(arrival.number))
+    }
+
+    /// The servers after the events for which `is_before` holds, which are the first ones.
+    pub(super) fn cluster_after(&self, is_before: impl Fn(&TypedEvent<'_>) -> bool) -> ClusterState {
+        folded(self.servers, &self.before[..self.before.partition_point(is_before)])
+    }
+
+    /// The state of a server right after an event.
+    pub(super) fn state_after(&self, server: ServerId, event: Event<'_>) -> Option<ServerState> {
+        self.cluster_after(|other| other.number <= event.number).server(server).cloned()
+    }
+
+    /// The state of a server before the critical section that made `change`.
+    pub(super) fn state_before(&self, change: Event<'_>) -> Option<ServerState> {
+        self.cluster_after(|other| other.at < change.at).server(change.node?).cloned()
+    }
+
+    /// The state of a server when it last crashed.
+    pub(super) fn state_at_crash(&self, server: ServerId) -> Option<ServerState> {
+        let crash = self.last(server, is!(Crash))?;
+        self.cluster_after(|other| other.number < crash.number).server(server).cloned()
+    }
+
+    /// The state of a server at the finding. None if it is down.
+    pub(super) fn now(&self, server: ServerId) -> Option<&ServerState> {
+        self.cluster.server(server)
+    }
+
+    /// When a leader or candidate lost its office after an event: it crashed or gave up.
+    pub(super) fn end_of_office(&self, server: ServerId, since: Event<'_>, gives_up: &str) -> Option<Step> {
+        let mut later = self.events_of(server).filter(|event| event.number > since.number);
+        let end = later
+            .find(|event| matches!(event.what, Crash | Role { role: RoleName::Follower | RoleName::Candidate, .. }))?;
+        Some(step(end, format!("{server} {}", if matches!(end.what, Crash) { "crashes" } else { gives_up })))
+    }
+
+    /// A step for a change of state, or for a message.
+    pub(super) fn said(&self, event: Event<'_>) -> Option<Step> {
+        Some(step(event, sentence(self.trace.record, event)?))
+    }
+
+    /// A step for the last event of a server for which `is_it` holds.
+    pub(super) fn said_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
+        self.said(self.last(server, is_it)?)
+    }
+
+    /// The step that breaks the rule.
+    pub(super) fn last_step(&self, text: String) -> Step {
+        Step { place: None, ..step(self.end, text) }
+    }
+
+    /// How a server came to the role and term that it had before the moment of `until`.
+    pub(super) fn role(&self, server: ServerId, until: Event<'_>) -> Option<Step> {
+        let event = self
+            .last(server, |event| matches!(event.what, Role { .. } | Term { .. } | Boot(_)) && event.at < until.at)?;
+        let ServerState { role, term, .. } = self.state_after(server, event).filter(|state| state.term > 0)?;
+        let does = match (role, &event.what) {
+            (_, Boot(_)) => "starts in",
+            (RoleName::Leader, Role { .. }) => "becomes the leader of",
+            (RoleName::Leader, _) => "stays a leader in",
+            (RoleName::Candidate, _) => "becomes a candidate in",
+            (RoleName::Follower, _) => "is a follower in",
+        };
+        Some(step(event, format!("{server} {does} term {term}")))
+    }
+
+    /// When a server stored the entry that it had at this index before an event.
+    pub(super) fn stored(&self, server: ServerId, index: Index, before: Event<'_>) -> Option<Step> {
+        let append = self.last_before(server, before, |event| event.appended(index).is_some())?;
+        let id = EntryId { index, term: append.appended(index)?.term };
+        Some(step(append, format!("{server} adds {} to its log", entry(id))))
+    }
+
+    /// The message, timer or client that led to an event.
+    pub(super) fn occasion(&self, event: Event<'_>) -> Option<Step> {
+        let cause = self.trace.origin(event)?;
+        match cause.what {
+            Deliver(_) => self.said(cause),
+            Call { server, .. } => Some(step(cause, format!("A client offers {server} a command"))),
+            Timer { waited } => {
+                let (name, node) = (thread(self.trace.record, cause.raw), node(self.trace.record, cause.raw));
+                Some(step(cause, format!("A wait of `{name}` of {node} times out after {} ms", waited.as_millis())))
+            }
+            _ => None,
+        }
+    }
+
+    /// The steps that the record shows, then the finding, with its two facts.
+    pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
+        let gives_up = |since| {
+            format!("The test gives up, having waited for {:.1} s", self.end.at.saturating_sub(since).as_secs_f64())
+        };
+        self.story_until(
+            steps,
+            self.last_step(self.finding.waited_since.map_or_else(|| headline(self.finding), gives_up)),
+        )
+    }
+
+    /// The same with a last step of the caller's.
+    pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
+        let texts =
+            self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));
+        let facts = texts.map_or_else(Vec::new, |texts| self.facts(Field::Message, texts));
+        Story { steps: at_most(steps.into_iter().flatten().chain([last]).collect()), facts, ..Story::default() }
+    }
+
+    /// Two facts about the server at fault, at the moment of the finding.
+    pub(super) fn facts(&self, field: Field, texts: [String; 2]) -> Vec<Fact> {
+        let server = self.server().map_or(0, |server| server.0.into());
+        texts.map(|text| Fact { event: self.end.number, server, field, index: None, text }).into()
+    }
+}
+
+fn folded(servers: usize, events: &[TypedEvent<'_>]) -> ClusterState {
+    let mut cluster = ClusterState::new(servers);
+    events.iter().for_each(|event| cluster.step(event));
+    cluster
+}
+
+/// A fact that an event shows of its server.
+pub(super) fn fact(event: Event<'_>, field: Field, text: String) -> Fact {
+    Fact { event: event.number, server: event.node.map_or(0, |node| node.0.into()), field, index: None, text }
+}
+
+/// A fact about the entry that a server has, or lacks, at an index.
+pub(super) fn entry_fact(event: Event<'_>, server: ServerId, index: Index, text: String) -> Fact {
+    Fact { event: event.number, server: server.0.into(), field: Field::Entry, index: Some(index), text }
+}
+
+/// Lets a page mark the entry at an index, for the second of a story's facts.
+pub(super) fn about_entry(mut story: Story, index: Option<Index>) -> Story {
+    if let (Some(fact), Some(_)) = (story.facts.last_mut(), index) {
+        (fact.field, fact.index) = (Field::Entry, index);
+    }
+    story
+}

@@ -1,0 +1,185 @@
+//! The words in a page's picture, and the servers that it shows as cut off.
+//!
+//! | to | field | says |
+//! |---|---|---|
+//! | the first change of a mark; a `warning` | `labels` | the mark's words, from the longest form to the shortest |
+//! | a further change of that mark | `joins` | true |
+//! | `send` | `label` | what one of Raft's messages says |
+//! | an event that changes who reaches a majority | `isolated` | the servers that are up, and reach none |
+//!
+//! A mark stands for all that one critical section has changed.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use labsim::record::{Field, Record, Value};
+use raft_interface::{Index, RoleName, ServerId};
+
+use super::failed::Event;
+use crate::events::RaftEvent::{
+    Append, Commit, Crash, Link, Members, Restart, Role, Snapshot, Term, Truncate, Vote, Warning,
+};
+use crate::events::complete::{add_fields, server_numbers};
+use crate::events::{Body, ClusterState, Trace};
+use grading::check::Finding;
+
+/// A leader that receives many commands within this time has one mark for them.
+const AT_ONCE: Duration = Duration::from_millis(20);
+
+/// Some changes of one server, and its role and term after them.
+struct Mark<'a> {
+    changes: Vec<Event<'a>>,
+    role: RoleName,
+    term: raft_interface::Term,
+}
+
+/// A copy of the record of a run with this number of servers, with the fields that a page needs.
+pub fn labelled(record: &Record, servers: usize) -> Record {
+    let (trace, mut cluster) = (Trace::new(record), ClusterState::new(servers));
+    let (mut fields, mut isolated): (Vec<(u64, Field)>, _) = (Vec::new(), Vec::new());
+    let mut marks: BTreeMap<ServerId, Vec<Mark<'_>>> = BTreeMap::new();
+    for event in &trace.events {
+        cluster.step(event);
+        if matches!(event.what, Link { .. } | Crash | Restart | Members { .. }) && cluster.isolated() != isolated {
+            isolated = cluster.isolated();
+            fields.push((event.number, ("isolated", server_numbers(&isolated))));
+        }
+        fields
+            .extend(event.sent().and_then(|sent| saying(sent.body)).map(|text| (event.number, ("label", text.into()))));
+        if matches!(event.what, Warning) {
+            fields.extend(warning(event, &cluster).into_iter().map(|field| (event.number, field)));
+        }
+        let is_change = matches!(
+            event.what,
+            Crash
+                | Restart
+                | Term { .. }
+                | Role { .. }
+                | Vote { .. }
+                | Truncate(_)
+                | Append { .. }
+                | Snapshot(_)
+                | Commit { .. }
+                | Members { .. }
+        );
+        let Some(server) = event.node.filter(|node| is_change && cluster.is_server(*node)) else { continue };
+        let (role, term) = cluster.server(server).map_or((RoleName::Follower, 0), |state| (state.role, state.term));
+        let own = marks.entry(server).or_default();
+        let mut changes = own.pop_if(|last| last.changes[0].at == event.at).map_or_else(Vec::new, |last| last.changes);
+        changes.push(event);
+        own.push(Mark { changes, role, term });
+    }
+    for mut own in marks.into_values() {
+        own.dedup_by(|next, mark| {
+            let joins = mark.is_receipt() && next.is_receipt() && next.changes[0].at < mark.changes[0].at + AT_ONCE;
+            mark.changes.extend(next.changes.iter().filter(|_| joins));
+            joins
+        });
+        for mark in own {
+            fields.push((mark.changes[0].number, ("labels", texts(mark.labels()))));
+            fields.extend(mark.changes[1..].iter().map(|event| (event.number, ("joins", true.into()))));
+        }
+    }
+    let mut copy = record.clone();
+    add_fields(&mut copy, fields);
+    copy
+}
+
+/// A warning stands in the column of its server. If it has none, its words say so.
+fn warning(event: Event<'_>, cluster: &ClusterState) -> Vec<Field> {
+    let Some(finding) = event.structure::<Finding>("finding") else { return Vec::new() };
+    let server = finding.node.map(ServerId).filter(|node| cluster.is_server(*node));
+    let what = if server.is_some() { "warning" } else { "warning for the run" };
+    let labels = texts(vec![format!("{what}: {}", finding.code), finding.code.to_string(), "warning".to_owned()]);
+    vec![
+        ("server", server.map_or(0, |server| server.0).into()),
+        ("labels", labels),
+        ("sentence", finding.sentence().into()),
+    ]
+}
+
+fn texts(all: Vec<String>) -> Value {
+    Value::List(all.into_iter().map(Value::from).collect())
+}
+
+fn saying(body: Body<'_>) -> Option<&'static str> {
+    Some(match body {
+        Body::VoteRequest { .. } => "asks for a vote",
+        Body::VoteReply { granted: true } => "a vote",
+        Body::VoteReply { .. } => "no vote",
+        Body::AppendRequest { terms: [], .. } => "heartbeat",
+        Body::AppendRequest { .. } => "entries",
+        Body::AppendReply { success: true } => "yes",
+        Body::AppendReply { .. } => "no",
+        Body::SnapshotRequest { .. } | Body::SnapshotReply | Body::Other(_) => return None,
+    })
+}
+
+impl Mark<'_> {
+    /// True if a leader receives commands, and nothing else changes.
+    fn is_receipt(&self) -> bool {
+        self.role == RoleName::Leader && self.changes.iter().all(is!(Append { .. }))
+    }
+
+    /// All changes, then fewer and fewer of them, then ever shorter forms of the first.
+    fn labels(&self) -> Vec<String> {
+        let parts: Vec<Vec<String>> = self.election().into_iter().chain(self.others()).collect();
+        let joined = |count: usize| parts[..count].iter().map(|forms| &*forms[0]).collect::<Vec<_>>().join(", ");
+        (2..=parts.len()).rev().map(joined).chain(parts.first().into_iter().flatten().cloned()).collect()
+    }
+
+    /// The forms of a change of role, term and vote.
+    fn election(&self) -> Option<Vec<String>> {
+        let (term, owned) = (self.term, str::to_owned);
+        let (has_role, has_term) =
+            (self.changes.iter().any(is!(Role { .. })), self.changes.iter().any(is!(Term { .. })));
+        let vote = self
+            .changes
+            .iter()
+            .find_map(|event| if let Vote { candidate, .. } = event.what { Some(candidate) } else { None });
+        Some(match (self.role, vote) {
+            (RoleName::Leader, _) if has_role => {
+                vec![format!("leads term {term}"), format!("leads {term}"), owned("leads")]
+            }
+            (RoleName::Candidate, _) if has_role || has_term => {
+                vec![format!("candidate in term {term}"), owned("candidate"), owned("cand.")]
+            }
+            (_, Some(Some(candidate))) => {
+                let both = has_role.then(|| format!("steps down, votes for {candidate}"));
+                both.into_iter().chain([format!("votes for {candidate}"), format!("for {candidate}")]).collect()
+            }
+            _ if has_role => vec![format!("steps down for term {term}"), owned("steps down"), owned("ends")],
+            (_, Some(None)) => vec![owned("withdraws its vote")],
+            _ if has_term => vec![format!("sees term {term}"), format!("sees {term}")],
+            _ => return None,
+        })
+    }
+
+    /// The forms of each other change.
+    fn others(&self) -> Vec<Vec<String>> {
+        let end = |event: &Event<'_>| {
+            if let Append { from, entries } = &event.what { Some(from + entries.len() as Index) } else { None }
+        };
+        let (mut appended_to, owned) = (self.changes.iter().filter_map(end).max(), str::to_owned);
+        let forms = |event: &Event<'_>| match &event.what {
+            Crash => Some(vec![owned("crashes")]),
+            Restart => Some(vec![owned("is up again"), owned("is up")]),
+            Truncate(gone) => Some(vec![format!("drops {}", span(gone))]),
+            Append { from, .. } => {
+                let new = span(&(*from..appended_to.take()?));
+                Some(vec![format!("{} {new}", if self.role == RoleName::Leader { "receives" } else { "stores" }), new])
+            }
+            Snapshot(base) => Some(vec![format!("snapshot up to {}", base.index), owned("snap.")]),
+            Members { text, .. } => Some(vec![format!("uses {text}")]),
+            Commit { index, .. } => Some(vec![format!("commits {index}"), format!("c. {index}")]),
+            _ => None,
+        };
+        self.changes.iter().filter_map(forms).collect()
+    }
+}
+
+fn span(indexes: &Range<Index>) -> String {
+    let (first, last) = (indexes.start, indexes.end.saturating_sub(1));
+    if first == last { first.to_string() } else { format!("{first}\u{2013}{last}") }
+}

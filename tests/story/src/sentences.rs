@@ -1,0 +1,102 @@
+//! Events as sentences of a story.
+
+use labsim::record::Record;
+use raft_interface::{EntryId, Index, RoleName, ServerId};
+
+use crate::events::format::{machine, span};
+use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::role_name};
+
+/// An event that matters to a reader, in words.
+pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
+    if let Some(message) = event.sent().or(event.arrived()) {
+        return Some(contents(record, message));
+    }
+    let server = event.node?;
+    Some(match &event.what {
+        RaftEvent::Crash => format!("{server} crashes"),
+        RaftEvent::Kill => format!("The test calls `kill` on {server}"),
+        RaftEvent::Restart => format!("{server} starts again"),
+        RaftEvent::Role { role, term, .. } => match role {
+            RoleName::Leader => format!("{server} becomes the leader of term {term}"),
+            RoleName::Candidate => format!("{server} becomes a candidate in term {term}"),
+            RoleName::Follower => format!("{server} is a follower in term {term}"),
+        },
+        RaftEvent::Term { term, .. } => format!("{server} is in term {term} now"),
+        RaftEvent::Vote { candidate: Some(candidate), term } => {
+            format!("{server} votes for {} in term {term}", whom(server, *candidate))
+        }
+        RaftEvent::Vote { term, .. } => format!("{server} withdraws its vote of term {term}"),
+        RaftEvent::Append { from, entries } => {
+            format!("{server} adds {} to its log", span(&(*from..from + entries.len() as Index)))
+        }
+        RaftEvent::Truncate(indexes) => format!("{server} removes {} from its log", span(indexes)),
+        RaftEvent::Snapshot(base) => format!("{server}'s snapshot covers its log up to entry {}", base.index),
+        RaftEvent::Members { text, .. } => format!("The latest configuration of {server} is now {text}"),
+        RaftEvent::Installed { index } => format!("{server}'s service takes over a snapshot up to entry {index}"),
+        RaftEvent::Apply { index, command, .. } => format!("{server}'s service executes entry {index}: {command}"),
+        RaftEvent::Commit { index, .. } => format!("{server} commits up to entry {index}"),
+        RaftEvent::Applied { index, .. } => format!("{server} sets its last applied index to {index}"),
+        RaftEvent::Invoke { client, what } => format!("Client {client} calls {what}"),
+        _ => return None,
+    })
+}
+
+/// A message that leaves or arrives, with what its receiver has to compare.
+fn contents(record: &Record, message: Message<'_>) -> String {
+    let (from, to, term) = (machine(record, message.from), machine(record, message.to), message.term);
+    match message.body {
+        Body::VoteRequest { last } => {
+            format!("{from} asks {to} for its vote in term {term}, and says that it has {}", log(last))
+        }
+        Body::VoteReply { granted: true } => format!("{from} grants {to} its vote in term {term}"),
+        Body::VoteReply { .. } => format!("{from} refuses {to} its vote, in term {term}"),
+        Body::AppendRequest { prev, terms, .. } => {
+            let what = if terms.is_empty() { "a heartbeat".to_owned() } else { span(&message.indexes()) };
+            let after = if prev.index == 0 { String::new() } else { format!(", after {}", entry(prev)) };
+            format!("{from} sends {to} {what}{after}")
+        }
+        Body::AppendReply { success: true } => format!("{from} accepts a request of {to}, in term {term}"),
+        Body::AppendReply { .. } => format!("{from} refuses a request of {to}, in term {term}"),
+        Body::SnapshotRequest { last } => format!("{from} sends {to} a snapshot up to entry {}", last.index),
+        Body::SnapshotReply => format!("{from} answers the snapshot of {to}, in term {term}"),
+        Body::Other(_) => {
+            format!(
+                "{from} sends {to} a {} of {}",
+                if message.is_request { "request" } else { "reply" },
+                message.method
+            )
+        }
+    }
+}
+
+/// A message that arrives, where only its sender and its term matter.
+pub(super) fn heard(message: Message<'_>) -> String {
+    let Message { from, to, term, method, .. } = message;
+    match message.body {
+        Body::VoteRequest { .. } => format!("{from} asks {to} for its vote in term {term}"),
+        Body::VoteReply { granted: true } => format!("{from}'s vote for {to} arrives, in term {term}"),
+        _ if message.is_of_leader() => format!("{to} receives an {method} from {from}, the leader of term {term}"),
+        Body::Other(_) => format!("{to} receives {method} from {from}"),
+        _ => format!("{from} replies to the {method} of {to} with term {term}"),
+    }
+}
+
+/// The candidate for which a server votes.
+pub(super) fn whom(server: ServerId, candidate: ServerId) -> String {
+    if candidate == server { "itself".to_owned() } else { candidate.to_string() }
+}
+
+/// The role and the term of a server.
+pub(super) fn standing(server: ServerId, state: &ServerState) -> String {
+    format!("{server} is a {} in term {}", role_name(state.role), state.term)
+}
+
+/// An entry by its index and term; index 0 is none.
+pub(super) fn entry(EntryId { index, term }: EntryId) -> String {
+    if index == 0 { "no entry".to_owned() } else { format!("entry {index} of term {term}") }
+}
+
+/// A log by its last entry.
+pub(super) fn log(last: EntryId) -> String {
+    if last.index == 0 { "an empty log".to_owned() } else { format!("a log that ends with {}", entry(last)) }
+}

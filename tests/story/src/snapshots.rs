@@ -1,0 +1,49 @@
+//! A snapshot that is not what it should be, is not delivered, or is never made.
+
+use super::disks::on_disk;
+use super::{FailedRun, STEPS_MAX, Story, step};
+use crate::events::RaftEvent::{Append, Apply, Boot, Crash, Deliver, Installed, Restart, Snapshot, Write};
+use crate::events::format::span;
+use crate::events::{Body, Message};
+
+/// What the server did with snapshots until then, and its crashes between. If the finding names no server, it is the one
+/// that made the last snapshot.
+pub(super) fn history(failed: &FailedRun<'_>) -> Option<Story> {
+    let server = failed.server().or_else(|| failed.before.iter().rfind(is!(Snapshot(_)))?.node)?;
+    let events = failed.events_of(server).rev().filter(is!(Snapshot(_)
+        | Installed { .. }
+        | Crash
+        | Restart
+        | Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
+    Some(failed.story(events.take(STEPS_MAX - 1).map(|event| failed.said(event)))).filter(|story| story.steps.len() > 1)
+}
+
+/// The snapshot with which a server has restarted, and the first thing that its service has received instead.
+pub(super) fn not_delivered(failed: &FailedRun<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let boot = failed.last(server, is!(Boot(_)))?;
+    let base = failed.state_after(server, boot)?.log.base.index;
+    let first = failed.events_of(server).filter(|event| event.number > boot.number).find(is!(Apply { .. }));
+    Some(failed.story([
+        failed.last_before(server, boot, is!(Snapshot(_))).and_then(|snapshot| failed.said(snapshot)),
+        failed.said_last(server, is!(Crash)),
+        Some(step(boot, format!("{server} starts from its disk, with a snapshot up to entry {base}"))),
+        first.and_then(|first| failed.said(first)),
+    ]))
+}
+
+/// A limit on disks or memory: the longest log, and the last snapshot of its server.
+pub(super) fn longest_log(failed: &FailedRun<'_>) -> Option<Story> {
+    let (longest, _) = failed.cluster.states().max_by_key(|(_, state)| state.log.entries.len())?;
+    let server = failed.server().unwrap_or(longest);
+    let state = failed.now(server)?;
+    let (base, applied) = (state.log.base.index, state.applied);
+    let held = Some(base + 1..state.log.last().index + 1).filter(|held| !held.is_empty());
+    let grown = failed.last(server, is!(Append { .. })).zip(held).map(|(append, held)| {
+        step(append, format!("{server} has {} in its log, and applies up to entry {applied}", span(&held)))
+    });
+    let steps =
+        [failed.said_last(server, is!(Snapshot(_))), grown, failed.last(server, is!(Write { .. })).and_then(on_disk)];
+    let hint = format!("{server} has applied {applied} entries, and has made no snapshot: its log can only grow");
+    Some(Story { hint: (base == 0 && applied > 0).then_some(hint), ..failed.story(steps) })
+}

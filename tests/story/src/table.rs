@@ -1,0 +1,141 @@
+//! The state of the servers when a run failed: a row for each.
+
+use std::ops::Range;
+
+use raft_interface::{RoleName, ServerId};
+
+use super::FailedRun;
+use super::failed::Event;
+use super::timers::due;
+use crate::events::RaftEvent::{Boot, Deadline};
+use crate::events::format::{names, seconds};
+use crate::events::typed::role_name;
+use crate::events::{Body, ClusterState, ServerState};
+use grading::model::Log;
+
+/// How many terms at the end of a log are shown, if they differ.
+const TERMS_SHOWN: usize = 4;
+
+/// The headings of the columns. The last column has its name in each row.
+const HEADING: [&str; 11] =
+    ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "heard a leader", "refused"];
+/// Those about the log: left out while all logs are empty.
+const OF_LOGS: Range<usize> = 4..8;
+/// Those that explain why something does not happen: left out if something wrong has happened.
+const OF_TIME: Range<usize> = 8..11;
+
+/// The servers at the failure: a heading, and a line for each. Nothing if no server has ever published a view.
+pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
+    let cluster = &failed.cluster;
+    if cluster.ids().all(|server| cluster.server(server).is_none() && !cluster.is_down(server)) {
+        return Vec::new();
+    }
+    let has_logs = cluster.states().any(|(_, state)| state.log.last().index > 0);
+    let is_shown = |column: usize| (has_logs || !OF_LOGS.contains(&column)) && (is_late || !OF_TIME.contains(&column));
+    let mut rows = vec![HEADING.map(str::to_owned).to_vec()];
+    rows.extend(cluster.ids().map(|server| row(failed, server)));
+    // A server that is down has two cells, and the second may have any length.
+    for row in rows.iter_mut().filter(|row| row.len() > 2) {
+        let mut column = 0..;
+        row.retain(|_| column.next().is_none_or(is_shown));
+    }
+    let whole = || rows.iter().filter(|row| row.len() > 2);
+    let width = |column: usize| whole().filter_map(|row| row.get(column)).map(String::len).max().unwrap_or(0);
+    let widths: Vec<usize> = (0..rows[0].len()).map(width).collect();
+    let line = |row: &Vec<String>| {
+        let cells = row.iter().zip(widths.iter().chain(std::iter::repeat(&0)));
+        let line: String = cells.map(|(cell, width)| format!("{cell:<width$}  ")).collect();
+        line.trim_end().to_owned()
+    };
+    let mut lines: Vec<String> = rows.iter().map(line).collect();
+    lines.extend(progress(cluster).filter(|_| has_logs));
+    lines
+}
+
+/// The progress of the other servers, as the leader of the highest term knows it.
+fn progress(cluster: &ClusterState) -> Option<String> {
+    let leaders = cluster.states().filter(|(_, state)| !state.progress.is_empty());
+    let (leader, state) = leaders.max_by_key(|(_, state)| state.term)?;
+    let all: Vec<String> =
+        state.progress.iter().map(|peer| format!("{} {} and {}", peer.server, peer.matched, peer.next)).collect();
+    Some(format!("match and next index at {leader}: {}", all.join(", ")))
+}
+
+fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
+    let links = links(&failed.cluster, server);
+    let Some(ServerState { term, role, vote, log, commit, applied, saved, .. }) = failed.now(server) else {
+        let what = if failed.cluster.is_down(server) { "down" } else { "shows nothing" };
+        return vec![server.to_string(), links.map_or(what.to_owned(), |links| format!("{what}, {links}"))];
+    };
+    let started = failed.last(server, is!(Boot(_))).map_or(0, |boot| boot.number);
+    let events = || failed.events_of(server).rev().take_while(|event| event.number >= started);
+    // A reply in a higher term goes to a leader that has been deposed.
+    let heard = events().filter(|_| *role != RoleName::Leader).find_map(|event| {
+        let request = event.arrived().filter(|request| request.is_of_leader())?;
+        let is_current = failed.reply_to(event).map_or(*term, |reply| reply.term) <= request.term;
+        is_current.then(|| format!("{} {}", request.from, seconds(event.at)))
+    });
+    let refused = events().find_map(|event| {
+        let reply = event.sent().filter(|reply| reply.is_refusal())?;
+        let what = if matches!(reply.body, Body::VoteReply { .. }) { "vote for" } else { "entries of" };
+        Some(format!("{what} {} {}", reply.to, seconds(event.at)))
+    });
+    let settings: Vec<Event<'_>> = events().filter(is!(Boot(_) | Deadline(_))).collect();
+    let cells = [
+        Some(server.to_string()),
+        Some(role_name(*role).to_owned()),
+        Some(term.to_string()),
+        vote.map(|candidate| candidate.to_string()),
+        Some(log_in_short(log)),
+        Some(saved.to_string()),
+        Some(commit.to_string()),
+        Some(applied.to_string()),
+        timer(failed, &settings, *role),
+        heard,
+        refused,
+    ];
+    cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).chain(links).collect()
+}
+
+/// Its first and last index, and the term at its end, or the last few if they differ.
+fn log_in_short(log: &Log) -> String {
+    let (first, last, term) = (log.base.index + 1, log.last().index, log.last().term);
+    if last == 0 {
+        return "empty".to_owned();
+    }
+    if last < first {
+        return format!("snapshot to {last}");
+    }
+    let before = log.entries.len().saturating_sub(TERMS_SHOWN);
+    let terms: Vec<String> = log.entries().skip(before).map(|(_, entry)| entry.term.to_string()).collect();
+    if terms.iter().all(|other| *other == terms[0]) {
+        return format!("{first}-{last}, term {term}");
+    }
+    let more = if before > 0 { ".. " } else { "" };
+    format!("{first}-{last}, terms {more}{}", terms.join(" "))
+}
+
+/// The election timer of a server, by its settings since its start, of which the last comes first.
+fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Option<String> {
+    let Some(last) = settings.first().filter(|_| settings.iter().any(|setting| due(setting).is_some())) else {
+        return Some("not shown".to_owned());
+    };
+    // A long record drops its settings from the first one on, so the timer may have been set again unseen.
+    let first_kept = failed.before.iter().find(is!(Deadline(Some(_))));
+    let is_last = failed.trace.record.dropped == 0 || first_kept.is_some_and(|first| first.at <= last.at);
+    match due(last) {
+        None if role == RoleName::Leader => None,
+        _ if !is_last => Some("not recorded".to_owned()),
+        None => Some(format!("OFF since {}", seconds(last.at))),
+        Some(due) => Some(format!("{} {}", if due < failed.end.at { "was due" } else { "rings" }, seconds(due))),
+    }
+}
+
+/// The other servers that it reaches, if it does not reach all.
+fn links(cluster: &ClusterState, server: ServerId) -> Option<String> {
+    let joined = cluster.joined_to(server);
+    if joined.is_empty() {
+        return Some("cut off".to_owned());
+    }
+    (joined.len() + 1 < cluster.ids().count()).then(|| format!("reaches {}", names(&joined, " ")))
+}

@@ -1,0 +1,21 @@
+//! A message that a server should have followed: of a higher term, or of the leader of its own term.
+
+use super::sentences::heard;
+use super::{FailedRun, Story, step};
+use grading::check::Code;
+
+/// The server goes on as if that message had not come. None if the record does not have it.
+pub(super) fn ignored(failed: &FailedRun<'_>) -> Option<Story> {
+    let (server, finding) = (failed.server()?, failed.finding);
+    let of_leader = finding.code == Code::CandidateIgnoresLeader;
+    let term = if of_leader { finding.term? } else { finding.expected? };
+    let sender = failed.peer().filter(|_| finding.code != Code::HigherTermNotAdopted);
+    let arrival = failed.last(server, |event| {
+        let message = event.arrived().filter(|message| message.term == term && (message.is_of_leader() || !of_leader));
+        message.is_some_and(|message| sender.is_none_or(|sender| sender == message.from))
+            && finding.since.is_none_or(|since| event.at <= since)
+    })?;
+    let message = arrival.arrived()?;
+    let request = failed.request_of(message).filter(|_| !message.is_request).and_then(|sent| failed.said(sent));
+    Some(failed.story([failed.role(server, arrival), request, Some(step(arrival, heard(message)))]))
+}

@@ -1,0 +1,344 @@
+//! Stories of runs that are written by hand.
+
+mod of_calls;
+mod of_servers;
+mod of_threads;
+mod of_timers;
+mod of_waits;
+
+use labsim::record::Value;
+use raft_interface::{EntryId, ServerId};
+
+use super::*;
+use crate::events::testing::Written;
+use grading::check::figures;
+
+const S1: ServerId = ServerId(1);
+const S2: ServerId = ServerId(2);
+
+/// Three servers, before any term.
+fn begun() -> Written {
+    let mut written = Written::default();
+    for server in 0..3 {
+        written.boots(server, 0, 0);
+    }
+    written
+}
+
+fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) -> u64 {
+    written.add(server, "term", 0, &[("term", term.into())]);
+    written.add(server, "role", 0, &[("role", role.into()), ("term", term.into())])
+}
+
+/// The story if a finding ends the run here.
+fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
+    written.add(node, "violation", cause, &[]);
+    let story = Story::of_finding(&written.record(), 3, Some(finding));
+    assert!(story.steps.len() <= STEPS_MAX, "{story:?}");
+    story
+}
+
+fn finding(code: Code, server: u32) -> Finding {
+    Finding::of(code, ServerId(server), Duration::ZERO)
+}
+
+fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> [(&'static str, Value); COUNT] {
+    fields.map(|(name, number)| (name, number.into()))
+}
+
+/// The steps before the last one, which is the finding.
+fn lead_up(story: &Story) -> Vec<&str> {
+    texts(story)[..story.steps.len() - 1].to_vec()
+}
+
+fn texts(story: &Story) -> Vec<&str> {
+    story.steps.iter().map(|step| &*step.text).collect()
+}
+
+fn facts(story: &Story) -> Vec<&str> {
+    story.facts.iter().map(|fact| &*fact.text).collect()
+}
+
+#[test]
+fn an_entry_of_an_older_term_is_followed_from_its_client_to_its_commit() {
+    let written = |entry_term: u64, before: bool| {
+        let mut written = begun();
+        becomes(&mut written, 0, "leader", entry_term);
+        written.appends(0, 0, 1, &[entry_term]);
+        written.add(0, "crash", 0, &[]);
+        let mut rounds = [true, false];
+        rounds.rotate_left(usize::from(!before));
+        for is_entry in rounds {
+            if is_entry {
+                written.appends(1, 0, 1, &[entry_term]);
+            } else {
+                becomes(&mut written, 1, "leader", 4);
+            }
+        }
+        let confirmed = written.message(
+            "deliver",
+            (2, 1),
+            ("AppendEntries", "reply", 1),
+            0,
+            &[("term", 4_u64.into()), ("success", true.into())],
+        );
+        written.add(1, "commit", confirmed, &[("index", 1_u64.into()), ("place", "raft/src/a.rs:7:3".into())]);
+        end(written, 1, 0, &finding(Code::CommitOfOldTerm, 1).term(4).index(1))
+    };
+    let story = written(2, true);
+    assert_eq!(story.headline, "S1 leads term 4 and commits an entry of term 2");
+    assert_eq!(
+        texts(&story),
+        [
+            "S0 receives entry 1 in term 2",
+            "S0 crashes",
+            "S1 becomes the leader of term 4, and has entry 1 in its log",
+            "S2 confirms entry 1, so that a majority has it",
+            "S1 commits entry 1, though it is of term 2",
+        ]
+    );
+    assert_eq!(story.steps[4].place.as_deref(), Some("raft/src/a.rs:7"));
+    assert_eq!(facts(&story), ["S1 leads term 4", "entry 1 is of term 2"]);
+    assert_eq!(story.hint, None, "nothing was checked that a hint could rest on");
+    // What is not so is not said.
+    assert_eq!(texts(&written(2, false))[2], "S1 becomes the leader of term 4");
+}
+
+#[test]
+fn two_votes_of_a_term_contradict_each_other() {
+    let written = |second: u64| {
+        let mut written = begun();
+        let vote = |candidate: u64| [("candidate", candidate.into()), ("term", 5_u64.into())];
+        written.add(0, "vote", 0, &vote(1));
+        written.add(0, "crash", 0, &[]);
+        written.add(0, "vote", 0, &vote(second));
+        end(written, 0, 0, &finding(Code::SecondVote, 0))
+    };
+    let story = written(2);
+    assert_eq!(story.headline, "S0 votes twice in term 5");
+    assert_eq!(texts(&story), ["S0 votes for S1 in term 5", "S0 crashes, and starts again", "S0 votes for S2 too"]);
+    assert_ne!(written(1).headline, story.headline, "one vote, said twice");
+}
+
+#[test]
+fn an_answer_of_an_earlier_term_is_late() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    let (asks, answers, of) = (("Ask", "request", 9), ("Ask", "reply", 9), [("term", 2_u64.into())]);
+    written.message("send", (0, 1), asks, 0, &of);
+    becomes(&mut written, 0, "follower", 3);
+    becomes(&mut written, 0, "leader", 4);
+    written.message("deliver", (1, 0), answers, 0, &of);
+    assert_eq!(
+        texts(&end(written, 0, 0, &finding(Code::StaleMatchIndex, 0).peer(S1))),
+        [
+            "S0 calls Ask on S1 in term 2",
+            "S0 gives up term 2",
+            "S0 becomes the leader of term 4",
+            "S1's answer arrives",
+            "S0 counts it in term 4",
+        ]
+    );
+}
+
+#[test]
+fn an_unsaved_promise_is_reported_with_its_causes_2c() {
+    let mut written = Written::default();
+    let term = |term: u64| [("term", term.into())];
+    let ask = ("RequestVote", "request", 1);
+    let old = written.message("deliver", (1, 0), ask, 0, &term(3));
+    written.add(0, "term", old, &term(3));
+    written.add(0, "truncate", old, &[("from", 1_u64.into()), ("to", 2_u64.into())]);
+    written.add(0, "sync", 0, &[]);
+    let asked = written.message("send", (1, 0), ask, 0, &term(4));
+    let news = written.message("deliver", (1, 0), ask, asked, &term(4));
+    written.add(0, "vote", news, &[("candidate", 1_u64.into()), ("term", 4_u64.into())]);
+    written.add(1, "term", 0, &term(7));
+    let sent = written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &term(4));
+    assert_eq!(
+        lead_up(&end(written, 0, sent, &finding(Code::VoteNotSaved, 0))),
+        [
+            "S1 asks S0 for its vote in term 4, and says that it has an empty log",
+            "S0 votes for S1 in term 4, in memory only"
+        ]
+    );
+}
+
+#[test]
+fn a_wrong_snapshot_has_what_its_server_did_2d() {
+    let mut written = begun();
+    let index = [("index", 9_u64.into())];
+    written.add(2, "snapshot", 0, &index);
+    written.add(1, "snapshot", 0, &index);
+    written.add(2, "crash", 0, &[]);
+    written.add(2, "restart", 0, &[]);
+    written.add(1, "installed", 0, &index);
+    let found = finding(Code::SnapshotDiffers, 2).index(9).subject("is none");
+    assert_eq!(
+        texts(&end(written, 2, 0, &found)),
+        [
+            "S2's snapshot covers its log up to entry 9",
+            "S2 crashes",
+            "S2 starts again",
+            "The snapshot up to index 9 on S2 is none",
+        ]
+    );
+}
+
+#[test]
+fn too_many_messages_are_summed_up_2b() {
+    let mut written = Written::default();
+    let mut send = |from: u32, to: u32, leg: &'static str, bytes: u64| {
+        let says: Value = format!("{bytes} bytes long").into();
+        written.message("send", (from, to), ("Ask", leg, 1), 0, &[("bytes", bytes.into()), ("says", says)])
+    };
+    send(0, 1, "request", 9000); // Too early.
+    let begun = send(0, 1, "request", 10);
+    send(0, 1, "request", 30);
+    send(0, 1, "request", 20);
+    send(0, 2, "request", 40);
+    send(1, 0, "reply", 5000);
+    let found = Finding::new(Code::LimitExceeded);
+    assert_eq!(
+        texts(&end(written, 0, 0, &with(found, |found| found.sent_since = Some(Duration::from_millis(begun))))),
+        [
+            "S0 sends 3 messages to S1, 60 bytes in all; the largest: Ask request: 30 bytes long",
+            "S0 sends 1 message to S2, 40 bytes in all; the largest: Ask request: 40 bytes long",
+        ]
+    );
+}
+
+/// S0 waits for the answer of S1, and sends S2 no heartbeat.
+#[test]
+fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    for (peer, call) in [(2, 1), (1, 2), (2, 3), (1, 4)] {
+        written.message("send", (0, peer), ("AppendEntries", "request", call), 0, &[]);
+        if call < 4 {
+            written.message("deliver", (peer, 0), ("AppendEntries", "reply", call), 0, &[]);
+        }
+    }
+    let story = end(written, 9, 0, &finding(Code::HeartbeatLate, 0).peer(S2).by_omission());
+    assert_eq!(
+        texts(&story),
+        [
+            "S0 becomes the leader of term 2",
+            "S0 sends S2 its last message",
+            "S0 calls AppendEntries on S1, and has no reply yet",
+            "S0 has sent S2 nothing for 3 ms",
+        ]
+    );
+}
+
+#[test]
+fn other_failures_have_their_causes_and_their_whole_message() {
+    let mut written = begun();
+    let crash = written.add(1, "crash", 0, &[]);
+    let vote = written.add(1, "vote", crash, &[("candidate", 0_u64.into()), ("term", 3_u64.into())]);
+    let found = Finding::quoting(Code::TestFails, "its term was 3; now it is 2");
+    let story = end(written, 1, 0, &found.evidence([Duration::from_millis(vote)]));
+    assert_eq!(texts(&story), ["S1 crashes", "S1 votes for S0 in term 3", "Its term was 3; now it is 2"]);
+    assert_eq!(story.facts, []);
+}
+
+#[test]
+fn a_message_that_has_arrived_is_one_step() {
+    let mut written = begun();
+    let fields = [("term", 1_u64.into()), ("prev", 0_u64.into()), ("terms", vec![1].into())];
+    let append = ("AppendEntries", "request", 1);
+    let sent = written.message("send", (0, 1), append, 0, &fields);
+    let arrived = written.message("deliver", (0, 1), append, sent, &fields);
+    let added = written.appends(1, arrived, 1, &[1]);
+    assert_eq!(
+        texts(&end(written, 1, added, &Finding::quoting(Code::TestFails, "it is wrong"))),
+        ["S0 sends S1 entry 1", "S1 adds entry 1 to its log", "It is wrong"]
+    );
+}
+
+#[test]
+fn a_run_that_passed_has_chapters() {
+    let mut written = begun();
+    for server in [0_u32, 1] {
+        written.add(server, "vote", 0, &[("candidate", server.into()), ("term", 1_u64.into())]);
+    }
+    written.add(0, "vote", 0, &[("candidate", 0_u64.into()), ("term", 2_u64.into())]);
+    becomes(&mut written, 0, "leader", 2);
+    // S2 is alone, and takes no votes.
+    for server in [0_u32, 1] {
+        written.add(2, "cut", 0, &[("from", 2_u64.into()), ("to", server.into())]);
+    }
+    for server in [0_u32, 2] {
+        written.add(server, "vote", 0, &[("candidate", server.into()), ("term", 3_u64.into())]);
+    }
+    written.add(1, "truncate", 0, &[("from", 4_u64.into()), ("to", 5_u64.into())]);
+    written.add(2, "crash", 0, &[]);
+    assert_eq!(
+        texts(&Story::of(&written.record(), 3, None)),
+        [
+            "S0 and S1 split the votes of term 1",
+            "S0 leads term 2",
+            "S1 removes entries 4 to 5, which its leader does not have",
+            "S2 crashes",
+        ]
+    );
+}
+
+#[test]
+#[allow(deprecated, reason = "programs use these names")]
+fn a_story_has_its_deprecated_fields() {
+    let story = Story::tell(&begun().record(), 3, &Violation::new(Kind::Safety, "Figure4", "the message"));
+    assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
+}
+
+/// Records a finding or a warning as a run does, and reads the record back from its file.
+#[test]
+fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
+    use crate::events::{self, Header, read_ndjson, write_ndjson};
+    let warning = finding(Code::RetryLate, 0).peer(S1).since(Duration::from_nanos(1234));
+    let fatal = finding(Code::VoteTakenBack, 1).peer(S2).term(3).since(Duration::ZERO);
+    let both = (warning.clone(), fatal.clone());
+    let outcome = labsim::simulate(labsim::Config::seed(1).record(true), move || {
+        let _nodes = ["S0", "S1", "S2"].map(labsim::node::Node::new);
+        grading::events::warning(&both.0);
+        grading::events::finding(&both.1);
+    });
+    let (mut header, mut file) = (Header { version: events::VERSION, servers: 3, ..Header::default() }, Vec::new());
+    header.take(&outcome.record, Some(&Violation::from(&fatal)));
+    write_ndjson(&header, &outcome.record, &mut file).unwrap();
+    let read = read_ndjson(&file[..]).unwrap();
+    assert_eq!((read.finding(), read.warnings()), (Some(fatal.clone()), vec![warning.clone()]));
+    let story = |finding| Story::of_finding(&read.record, 3, Some(finding));
+    assert_eq!(Story::of(&read.record, 3, read.broken().as_ref()), story(&fatal));
+    let last_kind = |finding| read.record.event(story(finding).steps.last().unwrap().event).unwrap().kind;
+    assert_eq!([last_kind(&warning), last_kind(&fatal)], ["warning", "violation"]);
+
+    let page = labelled(&read.record, 3);
+    let mark = page.events.iter().find(|event| event.kind == "warning").unwrap();
+    assert_eq!(labels(mark), ["warning: retry-late", "retry-late", "warning"]);
+}
+
+fn labels(event: &Event) -> Vec<String> {
+    TypedEvent::decode(event).structure("labels").unwrap_or_default()
+}
+
+#[test]
+fn a_mark_has_the_changes_of_one_critical_section_in_several_lengths() {
+    let mut written = begun();
+    let first = written.appends(1, 0, 1, &[1, 1]) as usize;
+    written.add(1, "commit", 0, &numbers([("index", 1)]));
+    written.0[first].at = written.0[first - 1].at;
+    becomes(&mut written, 0, "leader", 2);
+    (1..=3).for_each(|index| _ = written.appends(0, 0, index, &[2]));
+    let all: Vec<_> =
+        labelled(&written.record(), 3).events.iter().map(labels).filter(|forms| !forms.is_empty()).collect();
+    assert_eq!(all[0], ["stores 1\u{2013}2, commits 1", "stores 1\u{2013}2", "1\u{2013}2"]);
+    assert_eq!(all[2], ["leads term 2", "leads 2", "leads"]);
+    assert_eq!(all[3..], [["receives 1\u{2013}3", "1\u{2013}3"]]);
+}
+
+/// The finding after a change of its fields.
+fn with(mut finding: Finding, change: impl FnOnce(&mut Finding)) -> Finding {
+    change(&mut finding);
+    finding
+}

@@ -1,0 +1,363 @@
+//! Stories of wrong logs, roles, disks and timers. Each begins with the same cluster.
+
+use super::*;
+
+pub(super) const WON: &str = "S0 becomes the leader of term 2";
+
+/// S0 leads term 2, and has two entries of it. S1 follows, and has none. S2 has an entry of term 1.
+pub(super) fn cluster() -> Written {
+    let mut written = begun();
+    written.appends(2, 0, 1, &[1]);
+    becomes(&mut written, 0, "leader", 2);
+    becomes(&mut written, 1, "follower", 2);
+    written.appends(0, 0, 1, &[2, 2]);
+    written
+}
+
+/// A heartbeat of S0 for S1 leaves or arrives.
+pub(super) fn heartbeat(written: &mut Written, kind: &'static str, (prev, prev_term): (u64, u64)) -> u64 {
+    let fields = numbers([("term", 2), ("prev", prev), ("prev_term", prev_term), ("leader_commit", 0)]);
+    written.message(kind, (0, 1), ("AppendEntries", "request", 1), 0, &fields)
+}
+
+pub(super) fn answer(written: &mut Written, term: u64, success: bool) -> u64 {
+    written.message(
+        "deliver",
+        (1, 0),
+        ("AppendEntries", "reply", 1),
+        0,
+        &[("term", term.into()), ("success", success.into())],
+    )
+}
+
+fn commits(written: &mut Written, server: u32, cause: u64, before: u64, index: u64) {
+    written.add(server, "commit", cause, &numbers([("before", before), ("index", index)]));
+}
+
+/// The last event breaks a rule: these are the steps before the last one, and the facts.
+#[track_caller]
+fn check(mut written: Written, finding: &Finding, steps: &[&str], both: &[&str]) {
+    let last = written.0.last().expect("there are events").clone();
+    written.0.push(Event {
+        number: last.number + 1,
+        kind: "violation",
+        causes: vec![last.number],
+        fields: vec![],
+        ..last
+    });
+    let story = Story::of_finding(&written.record(), 3, Some(finding));
+    assert_eq!((&lead_up(&story)[..], &facts(&story)[..]), (steps, both));
+}
+
+#[test]
+fn a_leader_that_stays_has_the_other_leader() {
+    let mut written = cluster();
+    becomes(&mut written, 1, "leader", 3);
+    written.add(0, "term", 0, &numbers([("term", 3)]));
+    let steps = [WON, "S1 becomes the leader of term 3", "S0 takes term 3 on, and stays a leader"];
+    check(written, &finding(Code::TwoLeaders, 0), &steps, &["S1 leads term 3", "S0 leads term 3"]);
+}
+
+#[test]
+fn a_request_is_compared_with_the_log_of_its_sender() {
+    let mut written = cluster();
+    heartbeat(&mut written, "send", (2, 1));
+    let steps = [WON, "S0 adds entry 2 of term 2 to its log", "S0 sends S1 a heartbeat, after entry 2 of term 1"];
+    check(
+        written,
+        &finding(Code::EntryDiffersFromOwn, 0).peer(S1).term(2).index(2).actual(1).expected(2),
+        &steps,
+        &["S0, which leads term 2, sends 2 of term 1 to S1", "the one in its own log is of term 2"],
+    );
+}
+
+#[test]
+fn an_entry_that_a_leader_removes_has_its_origin() {
+    let mut written = cluster();
+    written.add(0, "truncate", 0, &numbers([("from", 2), ("to", 2)]));
+    let facts = ["S0 is a leader in term 2", "it removes entry 2 of term 2"];
+    check(written, &finding(Code::LeaderRemovesEntries, 0), &[WON, "S0 adds entry 2 of term 2 to its log"], &facts);
+}
+
+#[test]
+fn two_committed_entries_at_one_index_have_their_commands() {
+    let mut written = cluster();
+    written.add(0, "call", 0, &[("command", "put x".into()), ("digest", Value::Number(2))]);
+    commits(&mut written, 0, 0, 0, 2);
+    commits(&mut written, 2, 0, 0, 1);
+    let steps =
+        ["S2 adds entry 1 of term 1 to its log", "S0 adds entry 1 of term 2 to its log", "S0 commits up to entry 2"];
+    let facts = ["S0 has entry 1 of term 2: `put x`", "S2 has entry 1 of term 1: digest 0001"];
+    check(written, &finding(Code::CommitOfOtherEntry, 2).peer(ServerId(0)).index(1), &steps, &facts);
+}
+
+#[test]
+fn a_leader_that_lacks_an_entry_has_its_commit() {
+    let mut written = cluster();
+    commits(&mut written, 0, 0, 0, 2);
+    becomes(&mut written, 1, "leader", 3);
+    let steps = ["S0 adds entry 2 of term 2 to its log", "S0 commits entry 2 of term 2"];
+    check(
+        written,
+        &finding(Code::LeaderLacksCommittedEntry, 1).peer(ServerId(0)).index(2),
+        &steps,
+        &[steps[1], "S1 has an empty log"],
+    );
+}
+
+#[test]
+fn a_commit_without_a_majority_has_the_count() {
+    let mut written = cluster();
+    commits(&mut written, 0, 0, 0, 2);
+    let facts = ["S0 leads term 2 and commits index 2", "it takes 2 servers"];
+    check(
+        written,
+        &finding(Code::CommitWithoutMajority, 0).term(2).index(2).expected(2),
+        &[WON, "S0 adds entry 2 of term 2 to its log"],
+        &facts,
+    );
+}
+
+#[test]
+fn a_commit_index_that_goes_back_has_the_late_request() {
+    let mut written = cluster();
+    commits(&mut written, 1, 0, 0, 2);
+    let late = heartbeat(&mut written, "deliver", (0, 0));
+    commits(&mut written, 1, late, 2, 0);
+    let steps = ["S1's commit index is 2", "S0 sends S1 a heartbeat, with commit index 0"];
+    check(
+        written,
+        &finding(Code::CommitIndexFalls, 1).figure("commit index").expected(2).actual(0),
+        &steps,
+        &[steps[0], "later it is 0"],
+    );
+}
+
+#[test]
+fn an_entry_that_is_applied_too_early_has_both_indexes() {
+    let mut written = cluster();
+    commits(&mut written, 0, 0, 0, 1);
+    written.add(0, "applied", 0, &numbers([("index", 2)]));
+    let steps =
+        ["S0 adds entry 2 of term 2 to its log", "S0 commits up to entry 1", "S0 sets its last applied index to 2"];
+    check(written, &finding(Code::AppliedPastCommit, 0).index(2), &steps, &[]);
+}
+
+#[test]
+fn a_forgotten_vote_has_its_crash() {
+    let mut written = cluster();
+    written.add(1, "vote", 0, &numbers([("candidate", 0), ("term", 2)]));
+    written.add(1, "crash", 0, &[]);
+    written.boots(1, 2, 0);
+    let facts = ["S1 crashes with a vote for S0", "S1 starts with no vote"];
+    check(written, &finding(Code::VoteForgotten, 1), &["S1 votes for S0 in term 2", "S1 crashes"], &facts);
+}
+
+#[test]
+fn a_disk_that_does_not_fit_has_the_writes_of_its_last_sync() {
+    let mut written = cluster();
+    for file in ["log", "snapshot"] {
+        written.add(0, "write", 0, &[("file", file.into()), ("before", Value::Number(0)), ("after", Value::Number(9))]);
+        written.add(0, "sync", 0, &[("files", Value::List(vec![file.into()]))]);
+    }
+    check(
+        written,
+        &finding(Code::RestartFails, 0),
+        &["S0 writes the file `snapshot`: 0 -> 9 bytes", "S0 syncs `snapshot`"],
+        &[],
+    );
+}
+
+#[test]
+fn a_refusal_that_nothing_follows_has_its_request() {
+    let mut written = cluster();
+    heartbeat(&mut written, "send", (2, 2));
+    answer(&mut written, 2, false);
+    written.add(2, "timer", 0, &[]);
+    let steps = [WON, "S0 sends S1 a heartbeat, after entry 2 of term 2", "S1 refuses a request of S0, in term 2"];
+    check(
+        written,
+        &finding(Code::RetryLate, 0).peer(S1),
+        &steps,
+        &["S1 refused an AppendEntries of S0", "S0 has sent it nothing"],
+    );
+}
+
+#[test]
+fn an_entry_that_is_not_applied_has_the_end_of_the_applier() {
+    let mut written = cluster();
+    written.add(0, "applied", 0, &numbers([("index", 1)]));
+    written.add(0, "thread_end", 0, &[]);
+    commits(&mut written, 0, 0, 1, 2);
+    let steps = ["S0 sets its last applied index to 1", "Thread `work` of S0 ends", "S0 commits up to entry 2"];
+    let facts = ["S0 has known that index 2 is committed", "its service was given nothing after index 1"];
+    check(written, &finding(Code::ApplyLate, 0).actual(1).expected(2), &steps, &facts);
+}
+
+#[test]
+fn a_leader_that_steps_down_has_the_reply_that_made_it() {
+    let mut written = cluster();
+    let no = answer(&mut written, 2, false);
+    written.add(0, "role", no, &[("role", "follower".into())]);
+    let facts = ["S0, which leads term 2, becomes a follower", "no message with a higher term has reached it"];
+    let found = finding(Code::NeedlessStepDown, 0).term(2).subject("a follower");
+    check(written, &found, &[WON, "S1 refuses a request of S0, in term 2"], &facts);
+}
+
+#[test]
+fn an_accepted_gap_has_the_entry_that_the_receiver_had() {
+    let mut written = cluster();
+    let fields = numbers([("term", 2), ("prev", 1), ("prev_term", 2)]);
+    written.message("deliver", (0, 2), ("AppendEntries", "request", 1), 0, &fields);
+    let found = finding(Code::GapAccepted, 2)
+        .due_entry(EntryId { index: 1, term: 2 })
+        .peer(ServerId(0))
+        .subject("it has another");
+    let story = end(written, 2, 0, &found);
+    let steps = ["S2 adds entry 1 of term 1 to its log", WON, "S0 sends S2 a heartbeat, after entry 1 of term 2"];
+    assert_eq!(lead_up(&story), steps);
+    assert_eq!((story.facts[1].field, story.facts[1].index, story.facts[1].server), (Field::Entry, Some(1), 2));
+}
+
+#[test]
+fn a_stale_term_in_a_reply_has_the_request_and_the_adopted_term() {
+    let mut written = begun();
+    let arrival = written.message("deliver", (1, 0), ("RequestVote", "request", 1), 0, &numbers([("term", 4)]));
+    written.add(0, "term", arrival, &numbers([("term", 4)]));
+    written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &numbers([("term", 0), ("delivery", arrival)]));
+    let found = finding(Code::ReplyTermStale, 0).peer(S1).subject("a RequestVote").actual(0).expected(4);
+    let steps = ["S1 asks S0 for its vote in term 4, and says that it has an empty log", "S0 is in term 4 now"];
+    check(written, &found, &steps, &["S0 replies to a RequestVote of S1 with term 0", "its term is 4"]);
+}
+
+#[test]
+fn a_higher_term_that_is_ignored_has_its_reply_and_the_request() {
+    let mut written = cluster();
+    heartbeat(&mut written, "send", (0, 0));
+    answer(&mut written, 5, false);
+    answer(&mut written, 2, true);
+    let story = end(written, 2, 0, &finding(Code::HigherTermIgnored, 0).peer(S1).expected(5).by_omission());
+    assert_eq!(lead_up(&story), [WON, "S0 sends S1 a heartbeat", "S1 replies to the AppendEntries of S0 with term 5"]);
+}
+
+fn progress(written: &mut Written, cause: u64, next: u64, matched: u64) {
+    let [peers, next, matched] = [1, next, matched].map(|number| Value::Numbers(vec![number]));
+    written.add(0, "progress", cause, &[("peers", peers), ("next", next), ("matched", matched)]);
+}
+
+/// The reply to the first request arrives after the reply to the second.
+#[test]
+fn a_match_index_that_goes_back_has_the_replies() {
+    let mut written = cluster();
+    progress(&mut written, 0, 9, 0);
+    for (call, terms) in [(1, vec![2]), (2, vec![2, 2])] {
+        written.message(
+            "send",
+            (0, 1),
+            ("AppendEntries", "request", call),
+            0,
+            &[("term", 2_u64.into()), ("terms", terms.into())],
+        );
+    }
+    for call in [2, 1] {
+        let yes = [("term", 2_u64.into()), ("success", true.into())];
+        let reply = written.message("deliver", (1, 0), ("AppendEntries", "reply", call), 0, &yes);
+        progress(&mut written, reply, 9, call);
+    }
+    let steps = [
+        "S0's match index for S1: 0 -> 2, by its yes to the request sent at 0.012, which went up to entry 2",
+        "S0's match index for S1: 2 -> 1, by its yes to the request sent at 0.011, which went up to entry 1",
+    ];
+    check(written, &finding(Code::MatchIndexFalls, 0).peer(S1), &steps, &[]);
+}
+
+#[test]
+fn a_match_index_of_an_earlier_term_has_the_election_since() {
+    let mut written = cluster();
+    [0, 8].into_iter().for_each(|matched| progress(&mut written, 0, 9, matched));
+    becomes(&mut written, 0, "leader", 4);
+    let steps = ["S0's match index for S1: 0 -> 8", "S0 becomes the leader of term 4"];
+    check(written, &finding(Code::MatchIndexTooHigh, 0).peer(S1), &steps, &[]);
+}
+
+#[test]
+fn a_panic_has_the_impossible_index_and_its_changes() {
+    let mut written = cluster();
+    progress(&mut written, 0, 1, 0);
+    heartbeat(&mut written, "send", (0, 0));
+    let no = answer(&mut written, 2, false);
+    progress(&mut written, no, 0, 0);
+    let story = end(written, 0, 0, &Finding::quoting(Code::Panic, "overflow"));
+    assert_eq!(story.beside, ["S0's next index for S1 is 0, and the first entry is 1"]);
+    assert_eq!(
+        texts(&story),
+        ["S0's next index for S1: 1 -> 0, by its no to the request sent at 0.011 with prev 0", "Overflow"]
+    );
+}
+
+#[test]
+fn a_panic_has_the_snapshot_and_the_log_behind_it() {
+    let beside = |entries: &[u64], crashes: bool| {
+        let mut written = Written::default();
+        written.boots(0, 1, 9);
+        written.appends(0, 0, 10, entries);
+        if crashes {
+            written.add(0, "crash", 0, &[]);
+        }
+        end(written, 0, 0, &Finding::quoting(Code::Panic, "out of range")).beside
+    };
+    assert_eq!(beside(&[1, 1], false), ["S0 has entries 1 to 9 in its snapshot, and entries 10 to 11 in its log"]);
+    assert_eq!(beside(&[], false), ["S0 has entries 1 to 9 in its snapshot, and no entry in its log"]);
+    assert_eq!(beside(&[], true), ["S0 has shown nothing since it restarted, and had entries 1 to 9 in its snapshot"]);
+}
+
+#[test]
+fn a_snapshot_that_is_not_delivered_has_the_restart_and_the_first_command() {
+    let mut written = begun();
+    written.add(1, "snapshot", 0, &numbers([("index", 9)]));
+    written.add(1, "crash", 0, &[]);
+    written.boots(1, 1, 9);
+    written.add(1, "apply", 0, &[("index", 10_u64.into()), ("command", "x".into())]);
+    let story = end(written, 1, 0, &finding(Code::SnapshotNotDelivered, 1).index(9).by_omission());
+    let last = ["S1 starts from its disk, with a snapshot up to entry 9", "S1's service executes entry 10: x"];
+    assert_eq!(lead_up(&story)[2..], last);
+}
+
+#[test]
+fn a_log_that_is_too_long_has_no_count_of_messages_and_says_if_no_snapshot_was_made() {
+    let story = |code, has_snapshot: bool| {
+        let mut written = cluster();
+        for _ in 0..600 {
+            let sent = heartbeat(&mut written, "send", (0, 0));
+            written.0[sent as usize - 1].at = Duration::from_millis(10);
+        }
+        written.add(0, "applied", 0, &numbers([("index", 2)]));
+        if has_snapshot {
+            written.add(0, "snapshot", 0, &numbers([("index", 1)]));
+        }
+        end(written, 9, 0, &Finding::new(code).figure("bytes"))
+    };
+    let long = story(Code::LimitExceeded, false);
+    assert_eq!(lead_up(&long), ["S0 has entries 1 to 2 in its log, and applies up to entry 2"]);
+    assert!(long.hint.is_some_and(|hint| hint.contains("has made no snapshot")));
+    assert_eq!(story(Code::LimitExceeded, true).hint, None);
+    assert!(texts(&story(Code::MessageStorm, false))[0].starts_with("S0 sends 600 messages to S1"));
+}
+
+#[test]
+fn a_long_batch_and_too_many_leaders_have_their_events() {
+    let mut written = cluster();
+    written.message(
+        "send",
+        (0, 1),
+        ("AppendEntries", "request", 1),
+        0,
+        &[("term", 2_u64.into()), ("terms", vec![2, 2].into())],
+    );
+    heartbeat(&mut written, "send", (2, 2));
+    assert_eq!(
+        lead_up(&end(written, 0, 0, &finding(Code::BatchTooLong, 0).actual(2))),
+        [WON, "S0 sends S1 entries 1 to 2"]
+    );
+    assert_eq!(lead_up(&end(cluster(), 9, 0, &Finding::new(Code::Thrift).figure(figures::LEADERS))), [WON]);
+}

@@ -1,0 +1,83 @@
+//! Stories of election timers, and the timers in the table of servers.
+
+use super::*;
+
+/// S0 follows in term 3, and may show a timer that rings at 0.3 s.
+fn follower(shows_timer: bool) -> Written {
+    let mut written = Written::default();
+    written.boots(0, 3, 0);
+    if shows_timer {
+        sets(&mut written, 0, 300);
+    }
+    written
+}
+
+fn sets(written: &mut Written, cause: u64, due_ms: u64) {
+    written.add(0, "deadline", cause, &numbers([("due_us", due_ms * 1000)]));
+}
+
+/// A request of S1 in term 3 reaches S0, which replies. Returns the arrival.
+fn asked(written: &mut Written, method: &'static str, says_yes: bool) -> u64 {
+    let arrival = written.message("deliver", (1, 0), (method, "request", 1), 0, &numbers([("term", 3)]));
+    let fields = [("term", 3_u64.into()), ("delivery", arrival.into()), ("granted", says_yes.into())];
+    written.message("send", (0, 1), (method, "reply", 1), 0, &fields);
+    arrival
+}
+
+#[test]
+fn an_early_election_has_the_request_that_did_not_restart_the_timer() {
+    for method in ["AppendEntries", "InstallSnapshot"] {
+        for shows_timer in [true, false] {
+            let mut written = follower(shows_timer);
+            asked(&mut written, method, true);
+            written.add(0, "vote", 0, &numbers([("candidate", 0), ("term", 4)]));
+            let story = end(written, 0, 0, &finding(Code::ElectionTooEarly, 0).term(4));
+            let stays = if shows_timer { "; its election timer stays as it is" } else { "" };
+            let arrives = format!("S0 receives an {method} from S1, the leader of term 3{stays}");
+            assert_eq!(lead_up(&story).last(), Some(&&*arrives));
+            assert_eq!(story.hint.is_some_and(|hint| hint.contains(method)), shows_timer);
+        }
+    }
+}
+
+#[test]
+fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
+    let story = |is_granted: bool, is_restarted: bool| {
+        let mut written = follower(is_restarted);
+        let arrival = asked(&mut written, "RequestVote", is_granted);
+        if is_restarted {
+            sets(&mut written, arrival, 450);
+        }
+        end(written, 2, 0, &finding(Code::NoNewElection, 0).by_omission())
+    };
+    let restarted = story(false, true);
+    let refused = "S1 asks S0 for its vote in term 3, which it refuses";
+    assert_eq!(lead_up(&restarted)[1], format!("{refused}; its election timer will ring at 0.450 s"));
+    assert!(
+        restarted.hint.is_some_and(|hint| hint.starts_with("S0 restarts its election timer when it refuses a vote"))
+    );
+    assert_eq!(story(true, true).hint, None);
+    let unseen = story(false, false);
+    assert_eq!((lead_up(&unseen), &unseen.hint), (vec![refused], &None));
+}
+
+/// Details are the first events to be dropped from a long record, and the setting of a timer is a detail.
+#[test]
+fn a_timer_is_in_the_table_only_if_its_last_setting_is_recorded() {
+    let mut written = Written::default();
+    for server in 0..4 {
+        written.add(server, "boot", 0, &numbers([("due_us", 1000)]));
+    }
+    written.add(0, "deadline", 0, &[]);
+    written.add(2, "deadline", 0, &numbers([("due_us", 9000)]));
+    written.add(1, "deadline", 0, &[]);
+    written.add(0, "violation", 0, &[]);
+    let mut record = written.record();
+    let check = |record: &Record, cells: [&str; 4]| {
+        let rows = Story::of_finding(record, 4, Some(&Finding::new(Code::NoLeader))).servers;
+        assert!(rows[1..].iter().zip(cells).all(|(row, cell)| row.contains(cell)), "{rows:#?}");
+    };
+    check(&record, ["OFF since 0.005", "OFF since 0.007", "rings 0.009", "was due 0.001"]);
+    record.dropped = 1;
+    check(&record, ["not recorded", "OFF since 0.007", "rings 0.009", "not recorded"]);
+}

@@ -1,0 +1,110 @@
+//! A test that has waited in vain, and a run that has wasted something.
+//!
+//! Why nothing progressed is in the finding, whose notes are made by `watch/liveness.rs` for every run, recorded or not.
+//! These steps only show when it happened.
+
+use std::collections::BTreeMap;
+
+use raft_interface::{ServerId, Term};
+
+use super::failed::Event;
+use super::{FailedRun, Field, Relation, STEPS_MAX, Step, Story, calls, disks, logs, micros, snapshots, step, threads};
+use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
+use crate::events::format::listed;
+use grading::check::{Code, figures};
+
+/// How many of the first terms have a step. The last term has a step too.
+const FIRST_TERMS_SHOWN: usize = 2;
+
+/// The thread that the finding blames: since when it is blocked, and what went on without it.
+pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
+    let (server, name, since) = (failed.server()?, failed.finding.thread.as_ref()?, failed.finding.since?);
+    let call = failed
+        .before
+        .iter()
+        .rfind(|event| matches!(event.what, Invoke { .. }) && failed.finding.moments.contains(&event.at));
+    let steps = [
+        failed.said_last(server, |event| event.at <= since && matches!(event.what, Commit { .. })),
+        threads::blamed_wait(failed),
+        call.and_then(|call| failed.said(call)),
+        failed.said_last(server, is!(Commit { .. })),
+    ];
+    let lasted = failed.end.at.saturating_sub(since).as_secs_f64();
+    let headline = format!("Thread `{name}` of {server} has been blocked for {lasted:.1} s");
+    Some(Story { headline, since_us: micros(since), ..failed.story(steps) })
+}
+
+/// The elections during the wait, and the fault before them. If one leader has lasted, its last entry.
+pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
+    let (finding, since) = (failed.finding, failed.finding.waited_since?);
+    if finding.code == Code::NoProgress && finding.term.is_some() {
+        return logs::offered(failed).or_else(|| Some(failed.story([failed.role(failed.server()?, failed.end)])));
+    }
+    let isolated = failed.cluster.isolated();
+    let during = failed
+        .before
+        .iter()
+        .filter(|event| event.at >= since && event.node.is_some_and(|node| !isolated.contains(&node)));
+    let mut terms: BTreeMap<Term, Vec<Event<'_>>> = BTreeMap::new();
+    for (term, vote) in during.filter_map(|event| Some((event.candidacy()?, event))) {
+        terms.entry(term).or_default().push(vote);
+    }
+    let shown = terms.iter().enumerate().filter(|(at, _)| *at < FIRST_TERMS_SHOWN || at + 1 == terms.len());
+    let rounds = shown.map(|(_, (term, votes))| Some(step(votes[0], round(failed, *term, votes))));
+    let mut story = failed.story(rounds.chain([fault(failed)]));
+    // The diagnosis has found two servers whose timers never differ.
+    if let (Some(one), Some(other), Some(millis)) = (failed.server(), failed.peer(), finding.actual) {
+        story.facts =
+            failed.facts(Field::Role, [one, other].map(|server| format!("{server} asks for votes every {millis} ms")));
+        (story.facts[1].server, story.relation) = (other.0.into(), Relation::Same);
+    }
+    Some(story)
+}
+
+/// The candidates of a term, and its leader.
+fn round(failed: &FailedRun<'_>, term: Term, votes: &[Event<'_>]) -> String {
+    let mut candidates: Vec<ServerId> = votes.iter().filter_map(|vote| vote.node).collect();
+    candidates.sort_unstable();
+    let winner = failed.before.iter().find(|event| event.won_term() == Some(term)).and_then(|event| event.node);
+    let end = winner.map_or("nobody is elected".to_owned(), |winner| format!("{winner} is elected"));
+    let verb = if candidates.len() == 1 { "becomes a candidate" } else { "become candidates" };
+    format!("{} {verb} in term {term}; {end}", listed(&candidates))
+}
+
+/// The last fault before the wait, if it still holds when the wait begins.
+fn fault(failed: &FailedRun<'_>) -> Option<Step> {
+    let since = failed.finding.waited_since?;
+    let cluster = failed.cluster_after(|event| event.at <= since);
+    let holds = |event: &Event<'_>| match event.what {
+        Crash => event.node.is_some_and(|server| cluster.is_down(server)),
+        Link { from, to, is_cut, .. } => is_cut && cluster.cut_links().contains(&(from, to)),
+        _ => false,
+    };
+    let fault = failed.before.iter().filter(|event| event.at <= since).rfind(holds)?;
+    let mut isolated = cluster.isolated();
+    isolated.retain(|server| cluster.configuration(*server).is_voter(server.0));
+    match (&fault.what, &isolated[..]) {
+        (Crash, _) => failed.said(fault),
+        (_, []) => None,
+        (_, [one]) => Some(step(fault, format!("{one} is cut off from a majority"))),
+        (_, all) => Some(step(fault, format!("{} are cut off from a majority", listed(all)))),
+    }
+}
+
+/// The events that a figure of thrift has counted.
+pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
+    match failed.finding.figure.as_deref()? {
+        figures::LEADERS => {
+            let won = failed.before.iter().rev().filter(|event| event.won_term().is_some());
+            Some(failed.story(won.take(STEPS_MAX - 1).map(|event| failed.said(event))))
+        }
+        figures::CALL_MS => calls::slowest(failed),
+        figures::SNAPSHOTS => snapshots::history(failed),
+        figures::DISK_BYTES => {
+            let writes =
+                failed.events_of(failed.before.iter().rfind(is!(Write { .. }))?.node?).rev().filter(is!(Write { .. }));
+            Some(failed.story(writes.take(STEPS_MAX - 1).map(disks::on_disk)))
+        }
+        _ => None,
+    }
+}
