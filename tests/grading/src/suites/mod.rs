@@ -8,6 +8,7 @@
 
 mod adversary;
 mod handout;
+mod launch;
 mod part_2a;
 mod part_2b;
 mod part_2c;
@@ -19,7 +20,7 @@ mod single_scenario;
 mod workload;
 
 pub use self::handout::{Scoring, Weights, demands_thrift};
-use crate::harness::{Lab, RunArtifacts};
+use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
 
@@ -101,21 +102,6 @@ impl LabTest {
     /// This test with coverage goals.
     const fn must_see(self, must_see: &'static [Goal]) -> Self {
         Self { must_see, ..self }
-    }
-
-    /// Starts its cluster, with its setup under the seed of this world.
-    pub fn lab(&self, setup: &Setup, artifacts: RunArtifacts) -> Lab {
-        let setup = &setup.kept();
-        if self.part != PART_2E {
-            return Lab::new(setup, artifacts);
-        }
-        // Under every other seed, a Raft that reads its limits sends snapshots in several pieces.
-        if labsim::seed().is_some_and(|seed| seed % 2 == 1) {
-            let mut limits = raft_config::Limits::default();
-            limits.piece_bytes = 200;
-            labsim::environment::set(limits);
-        }
-        Lab::with_first_members(part_2e::FIRST.len().min(setup.servers), setup, artifacts)
     }
 
     /// False for a test of the bonus if the student has not begun that: it runs only when it is asked for by name.

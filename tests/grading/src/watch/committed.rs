@@ -188,7 +188,7 @@ mod tests {
     use crate::check::Violation;
     use crate::watch::Watcher;
     use crate::watch::messages::RaftMessage;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, message_event, view};
+    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
     use raft_interface::Term;
 
     /// S0 leads term 2 among three servers, and has entries of terms 1, 2, 2. The first `saved` of them
@@ -276,17 +276,14 @@ mod tests {
             let says = AppendEntriesArgs { leader_commit: 3, ..append(2, S0, id(2, 3), &[]) };
             let event =
                 |cluster: &Cluster, leaves| cluster.message_event(9, S0, S1, leaves, RaftMessage::AppendEntries(&says));
-            assert!(
-                cluster.model.announces(&message_event(&cluster, false)).is_none(),
-                "it has arrived before it left"
-            );
-            let judged = Committed.hear(&cluster.model, &message_event(&cluster, true));
+            assert!(cluster.model.announces(&event(&cluster, false)).is_none(), "it has arrived before it left");
+            let judged = Committed.hear(&cluster.model, &event(&cluster, true));
             assert_eq!(judged.as_ref().err().and_then(|broken| broken.rule), expected);
             let says_why =
                 |broken: &Violation| broken.message.ends_with("; it says so to S1, and has not shown it yet");
             assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
             if judged.is_ok() {
-                let shown = cluster.model.announces(&message_event(&cluster, true)).expect("it is news");
+                let shown = cluster.model.announces(&event(&cluster, true)).expect("it is news");
                 cluster.model.commit(S0, shown, cluster.moment);
                 let follows = view(S1, 2, &[1, 2, 2]).commits(3);
                 self::judged(&mut cluster, &follows).unwrap();

@@ -3,9 +3,7 @@
 use labsim::{Config, simulate};
 use raft_interface::{RequestVoteReply, RoleName};
 
-use super::testing::{
-    S0, S1, S2, ViewExt, append, id, install, installed, message_event, request_vote, view, vote, yes,
-};
+use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
 use super::*;
 use crate::check::Class;
 
@@ -54,8 +52,8 @@ impl Play {
 
     fn travel(&mut self, call: u64, from: ServerId, to: ServerId, said: RaftMessage<'_>) -> Result<(), Finding> {
         let event = |leaves| MessageEvent { at: labsim::elapsed(), call, from, to, leaves, said, own: &() };
-        self.watchers.judge_message(&message_event(true))?;
-        self.watchers.judge_message(&message_event(false))
+        self.watchers.judge_message(&event(true))?;
+        self.watchers.judge_message(&event(false))
     }
 
     /// A whole call, during which the server shows `then`.
