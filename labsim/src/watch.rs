@@ -46,7 +46,34 @@ pub use crate::world::watchers::Seen;
 ///
 /// Outside of a world.
 #[track_caller]
-pub fn subscribe<V: 'static>(listener: impl FnMut(&Seen, &V) + Send + 'static) {
+pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) {
+    subscribe_with_owner(move |seen, _, value| listener(seen, value));
+}
+
+/// As [`subscribe`], and tells `listener` which node owns each value.
+///
+/// The owner of an observed lock is the node on which the lock was made, whichever thread releases it. The owner of a
+/// value that is given to [`publish`] is the [current](crate::node::Node::current) node.
+///
+/// ```
+/// use labsim::{Config, node::Node, simulate, sync::Mutex, watch};
+/// let (seen_tx, seen_rx) = std::sync::mpsc::channel();
+/// let outcome = simulate(Config::seed(1), move || {
+///     watch::subscribe_with_owner(move |seen, owner, _: &u64| seen_tx.send((seen.node, owner)).unwrap());
+///     let server = Node::new("server");
+///     let make = || Mutex::observed(0, |number: &u64, watch| watch.publish(|| *number));
+///     let number = server.spawn("start", make).join().unwrap();
+///     *number.lock() = 1; // The test's thread belongs to no node.
+///     server.id()
+/// });
+/// assert_eq!(seen_rx.recv().unwrap(), (None, Some(outcome.result.unwrap())));
+/// ```
+///
+/// # Panics
+///
+/// Outside of a world.
+#[track_caller]
+pub fn subscribe_with_owner<V: 'static>(listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send + 'static) {
     let entry = entry(listener);
     dispatch::on_world(|world| world.watchers.lock().listeners.push(entry));
 }
@@ -57,18 +84,18 @@ static OUTSIDE: Mutex<Vec<(TypeId, Listener)>> = Mutex::new(Vec::new());
 /// As [`subscribe`], for what threads outside of any world publish, until the process ends. So a real server can
 /// make metrics of the values that its tests judge.
 pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'static) {
-    OUTSIDE.lock().push(entry(move |_, value| listener(value)));
+    OUTSIDE.lock().push(entry(move |_, _, value| listener(value)));
 }
 
 /// Publishes a value that belongs to no observed lock. It is no step of a simulation.
 pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
-    Watch::THE.publish(value);
+    Watch::of_current_node().publish(value);
 }
 
-fn entry<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) -> (TypeId, Listener) {
-    let listener = move |seen: &Seen, value: &dyn Any| {
+fn entry<V: 'static>(mut listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send + 'static) -> (TypeId, Listener) {
+    let listener = move |seen: &Seen, owner, value: &dyn Any| {
         if let Some(value) = value.downcast_ref() {
-            listener(seen, value);
+            listener(seen, owner, value);
         }
     };
     (TypeId::of::<V>(), Arc::new(Mutex::new(listener)))
@@ -77,16 +104,18 @@ fn entry<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) -> (T
 /// The right to publish. An observed lock hands it to its observer.
 #[derive(Debug)]
 pub struct Watch {
-    _private: (),
+    owner: Option<NodeId>,
 }
 
 impl Watch {
-    pub(crate) const THE: Watch = Watch { _private: () };
+    pub(crate) fn of_current_node() -> Self {
+        Self { owner: dispatch::visit::acting_life().ok().flatten().map(|life| life.node) }
+    }
 
     /// Shows `view` to all listeners for its type. Does not call `view` if there are none.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
         let (mut view, mut value) = (Some(view), None);
-        show_to_listeners(TypeId::of::<V>(), &mut |show| {
+        show_to_listeners(TypeId::of::<V>(), self.owner, &mut |show| {
             show(value.get_or_insert_with(|| view.take().expect("it is made once")()))
         });
     }
@@ -95,7 +124,7 @@ impl Watch {
 /// Passes a published value to a function.
 type WithValue<'a> = &'a mut dyn FnMut(&dyn Fn(&dyn Any));
 
-fn show_to_listeners(wanted: TypeId, with_value: WithValue<'_>) {
+fn show_to_listeners(wanted: TypeId, owner: Option<NodeId>, with_value: WithValue<'_>) {
     let mut next = Some(0);
     while let Some(from) = next {
         // Each listener is taken out, so that the table is free while its code runs.
@@ -115,7 +144,7 @@ fn show_to_listeners(wanted: TypeId, with_value: WithValue<'_>) {
                 Mode::Simulated => listener.try_lock().expect("a listener publishes; it must only listen"),
                 Mode::Real | Mode::Outside => listener.lock(),
             };
-            listener(&seen, value);
+            listener(&seen, owner, value);
         });
     }
 }

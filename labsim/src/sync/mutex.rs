@@ -22,6 +22,8 @@ type Show<T> = Box<dyn FnMut(&T, &Watch) + Send>;
 struct Observer<T: ?Sized> {
     /// Only the thread that has the data locked runs it: its own lock is always free.
     show: parking_lot::Mutex<Show<T>>,
+    /// Knows the node on which the lock was made.
+    watch: Watch,
     /// A thread was killed while it held the lock: its half-made change remains.
     is_half_done: AtomicBool,
 }
@@ -31,7 +33,7 @@ impl<T: ?Sized> Observer<T> {
         if self.is_half_done.load(Ordering::Relaxed) {
             return;
         }
-        let show = || (*self.show.lock())(data, &Watch::THE);
+        let show = || (*self.show.lock())(data, &self.watch);
         match mode() {
             Mode::Simulated if sim::with(Core::may_observe) => sim::with(|core| core.observe(show)),
             Mode::Real | Mode::Outside if !std::thread::panicking() => real::observe(show),
@@ -105,7 +107,8 @@ impl<T> Mutex<T> {
     ///
     /// If a crash has killed the thread, the section is never finished. From then on the lock
     /// shows nothing, and ends each [`visit`](crate::node::visit) that takes it. So a lock of
-    /// this sort belongs to one node.
+    /// this sort belongs to one node: the node on which it was made, which
+    /// [`subscribe_with_owner`](crate::watch::subscribe_with_owner) tells a listener.
     ///
     /// [`Condvar`]: super::Condvar
     ///
@@ -123,8 +126,11 @@ impl<T> Mutex<T> {
     /// assert_eq!(seen.load(Ordering::Relaxed), 20 + 21);
     /// ```
     pub fn observed(value: T, observer: impl FnMut(&T, &Watch) + Send + 'static) -> Self {
-        let observer =
-            Observer { show: parking_lot::Mutex::new(Box::new(observer)), is_half_done: AtomicBool::new(false) };
+        let observer = Observer {
+            show: parking_lot::Mutex::new(Box::new(observer)),
+            watch: Watch::of_current_node(),
+            is_half_done: AtomicBool::new(false),
+        };
         Self { observer: Some(observer), ..Self::new(value) }
     }
 }

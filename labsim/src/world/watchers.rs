@@ -17,7 +17,7 @@ pub struct Seen {
     pub node: Option<NodeId>,
 }
 
-pub(crate) type Listener = Arc<Mutex<dyn FnMut(&Seen, &dyn Any) + Send>>;
+pub(crate) type Listener = Arc<Mutex<dyn FnMut(&Seen, Option<NodeId>, &dyn Any) + Send>>;
 
 /// Called at each write and sync of the disks of a world.
 pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
