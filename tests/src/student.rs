@@ -54,9 +54,9 @@ impl Student for Own {
 
     fn subscribe(&self, mut listener: Listener) {
         let mut last = None;
-        watch::subscribe(move |seen, view: &raft::View| {
+        watch::subscribe_with_owner(move |seen, owner, view: &raft::View| {
             let view = published(view, last.take());
-            listener(seen, &view);
+            listener(seen, owner, &view);
             last = Some(view);
         });
     }

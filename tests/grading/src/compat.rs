@@ -1,17 +1,54 @@
-//! The older view of the watchers: each finding is a [`Violation`], whatever its class.
+//! What only programs of earlier releases need: lists of rule ids, and watchers whose findings are [`Violation`]s.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use raft_interface::{Bytes, EntryId, Index, ServerId, View};
 
-use super::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watcher};
-use crate::check::Violation;
+use crate::check::rule::{Group, ids};
+use crate::check::{Rule, Violation};
+use crate::watch::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watcher};
+
+/// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. raft
+/// cites each of them at the line that obeys it.
+pub const RULES: [&str; 29] = ids(Some(Group::Algorithm));
+
+/// The ids of the five properties of Figure 3, and of the rules that follow from them.
+pub const PROMISES: [&str; 21] = ids(Some(Group::Property));
+
+/// The ids of the rules of membership changes (§6), which raft cites too.
+pub const MEMBERSHIP: [&str; 7] = ids(Some(Group::Membership));
+
+/// The ids of all rules.
+pub const IDS: [&str; Rule::ALL.len()] = ids(None);
+
+/// [`Rule::place`] of the rule with this id.
+pub fn section(rule: &str) -> Option<&'static str> {
+    Rule::from_id(rule)?.place()
+}
+
+/// [`Rule::summary`] of the rule with this id. Empty if there is no such rule, or if a message about it says as much.
+pub fn says(rule: &str) -> &'static str {
+    use Rule::{BusyLoop, Deadlock, Leaders2, LockHeld, OutsideWorld, Stuck};
+    static SUMMARIES: LazyLock<BTreeMap<&str, String>> = LazyLock::new(|| {
+        let adds = |rule: &&Rule| !matches!(rule, Leaders2 | LockHeld | Deadlock | Stuck | BusyLoop | OutsideWorld);
+        Rule::ALL.iter().filter(adds).map(|rule| (rule.id(), rule.summary())).collect()
+    });
+    SUMMARIES.get(rule).map_or("", String::as_str)
+}
+
+/// [`Rule::common_mistakes`] of the rule with this id, as a line.
+pub fn often(rule: &str) -> Option<String> {
+    Some(format!("common mistakes: {}", Rule::from_id(rule)?.common_mistakes()?))
+}
 
 /// Judges a run by its events. Each method may end the run with a broken promise.
 ///
-/// `known` has what the servers have shown so far, this event included, unless a method's comment
+/// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
+#[doc(hidden)]
 pub trait Watcher: Debug + Send {
     /// From now on, every promise is compared with the state that a restart would find on disk.
     fn thorough(&mut self) {}
@@ -19,7 +56,7 @@ pub trait Watcher: Debug + Send {
     /// A server is about to crash.
     fn crashes(&mut self, _server: ServerId) {}
 
-    /// A server starts. `known` still describes it before the restart.
+    /// A server starts. `model` still describes it before the restart.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
     /// A server publishes its first view after a start. `model` does not have that view yet, but
@@ -126,6 +163,7 @@ impl<T: watcher::Watcher> Watcher for T {
     }
 }
 
+#[doc(hidden)]
 impl Watchers {
     /// A server publishes a view.
     pub fn observe(&mut self, moment: Duration, view: &View) -> Result<(), Violation> {
@@ -153,6 +191,7 @@ impl Watchers {
     }
 }
 
+#[doc(hidden)]
 impl Applies {
     /// A service receives `command` to execute.
     pub fn command(

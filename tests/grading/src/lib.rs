@@ -7,7 +7,8 @@
 //! |---|---|
 //! | [`linear`] | whether clients saw one store: a history and its verdict (a crate of its own) |
 //! | [`student`] | the programs under test, which are compiled apart from the tests |
-//! | [`check`] | what a broken promise is: its kind, its id, its words |
+//! | [`topology`] | which nodes are the servers of which group, and their names |
+//! | [`check`] | findings: the rule that is violated, the harm, and the text |
 //! | [`model`] | a mirror of a log, and what a majority is |
 //! | [`events`] | the events that a recorded run gets for Raft; the crate `story` reads them |
 //! | [`watch`] | watchers that check every step of a run, and stop it at the first wrong one |
@@ -19,11 +20,13 @@
 
 pub mod adversary;
 pub mod check;
+mod compat;
 pub mod events;
 pub mod harness;
 pub mod model;
 pub mod student;
 pub mod suites;
+pub mod topology;
 pub mod watch;
 
 pub use raft_interface;

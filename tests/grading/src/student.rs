@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use labrpc::{ClientEnd, Message, Service};
 use labsim::disk::Disk;
+use labsim::node::NodeId;
 use labsim::watch::Seen;
 use raft_interface::{
     AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply,
@@ -66,8 +67,8 @@ pub struct Start {
     pub settings: Settings,
 }
 
-/// Receives views, each with its time.
-pub type Listener = Box<dyn FnMut(&Seen, &View) + Send>;
+/// Receives views, each with its time and with the node that owns it.
+pub type Listener = Box<dyn FnMut(&Seen, Option<NodeId>, &View) + Send>;
 
 /// Calls the constructor.
 pub type Unstarted = Box<dyn FnOnce() -> Arc<dyn Server> + Send>;

@@ -5,12 +5,14 @@
 use std::panic::Location;
 use std::time::Duration;
 
+use labsim::node::NodeId;
 use labsim::watch::{Hazard, HazardKind};
 use labsim::{Failure, FailureKind};
 use raft_interface::{EntryId, Index, ServerId, Term};
 use serde::{Deserialize, Serialize};
 
 use super::{Class, Code, Kind, Rule, Violation};
+use crate::topology::Topology;
 
 /// A violation of a rule, a missed goal or a warning.
 ///
@@ -20,11 +22,15 @@ use super::{Class, Code, Kind, Rule, Violation};
 pub struct Finding {
     /// The check that has made it.
     pub code: Code,
-    /// The rule that is broken.
+    /// The rule that is violation.
     pub rule: Option<Rule>,
     /// The kind of failure, and so the exit code, if it ends the run.
     pub kind: Kind,
-    /// The number of the node at fault. Servers are the first nodes.
+    /// The name of the group of servers that the finding is about, if that group has a name. The servers in all other
+    /// fields, and in the finding's text, are those of this group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// The number of the server at fault in its group; for a client, the number of its node.
     pub node: Option<u32>,
     /// The number of the other node that it is about.
     pub peer: Option<u32>,
@@ -82,6 +88,7 @@ impl Finding {
             code,
             rule: code.rule(),
             kind: code.kind(),
+            group: None,
             node: None,
             peer: None,
             term: None,
@@ -139,8 +146,16 @@ impl Finding {
     pub(crate) fn from_hazard(hazard: &Hazard) -> Self {
         let code =
             if hazard.kind == HazardKind::WaitUnderLock { Code::WaitUnderLock } else { Code::MissedNotification };
-        let (node, thread) = (hazard.node.map(|node| node.0), Some(hazard.thread.clone()));
-        Self { node, thread, ..Self::quoting(code, &hazard.message) }.place(Some(hazard.place))
+        let finding = Self { thread: Some(hazard.thread.clone()), ..Self::quoting(code, &hazard.message) };
+        finding.on_node(hazard.node).place(Some(hazard.place))
+    }
+
+    /// Blames a node of the calling thread's world.
+    pub(crate) fn on_node(self, node: Option<NodeId>) -> Self {
+        match node.and_then(|node| Topology::current().locate(node).map(|(group, id)| (group.name.clone(), id))) {
+            Some((group, server)) => Self { group, node: Some(server.0), ..self },
+            None => Self { node: node.map(|node| node.0), ..self },
+        }
     }
 
     /// How much harm it stands for.
@@ -232,16 +247,16 @@ impl Finding {
 
 /// The verdict of a test that was written with [`Violation`]. It has no facts but its message.
 impl From<&Violation> for Finding {
-    fn from(broken: &Violation) -> Self {
-        let code = match broken.kind {
+    fn from(violation: &Violation) -> Self {
+        let code = match violation.kind {
             Kind::Safety | Kind::NotLinearizable | Kind::PromisedBeforePersisted => Code::TestFindsViolation,
             Kind::NotDeterministic => Code::NotDeterministic,
             Kind::Harness => Code::HarnessFault,
             _ => Code::TestFails,
         };
-        let Violation { kind, sent_since, waited_since, is_omission, .. } = *broken;
-        let (rule, moments) = (broken.rule.and_then(Rule::from_id), broken.moments.clone());
-        Self { rule, kind, moments, sent_since, waited_since, is_omission, ..Self::quoting(code, &broken.message) }
+        let Violation { kind, sent_since, waited_since, is_omission, .. } = *violation;
+        let (rule, moments) = (violation.rule.and_then(Rule::from_id), violation.moments.clone());
+        Self { rule, kind, moments, sent_since, waited_since, is_omission, ..Self::quoting(code, &violation.message) }
     }
 }
 

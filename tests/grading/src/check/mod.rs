@@ -6,19 +6,20 @@
 //! Boundary: names and data. The checks are in `watch`, `harness` and labsim.
 
 mod codes;
-mod compat;
 pub mod figures;
 mod finding;
-mod rule;
+pub(crate) mod rule;
 mod text;
+mod violation;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::codes::{Class, Code};
-pub use self::compat::{IDS, Id, MEMBERSHIP, PROMISES, RULES, Violation, often, says, section};
 pub use self::finding::{Finding, Signature};
 pub use self::rule::{Rule, sections};
 pub(crate) use self::text::at;
+pub use self::violation::{Id, Violation};
+pub use crate::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};
 
 /// The sort of failure. Each has a name in JSON and an exit code; if a command finds several, it
 /// ends with the lowest.
@@ -84,7 +85,7 @@ impl Kind {
     }
 }
 
-/// How much a run used of something that has a limit ([`PROMISES`]: `Economy`).
+/// How much a run used of something that has a limit ([`Rule::Economy`]).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ResourceUsage {
     /// The most that it used.

@@ -9,7 +9,7 @@ pub(super) const PAGE: &str = include_str!("../../../docs/rules.md");
 
 /// Where a rule comes from.
 #[derive(Clone, Copy)]
-pub(super) enum Group {
+pub(crate) enum Group {
     /// Figures 2 and 13, and what they take for granted.
     Algorithm,
     /// Figure 3, and what follows from it.
@@ -147,7 +147,7 @@ pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
 }
 
 /// The ids of the rules of one group, or of all rules.
-pub(super) const fn ids<const COUNT: usize>(group: Option<Group>) -> [&'static str; COUNT] {
+pub(crate) const fn ids<const COUNT: usize>(group: Option<Group>) -> [&'static str; COUNT] {
     let (mut ids, mut found, mut row) = ([""; COUNT], 0, 0);
     while row < TABLE.len() {
         let is_meant = match group {

@@ -16,14 +16,22 @@ use super::Finding;
 impl Finding {
     /// The finding in one sentence, without times. It continues a line.
     pub fn headline(&self) -> String {
-        self.filled(self.code.text(), false)
+        self.in_its_group(self.filled(self.code.text(), false))
     }
 
     /// The finding in one sentence, with its times and details.
     pub fn sentence(&self) -> String {
-        match &self.quoted {
+        self.in_its_group(match &self.quoted {
             Some(quoted) => quoted.lines().next().unwrap_or_default().to_owned() + &self.detail,
             None => self.filled(self.code.text(), true) + &self.detail,
+        })
+    }
+
+    /// Every group has an S0, so a sentence begins with the group whose servers it names.
+    fn in_its_group(&self, sentence: String) -> String {
+        match &self.group {
+            Some(group) => format!("in group {group}: {sentence}"),
+            None => sentence,
         }
     }
 

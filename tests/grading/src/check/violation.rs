@@ -1,47 +1,11 @@
-//! The older views of findings and rules: a message with the id of a rule, and lists of such ids.
+//! A violation: the message with which a test ends a run, and the id of the rule that it cites.
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use labsim::Failure;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::rule::{Group, ids};
 use super::{Finding, Kind, Rule};
-
-/// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. raft
-/// cites each of them at the line that obeys it.
-pub const RULES: [&str; 29] = ids(Some(Group::Algorithm));
-
-/// The ids of the five properties of Figure 3, and of the rules that follow from them.
-pub const PROMISES: [&str; 21] = ids(Some(Group::Property));
-
-/// The ids of the rules of membership changes (§6), which raft cites too.
-pub const MEMBERSHIP: [&str; 7] = ids(Some(Group::Membership));
-
-/// The ids of all rules.
-pub const IDS: [&str; Rule::ALL.len()] = ids(None);
-
-/// [`Rule::place`] of the rule with this id.
-pub fn section(rule: &str) -> Option<&'static str> {
-    Rule::from_id(rule)?.place()
-}
-
-/// [`Rule::summary`] of the rule with this id. Empty if there is no such rule, or if a message about it says as much.
-pub fn says(rule: &str) -> &'static str {
-    use Rule::{BusyLoop, Deadlock, Leaders2, LockHeld, OutsideWorld, Stuck};
-    static SUMMARIES: LazyLock<BTreeMap<&str, String>> = LazyLock::new(|| {
-        let adds = |rule: &&Rule| !matches!(rule, Leaders2 | LockHeld | Deadlock | Stuck | BusyLoop | OutsideWorld);
-        Rule::ALL.iter().filter(adds).map(|rule| (rule.id(), rule.summary())).collect()
-    });
-    SUMMARIES.get(rule).map_or("", String::as_str)
-}
-
-/// [`Rule::common_mistakes`] of the rule with this id, as a line.
-pub fn often(rule: &str) -> Option<String> {
-    Some(format!("common mistakes: {}", Rule::from_id(rule)?.common_mistakes()?))
-}
 
 /// The id of a promise or rule, such as `Figure3.ElectionSafety`.
 pub type Id = &'static str;
@@ -70,17 +34,17 @@ pub struct Violation {
 /// An id that comes from another process of this program.
 fn known_id<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Id>, D::Error> {
     let id = Option::<String>::deserialize(from)?;
-    Ok(id.and_then(|id| IDS.iter().find(|known| **known == id).copied()))
+    Ok(id.and_then(|id| Rule::from_id(&id).map(Rule::id)))
 }
 
 impl Violation {
-    /// A breach of the promise `rule`.
+    /// A violation of `rule`.
     ///
     /// # Panics
     ///
-    /// If `rule` is none of [`IDS`].
+    /// If `rule` is not the id of a [`Rule`].
     pub fn new(kind: Kind, rule: &'static str, message: impl Into<String>) -> Self {
-        assert!(IDS.contains(&rule), "{rule} is no id of a rule or a promise");
+        assert!(Rule::from_id(rule).is_some(), "{rule} is no id of a rule or a promise");
         Self { rule: Some(rule), ..Self::unnamed(kind, message) }
     }
 
@@ -97,13 +61,13 @@ impl Violation {
         }
     }
 
-    /// Adds the moments of its facts.
+    /// Adds the moments of the facts that contradict each other.
     #[must_use]
     pub fn since(self, moments: impl IntoIterator<Item = Duration>) -> Self {
         Self { moments: moments.into_iter().collect(), ..self }
     }
 
-    /// Marks it as something that was not done.
+    /// Marks the violation as something that was not done in time.
     #[must_use]
     pub fn by_omission(self) -> Self {
         Self { is_omission: true, ..self }

@@ -3,6 +3,7 @@
 use labrpc::ObservedMessage;
 use std::time::Duration;
 
+use labsim::node::NodeId;
 use labsim::record::{self, Class, Field, Value};
 use labsim::time::Instant;
 use raft_config::{Configuration, Servers};
@@ -12,6 +13,7 @@ use super::values::{from_json, role_name};
 use crate::check::{Finding, Rule, Violation};
 use crate::model::Log;
 use crate::student::Contents;
+use crate::topology::GroupLayout;
 
 /// After this number of events, the whole state of each server is recorded; later if the states are
 /// large, so that this costs less than the events in between.
@@ -26,6 +28,8 @@ const COMMAND_BYTES_SHOWN: usize = 24;
 pub struct Recorder {
     /// Each server's last view without its entries, and its log.
     last: Vec<Option<(View, Log)>>,
+    /// The nodes of the servers. The field `server` of an event has the number of the node.
+    pub(crate) group: GroupLayout,
     /// The number of servers in the first configuration.
     pub(crate) first_members: usize,
     /// The servers whose disk was synced since their last view.
@@ -41,6 +45,7 @@ impl Recorder {
     pub fn new(servers: usize) -> Option<Self> {
         record::is_on().then(|| Self {
             last: vec![None; servers],
+            group: GroupLayout::unnamed(servers),
             first_members: servers,
             synced: vec![false; servers],
             saved: vec![(0, 0, None); servers],
@@ -55,20 +60,20 @@ impl Recorder {
 
     /// A server publishes.
     pub fn observe(&mut self, view: &View) {
-        let slot = view.server.0 as usize;
+        let (slot, node) = (view.server.0 as usize, self.group.node(view.server));
         let is_synced = std::mem::take(&mut self.synced[slot]);
         let kept = View { changed: Vec::new(), progress: view.progress.clone(), ..*view };
         let Some((last, log)) = &mut self.last[slot] else {
             self.saved[slot] = on_disk(view);
             let mut log = Log::default();
             log.fold(view);
-            let mut fields = state(view, &log);
+            let mut fields = state(node, view, &log);
             fields.extend((self.first_members < self.last.len()).then(|| ("first_members", self.first_members.into())));
             record::emit_as(Class::Milestone, "boot", || fields);
             self.last[slot] = Some((kept, log));
             return;
         };
-        changes(last, view);
+        changes(node, last, view);
         log.fold(view);
         *last = kept;
         // Data that was synced since its last view may have been created in this critical section.
@@ -83,7 +88,9 @@ impl Recorder {
                 let vote = vote.map(|candidate| candidate.0).into();
                 let saved = || vec![("saved", (*index).into()), ("saved_term", (*term).into()), ("saved_vote", vote)];
                 // No thread caused this event, and it must not become a cause.
-                record::emit_caused_by("state", &[], || [state(view, log), saved()].concat());
+                record::emit_caused_by("state", &[], || {
+                    [state(self.group.node(view.server), view, log), saved()].concat()
+                });
             }
         }
     }
@@ -102,7 +109,7 @@ impl Recorder {
             let (index, term, vote) = now;
             let vote = vote.map(|candidate| candidate.0).into();
             let fields = vec![("index", index.into()), ("term", term.into()), ("vote", vote)];
-            shows(Class::Normal, "saved", ServerId(slot as u32), fields);
+            shows(Class::Normal, "saved", self.group.node(ServerId(slot as u32)), fields);
         }
     }
 }
@@ -113,9 +120,9 @@ fn on_disk(view: &View) -> (Index, Term, Option<ServerId>) {
 }
 
 /// Records how a view differs from the last one of its server.
-fn changes(before: &View, view: &View) {
-    let milestone = |kind, fields| shows(Class::Milestone, kind, view.server, fields);
-    let normal = |kind, fields| shows(Class::Normal, kind, view.server, fields);
+fn changes(node: NodeId, before: &View, view: &View) {
+    let milestone = |kind, fields| shows(Class::Milestone, kind, node, fields);
+    let normal = |kind, fields| shows(Class::Normal, kind, node, fields);
     if view.term != before.term {
         milestone("term", vec![("term", view.term.into()), ("before", before.term.into())]);
     }
@@ -150,14 +157,14 @@ fn changes(before: &View, view: &View) {
     if view.election_deadline != before.election_deadline {
         // A timer that is off explains why something does not happen later.
         let class = if view.election_deadline.is_some() { Class::Detail } else { Class::Milestone };
-        shows(class, "deadline", view.server, vec![("due_us", due(view))]);
+        shows(class, "deadline", node, vec![("due_us", due(view))]);
     }
 }
 
 /// All of a server's state.
-fn state(view: &View, log: &Log) -> Vec<Field> {
+fn state(node: NodeId, view: &View, log: &Log) -> Vec<Field> {
     let mut fields = vec![
-        ("server", view.server.0.into()),
+        ("server", node.0.into()),
         ("term", view.term.into()),
         ("role", role(view.role)),
         ("vote", vote(view)),
@@ -174,10 +181,10 @@ fn state(view: &View, log: &Log) -> Vec<Field> {
 
 /// A server's state has changed. The thread may not be its own: a client's thread may be running
 /// its code.
-fn shows(class: Class, kind: &'static str, server: ServerId, mut fields: Vec<Field>) {
+fn shows(class: Class, kind: &'static str, node: NodeId, mut fields: Vec<Field>) {
     // The place where the critical section began that is ending now.
     let place = labsim::sync::locks_held().last().map(|place| record::place(place)).into();
-    fields.splice(..0, [("server", server.0.into()), ("place", place)]);
+    fields.splice(..0, [("server", node.0.into()), ("place", place)]);
     record::emit_as(class, kind, || fields);
 }
 
@@ -278,7 +285,7 @@ pub fn installs(index: Index) {
 }
 
 /// Another configuration is the latest in a server's log.
-pub(crate) fn members(server: ServerId, index: Index, configuration: &Configuration) {
+pub(crate) fn members(node: NodeId, index: Index, configuration: &Configuration) {
     let stage = match configuration {
         Configuration::Stable(_) => "stable",
         Configuration::CatchingUp { .. } => "catching_up",
@@ -288,7 +295,7 @@ pub(crate) fn members(server: ServerId, index: Index, configuration: &Configurat
     let (old, new) = configuration.old_and_new();
     let mut fields = vec![("index", index.into()), ("configuration", configuration.to_string().into())];
     fields.extend([("stage", stage.into()), ("old", ids(old)), ("new", ids(new))]);
-    shows(Class::Milestone, "members", server, fields);
+    shows(Class::Milestone, "members", node, fields);
 }
 
 /// A client offers a command. Returns the event, for [`returns`].

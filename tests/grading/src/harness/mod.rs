@@ -178,7 +178,7 @@ impl Lab {
         let slack = labsim::is_simulated().then(|| Duration::from_micros(start_us));
         let findings = FindingLog::installed_or_copying_to(&artifacts.warnings);
         let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&artifacts.sights));
-        let watchers = watchers.with_first_members(first_members);
+        let watchers = watchers.of_group(&crate::topology::GroupLayout::unnamed(setup.servers), first_members);
         let watchers = if setup.volatile { watchers.without_disks() } else { watchers };
         let watchers = if setup.watching == Watching::Promises { watchers.thorough() } else { watchers };
         let observer = Arc::new(Observer::default());
@@ -187,6 +187,12 @@ impl Lab {
         let _ = artifacts.watchers.set(Arc::clone(&watchers)); // A run has one lab.
         let _ = artifacts.servers.set(setup.servers);
         if setup.watching != Watching::Nothing {
+            let servers = setup.servers as u32;
+            network.observe(move |observed| {
+                if observed.caller.id().0.max(observed.server.id().0) >= servers {
+                    watch::record_and_check(observed, None);
+                }
+            });
             watch::install(
                 &watchers,
                 &network,

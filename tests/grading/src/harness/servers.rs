@@ -84,7 +84,7 @@ impl Lab {
         }
         self.run_for(LAST_CALL);
         for server in (0..self.count()).filter(|server| self.is_up(*server)) {
-            for thread in threads::of_raft(server_id(server)) {
+            for thread in threads::of_raft(self.node(server).id()) {
                 let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
                 let finding = finding.place(Some(thread.place)).detail(format!(" {} s later", LAST_CALL.as_secs()));
                 let advice = "`Raft::kill` has to end every wait of the server's threads".to_owned();

@@ -70,7 +70,9 @@ impl Lab {
         finding.notes.extend(diagnosis.facts.into_iter().chain(lines));
         if let Some(idle) = among.first().filter(|_| diagnosis.is_idle && blocked.is_empty()) {
             finding.notes.push(format!("threads of {idle} that wait until they are woken:"));
-            finding.notes.extend(watch::threads::of_raft(*idle).map(|thread| format!("  {thread}")));
+            finding
+                .notes
+                .extend(watch::threads::of_raft(self.node(idle.0 as usize).id()).map(|thread| format!("  {thread}")));
         }
         finding
     }

@@ -83,7 +83,7 @@ impl ApplyProgress {
         let finding =
             Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(commit_index);
         let finding = finding.since(since).place(model.server(me).sections.commit).evidence([since, moment]);
-        Err(Finding { notes: threads::notes(me), ..finding }.by_omission())
+        Err(Finding { notes: threads::notes(model.group.node(me)), ..finding }.by_omission())
     }
 }
 

@@ -20,11 +20,14 @@ use super::{Log, MessageEvent, OnDisk, PendingRequest, RaftMessage, RequestSumma
 
 /// How many AppendEntries that a server has refused are kept.
 const REFUSED_KEPT: usize = 64;
+use crate::topology::GroupLayout;
 
-/// All servers of a run.
+/// All servers of a group.
 #[derive(Debug, Default)]
 pub struct ClusterModel {
     servers: Vec<Server>,
+    /// The nodes and the names of the servers.
+    pub(super) group: GroupLayout,
     /// How late threads and disks may be. None: nothing is judged by its time.
     pub(super) slack: Option<Duration>,
     /// No server crashes, so what a server knows need not be on its disk.
@@ -242,6 +245,7 @@ impl ClusterModel {
     pub fn new(servers: usize) -> Self {
         Self {
             servers: vec![Server::default(); servers],
+            group: GroupLayout::unnamed(servers),
             slack: Some(Duration::ZERO),
             members: Members::new(servers),
             ..Self::default()

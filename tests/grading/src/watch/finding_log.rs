@@ -122,8 +122,8 @@ impl FindingLog {
             if finding.code == Code::WaitUnderLock {
                 return true;
             }
-            let Finding { node, thread, .. } = finding;
-            finding = Finding { node, thread, ..Finding::new(Code::ThreadLeftAfterKill) }.since(killed);
+            let Finding { group, node, thread, .. } = finding;
+            finding = Finding { group, node, thread, ..Finding::new(Code::ThreadLeftAfterKill) }.since(killed);
             finding = finding.place(Some(hazard.place));
             finding.notes.push("its condition has come true, and `Raft::kill` has not notified the Condvar".to_owned());
         }

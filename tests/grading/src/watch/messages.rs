@@ -17,7 +17,7 @@ use crate::student::Contents;
 /// A message at one end of its path.
 #[derive(Clone, Copy, Debug)]
 pub struct MessageEvent<'a> {
-    /// When.
+    /// When the message leaves or arrives.
     pub at: Duration,
     /// The number of its call: a reply has the number of its request.
     pub call: u64,
@@ -29,7 +29,7 @@ pub struct MessageEvent<'a> {
     pub leaves: bool,
     /// Its contents.
     pub said: RaftMessage<'a>,
-    /// The same, in the student's own type.
+    /// The contents in the student's own type.
     pub own: &'a dyn Message,
 }
 
@@ -38,21 +38,21 @@ pub struct MessageEvent<'a> {
 pub enum RaftMessage<'a> {
     /// A candidate asks for a vote.
     RequestVote(&'a RequestVoteArgs),
-    /// The answer to that request.
+    /// The reply to a RequestVote.
     Vote(&'a RequestVoteReply),
     /// A leader sends entries, or none.
     AppendEntries(&'a AppendEntriesArgs),
-    /// The answer to those entries.
+    /// The reply to an AppendEntries.
     Appended(&'a AppendEntriesReply),
     /// A leader sends its snapshot.
     InstallSnapshot(&'a InstallSnapshotArgs),
-    /// The answer to that snapshot.
+    /// The reply to an InstallSnapshot.
     Installed(&'a InstallSnapshotReply),
 }
 
 impl<'a> MessageEvent<'a> {
-    /// The message that an observer of the network received. None if it is not one of Raft's.
-    pub fn read(at: Duration, observed: &ObservedMessage<'a>, contents: &'a Contents) -> Option<Self> {
+    /// The message between two servers of one group that the network shows now. None if it is not one of Raft's.
+    pub fn read(observed: &ObservedMessage<'a>, from: ServerId, to: ServerId, contents: &'a Contents) -> Option<Self> {
         let is_request = matches!(observed.moment, CallPhase::RequestLeaves | CallPhase::RequestArrives);
         let said = match (observed.method, is_request, contents) {
             ("RequestVote", true, Contents::RequestVoteArgs(args)) => RaftMessage::RequestVote(args),
@@ -63,9 +63,7 @@ impl<'a> MessageEvent<'a> {
             ("InstallSnapshot", false, Contents::InstallSnapshotReply(reply)) => RaftMessage::Installed(reply),
             _ => return None,
         };
-        // A lab makes its servers before any other node.
-        let server = |node: labsim::node::Node| ServerId(node.id().0);
-        let (from, to) = (server(observed.from()), server(observed.to()));
+        let at = labsim::elapsed();
         Some(Self { at, call: observed.call, from, to, leaves: observed.leaves(), said, own: observed.value })
     }
 
@@ -81,12 +79,12 @@ impl<'a> MessageEvent<'a> {
         }
     }
 
-    /// True if it answers a leader. A vote answers a candidate, and may arrive when the candidate leads.
+    /// True for a reply to a leader. A vote is a reply to a candidate, and may arrive when the candidate leads.
     pub fn answers_a_leader(&self) -> bool {
         matches!(self.said, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }
 
-    /// True if only the leader of its term may send it.
+    /// True for a request that only the leader of its term may send.
     pub fn is_a_leaders(&self) -> bool {
         matches!(self.said, RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_))
     }

@@ -4,7 +4,7 @@
 //! stops the run at the first violation of safety. So the report is about the cause, and not about a
 //! symptom seconds later.
 //!
-//! One promise, one file. A watcher is a table that each event updates, so that it can be tested
+//! Each file has one rule, or a few that belong together. A watcher is a table that each event updates, so that it can be tested
 //! without a cluster.
 //!
 //! | file | reports when | rules |
@@ -57,7 +57,6 @@ mod batches;
 mod cluster_model;
 mod commit_safety;
 mod committed;
-mod compat;
 mod configurations;
 mod coverage;
 mod disk_bound;
@@ -94,7 +93,7 @@ mod testing;
 mod tests;
 pub mod threads;
 mod timers;
-mod watcher;
+pub(crate) mod watcher;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -102,7 +101,7 @@ use std::time::Duration;
 
 use labrpc::{CallPhase, Network, ObservedMessage};
 use labsim::disk::{self, Change};
-use labsim::node::Node;
+use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
@@ -111,7 +110,6 @@ pub use self::applies::{Applies, show};
 pub use self::apply_progress::ApplyProgress;
 pub use self::cluster_model::{ClusterModel, Commit, LastView, Server, ViewDiff};
 pub use self::committed::Committed;
-pub use self::compat::Watcher;
 pub use self::coverage::{Coverage, Goal};
 pub use self::disk_bound::OnDisk;
 pub use self::election_safety::ElectionSafety;
@@ -133,12 +131,14 @@ pub use self::step_down::StepDown;
 pub use self::terms::Terms;
 pub(crate) use crate::check::at;
 use crate::check::{Code, Finding};
+pub use crate::compat::Watcher;
 use crate::events::{self, Recorder};
 pub use crate::model::Log;
 pub(crate) use crate::model::quorum::servers_of;
-use crate::student::student;
+use crate::student::{Contents, student};
+use crate::topology::{GroupLayout, Topology};
 
-/// All watchers of a run, and the knowledge that they judge by.
+/// All watchers of one Raft group, and the knowledge that they judge by.
 #[derive(Debug)]
 pub struct Watchers {
     coverage: Arc<Mutex<Coverage>>,
@@ -191,10 +191,13 @@ impl Watchers {
         }
     }
 
-    /// For a run whose first configuration has only the first `count` servers.
-    pub(crate) fn with_first_members(mut self, count: usize) -> Self {
-        self.model.members = configurations::Members::new(count);
-        self.recorder.iter_mut().for_each(|recorder| recorder.first_members = count);
+    /// These watchers for the servers of `group`, of which only the first ones are the first configuration.
+    pub(crate) fn of_group(mut self, group: &GroupLayout, first_members: usize) -> Self {
+        self.model.group = group.clone();
+        self.model.members = configurations::Members::new(first_members);
+        if let Some(recorder) = &mut self.recorder {
+            (recorder.group, recorder.first_members) = (group.clone(), first_members);
+        }
         self
     }
 
@@ -240,7 +243,7 @@ impl Watchers {
             self.unplaced.entry(server).or_insert(warning);
             return Ok(());
         }
-        admit(self.log.as_ref(), self.at_applier(server, warning))
+        admit(self.log.as_ref(), &self.model, self.at_applier(server, warning))
     }
 
     /// For a run without crashes: what is promised need not be on a disk.
@@ -288,7 +291,7 @@ impl Watchers {
     }
 
     /// A server publishes.
-    fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
+    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
         // A call of the test goes on after a crash, and its syncs are void.
         if self.model.server(view.server).is_down {
             return Ok(());
@@ -308,7 +311,7 @@ impl Watchers {
         let diff = self.model.take(moment, view);
         let own = self.model.in_force(view.server);
         if self.recorder.is_some() && own != self.model.in_force_before(view.server) {
-            events::members(view.server, own.index, &own.configuration);
+            events::members(self.model.group.node(view.server), own.index, &own.configuration);
         }
         self.ask(|watcher, model| watcher.observe(model, &diff, view, moment))?;
         if self.model.commits_first(&diff, view) {
@@ -318,7 +321,7 @@ impl Watchers {
     }
 
     /// A message leaves or arrives.
-    fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
         match self.pre_votes.sort(&self.model, event) {
             Sorted::Real => self.judge_real_message(event),
             Sorted::Doubtful => {
@@ -351,7 +354,7 @@ impl Watchers {
 
     /// Reports a warning that no watcher has made, unless all servers were killed.
     fn warn(&self, warning: Finding) -> Result<(), Finding> {
-        if self.watchers.is_empty() { Ok(()) } else { admit(self.log.as_ref(), warning) }
+        if self.watchers.is_empty() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
     }
 
     /// A message that belongs to no pre-vote leaves or arrives.
@@ -383,7 +386,7 @@ impl Watchers {
         let (model, log) = (&self.model, self.log.as_ref());
         self.watchers
             .iter_mut()
-            .try_for_each(|watcher| judge(&mut **watcher, model).or_else(|finding| admit(log, finding)))
+            .try_for_each(|watcher| judge(&mut **watcher, model).or_else(|finding| admit(log, model, finding)))
     }
 
     /// A server takes part in a call with another server that is not in the paper.
@@ -411,9 +414,8 @@ impl Watchers {
     /// The rule that the node of this name has broken, if it panicked with `message` because of that: such a
     /// message is about some index, and names no rule.
     pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
-        // A test may have made further nodes of its own.
-        let (server, shown) = self.model.servers().find(|(id, _)| id.to_string() == node)?;
-        panics::below_its_snapshot(shown, server, message)
+        let (server, shown) = self.model.servers().find(|(id, _)| self.model.group.name_of(*id) == node)?;
+        Some(Finding { group: self.model.group.name.clone(), ..panics::below_its_snapshot(shown, server, message)? })
     }
 
     /// A server gives its service a command, of `id`'s term according to the server.
@@ -427,7 +429,7 @@ impl Watchers {
     }
 
     /// A server's disk was synced.
-    fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
+    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
         self.judge_postponed(server, None)?;
         self.model.synced(server);
         if let Some(recorder) = &mut self.recorder {
@@ -437,7 +439,7 @@ impl Watchers {
     }
 }
 
-/// Sets watchers on the calling thread's world, and on the network of its servers. `then` receives
+/// Shows the watchers the views, the disks and the messages of their group's servers. `then` receives
 /// each message in which they have found nothing wrong, and `then_written` each step of a server on
 /// its disk.
 pub fn install(
@@ -446,24 +448,23 @@ pub fn install(
     then: impl Fn(&MessageEvent<'_>) + Send + Sync + 'static,
     then_written: impl Fn(ServerId, &Change<'_>) + Send + Sync + 'static,
 ) {
-    let views = Arc::clone(watchers);
-    student().subscribe(Box::new(move |seen, view| {
-        let judged = views.lock().judge_view(seen.at, view);
-        end_if(judged);
+    let group = watchers.lock().model.group.clone();
+    let (views, own) = (Arc::clone(watchers), group.clone());
+    student().subscribe(Box::new(move |seen, owner, view| {
+        if is_view_of(&own, owner) {
+            let judged = views.lock().judge_view(seen.at, view);
+            end_if(judged);
+        }
     }));
-    let bases = Arc::clone(watchers);
+    let (bases, own) = (Arc::clone(watchers), group.clone());
     labsim::watch::subscribe(move |seen, base: &raft_config::Base| {
-        if let Some(node) = seen.node {
-            bases.lock().model.note_base(ServerId(node.0), base.index, &base.configuration);
+        if let Some(server) = seen.node.and_then(|node| own.server(node)) {
+            bases.lock().model.note_base(server, base.index, &base.configuration);
         }
     });
-    let (disks, servers) = (Arc::clone(watchers), watchers.lock().model.count());
+    let (disks, own) = (Arc::clone(watchers), group.clone());
     disk::observe(move |written| {
-        // A lab makes its servers before any other node.
-        if (written.node.0 as usize) >= servers {
-            return;
-        }
-        let server = ServerId(written.node.0);
+        let Some(server) = own.server(written.node) else { return };
         match written.change {
             Change::File { before, after, .. } => disks.lock().written(server, after < before),
             Change::Synced => {
@@ -475,19 +476,14 @@ pub fn install(
     });
     let messages = Arc::clone(watchers);
     network.observe(move |observed| {
+        let Some((from, to)) = group.server(observed.from().id()).zip(group.server(observed.to().id())) else { return };
         let contents = student().read(observed.value);
-        events::amend(observed, contents.as_ref());
-        if observed.moment == CallPhase::RequestLeaves && labsim::is_simulated() {
-            end_if(made_by_its_own(observed));
-        }
-        if let Some(event) =
-            contents.as_ref().and_then(|contents| MessageEvent::read(labsim::elapsed(), observed, contents))
-        {
+        record_and_check(observed, contents.as_ref());
+        if let Some(event) = contents.as_ref().and_then(|contents| MessageEvent::read(observed, from, to, contents)) {
             let judged = messages.lock().judge_message(&event);
             end_if(judged);
             then(&event);
-        } else if [observed.caller, observed.server].iter().all(|node| (node.id().0 as usize) < servers) {
-            let (from, to) = (ServerId(observed.from().id().0), ServerId(observed.to().id().0));
+        } else {
             let mut watchers = messages.lock();
             if observed.moment == CallPhase::RequestLeaves {
                 watchers.model.other_calls.insert((from, to), labsim::elapsed());
@@ -500,9 +496,25 @@ pub fn install(
     });
 }
 
+/// True if a view with this owner comes from a server of `group`. The group of a test's setup also gets the views that
+/// no server owns, such as those of a lock that was made outside of any node.
+fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
+    let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
+    owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()
+}
+
+/// Adds the contents of any message to the record, and checks the thread that sends a request. `contents` are given for
+/// the messages of Raft.
+pub(crate) fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
+    events::amend(observed, contents);
+    if observed.moment == CallPhase::RequestLeaves && labsim::is_simulated() {
+        end_if(check_calling_thread(observed));
+    }
+}
+
 /// A call is made by a thread of the node that makes it. A thread of another node, or of the test, outlives a crash,
 /// and would send messages for a server that has forgotten all of its promises.
-fn made_by_its_own(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
+fn check_calling_thread(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
     if Node::current() == Some(observed.caller) {
         return Ok(());
     }
@@ -511,11 +523,11 @@ fn made_by_its_own(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
         ", where that thread was spawned: it would outlive a crash of {caller}. Spawn the thread in a constructor or a \
          method of {caller}, and share no thread between nodes"
     ));
-    Err(located(Finding { node: Some(observed.caller.id().0), ..finding }))
+    Err(located(finding.on_node(Some(observed.caller.id()))))
 }
 
 /// Gives a finding the calling thread and its last critical section, unless other code is to blame.
-fn located(finding: Finding) -> Finding {
+pub(crate) fn located(finding: Finding) -> Finding {
     if finding.is_omission || finding.place.is_some() {
         return finding;
     }
@@ -524,10 +536,11 @@ fn located(finding: Finding) -> Finding {
 }
 
 /// Keeps a warning in the log. Returns a finding that has to end the run.
-fn admit(log: Option<&FindingLog>, finding: Finding) -> Result<(), Finding> {
+fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
+    let finding = located(Finding { group: model.group.name.clone(), ..finding });
     match log {
-        Some(log) => log.admit(located(finding)),
-        None => Err(located(finding)),
+        Some(log) => log.admit(finding),
+        None => Err(finding),
     }
 }
 

@@ -13,7 +13,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use labsim::node::NodeId;
 use raft_interface::{RequestVoteArgs, RoleName, ServerId, Term};
 
 use super::source_lines::Section;
@@ -69,7 +68,7 @@ impl PreVotes {
             RaftMessage::RequestVote(args) if own < args.term => {
                 let MessageEvent { at, call, from, to, .. } = *event;
                 let request = Request { at, call, from, to, args: args.clone(), section: labsim::sync::last_section() };
-                match labsim::watch::is_lock_held_on(NodeId(from.0)) {
+                match labsim::watch::is_lock_held_on(model.group.node(from)) {
                     // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
                     Some(false) if !sender.is_synced => {
                         return Sorted::PreVote(self.unmask(&request, own).map(Box::new));

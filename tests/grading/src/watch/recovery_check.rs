@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use labrpc::Network;
 use labsim::disk::{self, Image};
-use labsim::node::{Node, NodeId};
+use labsim::node::Node;
 use labsim::rand::Stream;
 use labsim::{Config, FailureKind, simulate};
 use parking_lot::Mutex;
@@ -91,7 +91,7 @@ impl Watcher for RecoveryCheck {
         let server = event.from;
         let promises: Vec<Promise> =
             Promise::of(model, event).into_iter().filter(|promise| !is_excused(model, event, *promise)).collect();
-        let version = disk::version_of(NodeId(server.0));
+        let version = disk::version_of(model.group.node(server));
         let is_known = self.cache.get(&server).is_some_and(|(model, _)| *model == version);
         let asked = self.asked.entry(server).or_default();
         if !is_known {
@@ -202,7 +202,7 @@ impl RecoveryCheck {
         server: ServerId,
         moment: Duration,
     ) -> Result<Arc<RecoveredState>, Finding> {
-        let node = NodeId(server.0);
+        let node = model.group.node(server);
         let version = disk::version_of(node);
         if let Some((model, knows)) = self.cache.get(&server)
             && *model == version
@@ -242,7 +242,7 @@ fn start(
         let (network, node) = (Network::new(), nodes[me.0 as usize]);
         let disk = node.disk();
         disk.restore(&image);
-        student().subscribe(Box::new(move |_, view| {
+        student().subscribe(Box::new(move |_, _, view| {
             let mut first = first.lock();
             if first.is_none() {
                 *first = Some(OnDisk::read_in(view));

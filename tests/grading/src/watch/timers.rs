@@ -63,7 +63,7 @@ fn overdue(
     let range = format!(", and raft::ELECTION_TIMEOUT is {} to {} ms", start.as_millis(), end.as_millis());
     let finding = finding(code).subject(why).actual(millis(now - since)).expected(millis(end)).detail(range);
     let Sections { role, timer, timer_set_at, .. } = server.sections;
-    let with_threads = |finding| Finding { notes: threads::notes(me), ..finding };
+    let with_threads = |finding| Finding { notes: threads::notes(model.group.node(me)), ..finding };
     match server.timer.map(|due| due.and_then(Instant::since_start)) {
         None => with_threads(finding.place(role)),
         Some(None) => finding.place(role).detail("; its election timer is off"),

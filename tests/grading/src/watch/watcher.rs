@@ -24,7 +24,7 @@ use crate::check::Finding;
 /// The run goes on after a warning. So a watcher brings its tables up to date before it returns one, and returns a
 /// finding of another class first if the event has both.
 ///
-/// `known` has what the servers have shown so far, this event included, unless a method's comment
+/// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
 pub(crate) trait Watcher: Debug + Send {
     /// From now on, every promise is compared with the state that a restart would find on disk.
@@ -33,7 +33,7 @@ pub(crate) trait Watcher: Debug + Send {
     /// A server is about to crash.
     fn crashes(&mut self, _server: ServerId) {}
 
-    /// A server starts. `known` still describes it before the restart.
+    /// A server starts. `model` still describes it before the restart.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
     /// A server publishes its first view after a start. `model` does not have that view yet, but

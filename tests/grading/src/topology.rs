@@ -1,0 +1,77 @@
+//! Which nodes of a run are servers, of which group, and what they are called.
+//!
+//! A run has nodes, which labsim numbers in the order in which they are made. A group is a run of consecutive nodes, and
+//! numbers its servers from 0. The group that a test's `Setup` asks for comes first and has no name, so its servers are
+//! `S0`, `S1` and so on. The servers of a group named `shard` are `shard/S0`, `shard/S1`. Clients are `C0`, `C1`.
+//!
+//! Boundary: numbers and names.
+
+use labsim::node::NodeId;
+use raft_interface::ServerId;
+use serde::{Deserialize, Serialize};
+
+/// The nodes of one group of servers.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GroupLayout {
+    /// The name of the group. The group of a test's setup has none.
+    pub name: Option<String>,
+    /// The node number of the group's server 0.
+    pub first: u32,
+    /// The number of servers.
+    pub servers: u32,
+    /// True if the servers run Raft with each other.
+    pub is_raft: bool,
+}
+
+impl GroupLayout {
+    /// The Raft group of a test's setup, which has the first nodes.
+    pub fn unnamed(servers: usize) -> Self {
+        Self { name: None, first: 0, servers: u32::try_from(servers).unwrap_or(u32::MAX), is_raft: true }
+    }
+
+    /// The server that runs on `node`. None if the node is not in this group.
+    pub fn server(&self, node: NodeId) -> Option<ServerId> {
+        node.0.checked_sub(self.first).filter(|server| *server < self.servers).map(ServerId)
+    }
+
+    /// The node on which a server of this group runs.
+    pub fn node(&self, server: ServerId) -> NodeId {
+        NodeId(self.first + server.0)
+    }
+
+    /// The name of a server of this group, which no other node of the run has.
+    pub fn name_of(&self, server: ServerId) -> String {
+        self.name.as_ref().map_or_else(|| server.to_string(), |group| format!("{group}/{server}"))
+    }
+}
+
+/// The groups of a run, in the order of their nodes.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct Topology {
+    /// The groups that have servers.
+    pub groups: Vec<GroupLayout>,
+}
+
+impl Topology {
+    /// The groups that were made so far in the calling thread's world.
+    pub fn current() -> Self {
+        labsim::environment::get().unwrap_or_default()
+    }
+
+    /// The group of a node, and the node's number in that group. None for a client.
+    pub fn locate(&self, node: NodeId) -> Option<(&GroupLayout, ServerId)> {
+        self.groups.iter().find_map(|group| Some((group, group.server(node)?)))
+    }
+
+    /// The group with this name.
+    pub fn find(&self, name: &str) -> Option<&GroupLayout> {
+        self.groups.iter().find(|group| group.name.as_deref().unwrap_or_default() == name)
+    }
+
+    /// The name of the client with this number.
+    pub fn client_name(number: u64) -> String {
+        format!("C{number}")
+    }
+}
