@@ -1,23 +1,36 @@
-//! Values to bytes and back: the one file that knows the format.
+//! The encoding of values as bytes, on the wire and on disks. No other file here names bincode.
 //!
-//! It is bincode 2 with its standard configuration: little-endian, small integers
-//! in fewer bytes, no field names. Compact and quick, and not self-describing: both
-//! sides must have the same types.
+//! The format is that of bincode 2.0 through serde, with the standard configuration. It has no field names and no
+//! type tags, so both sides must use the same types.
 //!
-//! No other file here names bincode, so that another format needs another version of this file and nothing more.
+//! | value | bytes |
+//! |---|---|
+//! | `u8`, `i8`, `bool` | one byte; false is 0 and true is 1 |
+//! | a wider unsigned integer below 251 | one byte |
+//! | a larger one | the byte 251, 252, 253 or 254, then the value in 2, 4, 8 or 16 bytes, little-endian |
+//! | a wider signed integer `n` | the unsigned integer `2n`, or `-2n - 1` if `n` is negative (zigzag) |
+//! | `f32`, `f64` | IEEE 754, little-endian |
+//! | `char` | its UTF-8 bytes |
+//! | a string, bytes, a sequence, a map | the length as an integer, then the UTF-8 bytes, the items, or the pairs |
+//! | a struct, a tuple, an array, `()` | the fields in order, and nothing else |
+//! | an `Option` | the byte 0, or the byte 1 and the value |
+//! | an enum | the index of the variant as an integer, then its fields |
+//!
+//! bincode is no longer maintained, and its last release, 3.0.0, only says so and does not compile. We stay on 2.0,
+//! because stored logs and snapshots have these bytes. A replacement must pass `the_format_is_as_documented` below.
 
 use std::fmt;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The bytes of `value`.
+/// Encodes `value` as bytes.
 ///
 /// # Panics
 ///
-/// If the type refuses to be encoded. Types that derive `Serialize` do not.
+/// Panics if the type refuses to be encoded. Types that derive `Serialize` never refuse.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    /// Most messages fit, and need not grow step by step.
+    /// The initial capacity of the buffer, which is enough for most messages.
     const USUAL_BYTES: usize = 120;
     let mut bytes = Sink(Vec::with_capacity(USUAL_BYTES));
     bincode::serde::encode_into_writer(value, &mut bytes, bincode::config::standard())
@@ -25,7 +38,7 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bytes.0
 }
 
-/// Not generic, so that it is optimized even where the caller is compiled for a debugger.
+/// The output buffer of the encoder. It is not generic, so it is optimized even if the caller is not.
 struct Sink(Vec<u8>);
 
 impl bincode::enc::write::Writer for Sink {
@@ -38,13 +51,11 @@ impl bincode::enc::write::Writer for Sink {
     }
 }
 
-/// The value that all of `bytes` encode. Everything that [`encode`] has made can be read
-/// again, however large it is.
+/// Decodes a value from all of `bytes`. Everything that [`encode`] has made can be decoded, however large it is.
 ///
 /// # Errors
 ///
-/// If they are not the encoding of a `T`: too short, too long, or not of its
-/// form. Bytes of another type may happen to fit.
+/// Fails if the bytes are too short, too long or malformed for a `T`. The bytes of another type may happen to fit.
 ///
 /// ```
 /// let bytes = labrpc::encode(&(7u64, "seven"));
@@ -69,20 +80,24 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     }
 }
 
-/// Nearly every message is smaller.
+/// Decodes the reply to a call of `method`, and panics if the reply has another type.
+pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R {
+    decode(reply).unwrap_or_else(|error| panic!("the reply of {method} is no {}: {error}", std::any::type_name::<R>()))
+}
+
+/// The size up to which input is decoded with the smallest memory limit. Nearly every message is smaller.
 const SMALL_BYTES: usize = 4 << 20;
-/// Every snapshot is smaller than this.
+/// The size above which input is decoded without a memory limit. Every snapshot is smaller.
 const LARGE_BYTES: usize = 1 << 30;
 
-/// The value that `bytes` begin with, and how many of them it takes. It may be `LIMIT` bytes
-/// large.
+/// Decodes a value of at most `LIMIT` bytes in memory. Returns it with the number of input bytes that it took.
 fn decode_within<T: DeserializeOwned, const LIMIT: usize>(
     bytes: &[u8],
 ) -> Result<(T, usize), bincode::error::DecodeError> {
     bincode::serde::decode_from_slice(bytes, bincode::config::standard().with_limit::<LIMIT>())
 }
 
-/// Bytes are not the encoding of the type that was asked for.
+/// The error of [`decode`]: the bytes do not encode a value of the requested type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DecodeError {
     why: String,
@@ -99,6 +114,18 @@ impl std::error::Error for DecodeError {}
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_format_is_as_documented() {
+        assert_eq!(encode(&(255u8, -1i8, true, 250u64, 251u16)), [255, 255, 1, 250, 251, 251, 0]);
+        assert_eq!(encode(&(1u64 << 16, 1usize << 31)), [252, 0, 0, 1, 0, 252, 0, 0, 0, 128]);
+        assert_eq!(encode(&(1u64 << 32)), [253, 0, 0, 0, 0, 1, 0, 0, 0]);
+        assert_eq!(encode(&(1u128 << 64)), [&[254][..], &(1u128 << 64).to_le_bytes()].concat());
+        assert_eq!(encode(&(3i32, -3i64, 1f32, 'é')), [6, 5, 0, 0, 0x80, 0x3f, 0xc3, 0xa9]);
+        let map = std::collections::BTreeMap::from([(4u32, 5u32)]);
+        assert_eq!(encode(&("a", vec![7u32], map, [8u32, 9], ())), [1, b'a', 1, 7, 1, 4, 5, 8, 9]);
+        assert_eq!(encode(&(None::<u32>, Some(7u32), Err::<(), u32>(9))), [0, 1, 7, 1, 9]);
+    }
 
     #[test]
     fn every_prefix_of_an_encoding_is_refused() {

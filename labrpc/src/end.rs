@@ -1,76 +1,84 @@
-//! The caller's end of a call, in a world or over TCP.
-//!
-//! The ways are in `call.rs` and `tcp/caller.rs`.
+//! The client end, with which a program makes calls, in a simulation or over TCP.
 
 use std::fmt;
 use std::sync::Arc;
 
 use labsim::node::Node;
 use labsim::thread;
-use parking_lot::{Condvar, Mutex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::call::Route;
-use crate::codec::{decode, encode};
+use crate::codec::{decode_reply, encode};
 use crate::error::CallError;
-use crate::network::Network;
+use crate::network_state::NetworkState;
 use crate::observe::Message;
-use crate::tcp::{self, Caller};
+use crate::trouble::Trouble;
 
 /// Lets one node call another. Clones call the same node.
 #[derive(Clone, Debug)]
 pub struct ClientEnd {
-    pub(crate) way: Way,
+    pub(crate) transport: Transport,
 }
 
+/// How the calls of an end reach their server.
 #[derive(Clone, Debug)]
-pub(crate) enum Way {
-    Links(Route),
-    Tcp(Arc<Caller>),
+pub(crate) enum Transport {
+    Simulated(Route),
+    Remote(Arc<dyn RemoteCaller>),
 }
+
+/// The calling side of a connection to another process. The module `tcp` implements it.
+pub(crate) trait RemoteCaller: fmt::Debug + Send + Sync {
+    fn address(&self) -> &str;
+    /// Makes an end of the same host that leads to another address.
+    fn end_to(&self, address: &str) -> ClientEnd;
+    fn trouble(&self) -> Option<Trouble>;
+    /// Sends a request without waiting, and calls `then` with the result.
+    fn call(&self, method: &str, args: &[u8], then: OnReply);
+    /// Sends a request, and waits for its reply.
+    fn call_and_wait(&self, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError>;
+}
+
+/// A callback that receives the encoded reply to a remote call.
+pub(crate) type OnReply = Box<dyn FnOnce(Result<&[u8], CallError>) + Send>;
 
 impl ClientEnd {
-    /// The node that is called.
-    ///
-    /// # Panics
-    ///
-    /// If the end leads over TCP.
-    #[deprecated = "an end over TCP leads to no node; use `address`"]
-    pub fn server(&self) -> Node {
-        let Way::Links(route) = &self.way else { panic!("an end over TCP leads to no node; use `address`") };
-        route.to
+    pub(crate) fn simulated(network: &Arc<NetworkState>, from: Node, to: Node) -> Self {
+        let calls = Arc::clone(network.pairs.lock().entry((from.id(), to.id())).or_default());
+        Self { transport: Transport::Simulated(Route { network: Arc::downgrade(network), from, to, calls }) }
     }
 
-    /// Where it leads: the name of a node, or what [`tcp::end`] was given.
+    /// Returns the address of the server: the name of a node, or the address that [`tcp::end`](crate::tcp::end) was
+    /// given.
     pub fn address(&self) -> String {
-        match &self.way {
-            Way::Links(route) => route.to.name().to_string(),
-            Way::Tcp(caller) => caller.address().to_owned(),
+        match &self.transport {
+            Transport::Simulated(route) => route.to.name().to_string(),
+            Transport::Remote(caller) => caller.address().to_owned(),
         }
     }
 
-    /// An end of the same caller, on the same network, that leads to another [`address`](Self::address). Keep it: over
-    /// TCP each one has a connection of its own.
+    /// Returns an end of the same caller, on the same network, that leads to another [`address`](Self::address). Keep
+    /// the end for later calls: over TCP each end has a connection of its own.
     ///
     /// # Panics
     ///
-    /// In a world that has no node of that name.
+    /// Panics in a simulation that has no node of that name.
     #[must_use]
     #[track_caller]
     pub fn to(&self, address: &str) -> Self {
-        let route = match &self.way {
-            Way::Links(route) => route,
-            Way::Tcp(caller) => return caller.host().end(address),
+        let route = match &self.transport {
+            Transport::Simulated(route) => route,
+            Transport::Remote(caller) => return caller.end_to(address),
         };
         let node = Node::named(address).unwrap_or_else(|| panic!("no node is called {address}"));
-        Network { shared: route.network.upgrade().unwrap_or_default() }.end(route.from, node)
+        Self::simulated(&route.network.upgrade().unwrap_or_default(), route.from, node)
     }
 
-    /// Over TCP, why the last connection has failed or the server has last refused a request, until a connection opens
-    /// again. It is None in a world, where a caller cannot see causes.
-    pub fn trouble(&self) -> Option<tcp::Trouble> {
-        let Way::Tcp(caller) = &self.way else { return None };
+    /// Over TCP, returns why the last connection failed or why the server last refused a request, until a new
+    /// connection opens. Returns None in a simulation, where a caller cannot see causes.
+    pub fn trouble(&self) -> Option<Trouble> {
+        let Transport::Remote(caller) = &self.transport else { return None };
         caller.trouble()
     }
 
@@ -80,7 +88,7 @@ impl ClientEnd {
     /// time, or 100 ms without long delays. A handler that never returns is waited for as long as
     /// its server lives and can be reached. Calls may overlap, and may arrive in another order than
     /// they were made. `A` and `R` must be the types that the server's method has, and derive
-    /// `Debug`, so that a log of the run can show the messages. For TCP, see [`tcp`].
+    /// `Debug`, so that a log of the run can show the messages. For TCP, see [`tcp`](crate::tcp).
     ///
     /// # Errors
     ///
@@ -100,17 +108,19 @@ impl ClientEnd {
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
-        match &self.way {
-            Way::Links(route) => route.call(method, args),
-            Way::Tcp(caller) => call_and_wait(caller, method, &encode(args)).map(|reply| decode_reply(method, &reply)),
+        match &self.transport {
+            Transport::Simulated(route) => route.call(method, args),
+            Transport::Remote(caller) => {
+                caller.call_and_wait(method, &encode(args)).map(|reply| decode_reply(method, &reply))
+            }
         }
     }
 
-    /// As [`call`](Self::call), but returns at once, and calls `then` with the arguments and the result.
+    /// Makes a [`call`](Self::call) without waiting for it, and later calls `then` with the arguments and the result.
     ///
-    /// In a world a thread named `thread` makes the call. Over TCP no thread waits for it: `then` runs on the
-    /// connection's thread, or on this one if the call fails at once. So it may take a lock, which this thread must
-    /// not hold, and should wait for nothing else.
+    /// In a simulation, a new thread named `thread` makes the call. Over TCP, `then` runs on the connection's thread,
+    /// or on the calling thread if the call fails at once. So `then` may take a lock, which the calling thread must not
+    /// hold, and should wait for nothing else.
     #[track_caller]
     pub fn call_then<A, R>(
         &self,
@@ -123,34 +133,16 @@ impl ClientEnd {
         R: DeserializeOwned + Message,
     {
         labsim::sync::assert_no_lock_held("makes a call");
-        match &self.way {
-            Way::Links(route) => {
+        match &self.transport {
+            Transport::Simulated(route) => {
                 let route = route.clone();
                 thread::spawn(thread.to_string(), move || then(&args, route.call(method, &args)));
             }
-            Way::Tcp(caller) => caller.call(
+            Transport::Remote(caller) => caller.call(
                 method,
                 &encode(&args),
                 Box::new(move |reply| then(&args, reply.map(|reply| decode_reply(method, reply)))),
             ),
         }
     }
-}
-
-/// Not with a channel, whose receiver spins first: under load that takes the CPU from the threads that bring the reply.
-fn call_and_wait(caller: &Caller, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError> {
-    let slot = Arc::new((Mutex::new(None), Condvar::new()));
-    let filled = Arc::clone(&slot);
-    let fill = move |reply: Result<&[u8], _>| {
-        *filled.0.lock() = Some(reply.map(<[u8]>::to_vec));
-        filled.1.notify_one();
-    };
-    caller.call(method, args, Box::new(fill));
-    let mut reply = slot.0.lock();
-    slot.1.wait_while(&mut reply, |reply| reply.is_none());
-    reply.take().expect("it has come")
-}
-
-pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R {
-    decode(reply).unwrap_or_else(|error| panic!("the reply of {method} is no {}: {error}", std::any::type_name::<R>()))
 }

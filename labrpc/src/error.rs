@@ -1,8 +1,8 @@
-//! Why a call came back without a reply.
+//! The error of a call that ends without a reply.
 
 use std::fmt;
 
-/// A call without a reply.
+/// Why a call has ended without a reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CallError {
     /// No reply came. The request may have been executed, may yet be, or may

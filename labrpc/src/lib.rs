@@ -1,9 +1,8 @@
 //! Typed calls between nodes, over links that lose, delay and hold them.
 //!
-//! A [`Network`] connects nodes. A node offers a [`Service`], and holds a [`ClientEnd`] for each
-//! node that it calls. Only bytes cross: arguments and replies are encoded, counted, and decoded on
-//! the other side, so nothing is ever shared between two machines. In a world each request has a new
-//! thread of the serving node.
+//! A [`Network`] connects nodes. A node offers a [`Service`], and holds a [`ClientEnd`] for each node that it calls.
+//! Only bytes cross: arguments and replies are encoded, counted, and decoded on the other side, so nothing is ever
+//! shared between two machines. In a simulation each request has a new thread of the serving node.
 //!
 //! ```
 //! use labrpc::{Network, Service};
@@ -22,61 +21,71 @@
 //!
 //! # What can go wrong on the way
 //!
-//! Two layers decide, and both can be changed while the world runs.
+//! Two layers decide what happens to a message, and a test can change both while the simulation runs.
 //!
-//! The *links* of [`labsim::links`] are the wires: each direction between two
-//! nodes is up or cut, loses, delays, duplicates, reorders, holds.
+//! - The *links* of [`labsim::links`] are the wires. Each direction between two nodes can be cut or held, and can lose,
+//!   delay, duplicate and reorder messages.
+//! - The *rules* of the course's network apply to every call of a [`Network`]:
+//!   [`set_reliable`](Network::set_reliable), [`set_long_delays`](Network::set_long_delays) and
+//!   [`set_long_reordering`](Network::set_long_reordering).
 //!
-//! The *rules* are those of the classic course network, per call, and belong to
-//! the [`Network`]: [`set_reliable`](Network::set_reliable),
-//! [`set_long_delays`](Network::set_long_delays),
-//! [`set_long_reordering`](Network::set_long_reordering). One call goes through
-//! them in this order, and `call.rs` reads in the same order:
-//!
-//! 1. It is counted, with the bytes of its arguments.
-//! 2. If the link is cut, or no server is there: an error, after up to 7 s (100 ms
-//!    without long delays).
-//! 3. Unreliable: a delay below 27 ms, then one request in ten is lost.
-//! 4. The handler runs, on its own thread.
-//! 5. Every 100 ms meanwhile, and once more after the handler is done, the
-//!    network checks whether the server was replaced or a link was cut. If so the
-//!    caller gets an error, *although the handler may have taken effect*.
-//! 6. Unreliable: one reply in ten is lost.
-//! 7. Long reordering: two replies in three are late by 200 ms and up to 2 s
-//!    more, most of them by less.
-//! 8. The reply is counted, with its bytes.
-//!
-//! [`Network::add_fault`] adds faults of your own.
+//! A call may return an error *although its handler has taken effect*. README.md follows a call through its eight
+//! steps, and `call.rs` has the same numbers. [`Network::add_fault`] adds faults of your own.
 //!
 //! # Between processes
 //!
-//! The same ends and services work over [`tcp`].
+//! Ends and services also work over [`tcp`].
 //!
 //! # What is left out
 //!
-//! In a world: connections, flow control and partial messages: a call arrives whole or not
-//! at all. Encryption and authentication, which only [`tcp`] has: every node is trusted.
+//! A simulation has no connections, flow control or partial messages: a message arrives whole or not at all. Only
+//! [`tcp`] has encryption and authentication; in a simulation every node is trusted.
+//!
+//! # The files
+//!
+//! Each file uses only the files above it in this table. To see how a call works, read `call.rs`.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `error.rs`, `trouble.rs` | why a call, or a TCP connection, has failed |
+//! | `codec.rs` | the byte format of arguments and replies |
+//! | `observe.rs` | a message as an observer sees it |
+//! | `service.rs` | the methods that a server offers |
+//! | `call_id.rs` | the identity of a call, and its random streams |
+//! | `arrival.rs` | the faults that change or drop an arriving message |
+//! | `unreliable.rs` | the delays and losses of an unreliable network |
+//! | `call_trace.rs` | the events that a call adds to the record of a run |
+//! | `network_state.rs` | the servers, switches and counts of a network |
+//! | `call.rs` | one simulated call, from its request to its reply |
+//! | `end.rs` | [`ClientEnd`], with which a program makes calls |
+//! | `network.rs` | [`Network`], with which a test connects nodes |
+//! | `tcp/` | calls between real processes, which no lab needs |
+//! | `compat.rs` | former names |
 //!
 //! Boundary: moves bytes between nodes. Does not know what the calls mean.
 
 mod arrival;
 mod call;
-mod chances;
+mod call_id;
+mod call_trace;
 mod codec;
 mod compat;
 mod end;
 mod error;
 mod network;
+mod network_state;
 mod observe;
-mod passage;
 mod service;
 pub mod tcp;
+mod trouble;
+mod unreliable;
 
 pub use arrival::Arrival;
 pub use codec::{DecodeError, decode, encode};
 pub use compat::*;
 pub use end::ClientEnd;
 pub use error::CallError;
-pub use network::{Network, Traffic};
+pub use network::Network;
+pub use network_state::Traffic;
 pub use observe::{CallPhase, Message, ObservedMessage};
 pub use service::{Responder, Service};

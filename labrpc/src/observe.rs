@@ -1,4 +1,4 @@
-//! Observing calls, for code that judges a program by its messages.
+//! Messages as observers see them. The tests use observers to check a program by its messages.
 //!
 //! An observer sees each message as it leaves and as it arrives, as a value and not as bytes, with
 //! its number and that of its call.
@@ -12,19 +12,19 @@ use labsim::node::Node;
 /// A message as it leaves its sender or arrives at its receiver.
 #[derive(Clone, Copy, Debug)]
 pub struct ObservedMessage<'a> {
-    /// The number of the call that it belongs to, from 1 on, in the order in which
-    /// calls were made on this network. A request and its replies have the same.
+    /// The number of the call that the message belongs to, from 1 on, in the order in which calls were made on this
+    /// network. A request and its replies have the same number.
     pub call: u64,
     /// The node that made the call.
     pub caller: Node,
     /// The node that was called.
     pub server: Node,
-    /// The method.
+    /// The method that is called.
     pub method: &'static str,
-    /// Which message it is, and at which end.
+    /// Whether the message is the request or the reply, and whether it leaves or arrives.
     pub moment: CallPhase,
-    /// The number of its event, if the run is recorded, for an observer to
-    /// [`amend`](labsim::record::amend); else 0.
+    /// The number of the message's event, which an observer can [`amend`](labsim::record::amend). It is 0 if the run is
+    /// not recorded.
     pub event: u64,
     /// The arguments or the reply, of the type that the program gave.
     pub value: &'a dyn Message,
@@ -37,13 +37,13 @@ pub trait Message: Any + fmt::Debug {}
 impl<T: Any + fmt::Debug> Message for T {}
 
 impl dyn Message + '_ {
-    /// The message, if it is a `T`.
+    /// Returns the message if its type is `T`.
     pub fn downcast_ref<T: Any>(&self) -> Option<&T> {
         (self as &dyn Any).downcast_ref()
     }
 }
 
-/// Which of the two messages of a call it is, and where.
+/// The point that a call has reached: its request or its reply leaves or arrives.
 ///
 /// A request that is lost never arrives. A duplicated one arrives twice, and two
 /// replies leave, of which one at the most arrives.
@@ -52,11 +52,11 @@ pub enum CallPhase {
     /// The caller sends its request. Its node may crash right now: then the request
     /// was not sent.
     RequestLeaves,
-    /// The server is about to handle it.
+    /// The server is about to handle the request.
     RequestArrives,
-    /// The server has handled it and sends its reply.
+    /// The server has handled the request, and sends its reply.
     ReplyLeaves,
-    /// The caller has it.
+    /// The caller receives the reply.
     ReplyArrives,
 }
 
@@ -74,7 +74,7 @@ impl ObservedMessage<'_> {
         if self.from() == self.caller { self.server } else { self.caller }
     }
 
-    /// True where it leaves, false where it arrives.
+    /// True if the message is leaving its sender, false if it is arriving.
     pub fn leaves(&self) -> bool {
         matches!(self.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
     }

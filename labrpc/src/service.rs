@@ -9,24 +9,24 @@ use serde::de::DeserializeOwned;
 use crate::codec::{decode, encode};
 use crate::observe::Message;
 
-/// Takes the bytes of the arguments.
-type Handler = Box<dyn Fn(&[u8], Box<dyn WayBack>) + Send + Sync>;
+/// A method's handler with its types erased: it takes the encoded arguments, and a sink for the reply.
+type Handler = Box<dyn Fn(&[u8], Box<dyn ReplySink>) + Send + Sync>;
 
-/// The way from a server to the caller of one request.
-pub(crate) trait WayBack: Send {
-    /// The arguments were decoded.
+/// Carries the reply to one request back to the caller, in a simulation or over TCP.
+pub(crate) trait ReplySink: Send {
+    /// Reports that the arguments were decoded.
     fn arrived(&self, _args: &dyn Message) {}
     fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>);
-    /// The arguments cannot be decoded.
+    /// Refuses the request, because its arguments cannot be decoded.
     fn refuse(self: Box<Self>, why: String);
-    /// There will be no reply.
+    /// Ends the call without a reply.
     fn abandon(self: Box<Self>);
 }
 
 pub(crate) struct Method {
     name: &'static str,
     pub(crate) handler: Handler,
-    /// It needs a thread of its own.
+    /// True if the handler may block, and so needs a thread of its own.
     pub(crate) may_wait: bool,
 }
 
@@ -36,26 +36,26 @@ pub struct Service {
     methods: Vec<Method>,
 }
 
-/// Answers one request, from any thread of the server. If it is dropped instead, the call is
+/// Sends the reply to one request, from any thread of the server. If the responder is dropped instead, the call is
 /// [lost](crate::CallError::Lost).
 pub struct Responder<R> {
-    way: Option<Box<dyn WayBack>>,
+    sink: Option<Box<dyn ReplySink>>,
     reply: PhantomData<fn(R)>,
 }
 
 impl<R: Serialize + Message> Responder<R> {
     /// Sends the reply, and does not wait.
     pub fn send(mut self, reply: R) {
-        if let Some(way) = self.way.take() {
-            way.reply(&reply, encode(&reply));
+        if let Some(sink) = self.sink.take() {
+            sink.reply(&reply, encode(&reply));
         }
     }
 }
 
 impl<R> Drop for Responder<R> {
     fn drop(&mut self) {
-        if let Some(way) = self.way.take() {
-            way.abandon();
+        if let Some(sink) = self.sink.take() {
+            sink.abandon();
         }
     }
 }
@@ -67,20 +67,20 @@ impl<R> fmt::Debug for Responder<R> {
 }
 
 impl Service {
-    /// A service without methods.
+    /// Creates a service without methods.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The same with one method more.
+    /// Adds a method whose handler returns the reply.
     ///
     /// Each request runs `handler` on a thread of its own, named after the
     /// method, on the serving node: requests overlap, and arrive in any order.
     ///
     /// # Panics
     ///
-    /// If there is a method of that name. When called in a world: if the caller's argument
-    /// type is not `A`. Over TCP such a call is refused.
+    /// Panics if the service has a method of that name. In a simulation, a request whose arguments are not an `A`
+    /// panics too; over TCP such a request is refused.
     #[must_use]
     pub fn method<A, R>(self, name: &'static str, handler: impl Fn(A) -> R + Send + Sync + 'static) -> Self
     where
@@ -90,14 +90,14 @@ impl Service {
         self.with(name, true, move |args, responder| responder.send(handler(args)))
     }
 
-    /// The same with a method that may answer after its handler has returned, so that no thread waits meanwhile.
+    /// Adds a method that may reply after its handler has returned, so that no thread has to wait meanwhile.
     ///
     /// Over TCP, `handler` runs on the connection's thread, in the order of the requests. So it may take a lock, and
-    /// should wait for nothing else. In a world it runs as that of a [`method`](Self::method) does.
+    /// should wait for nothing else. In a simulation each request has its own thread.
     ///
     /// # Panics
     ///
-    /// As [`method`](Self::method).
+    /// Panics in the same cases as [`method`](Self::method).
     #[must_use]
     pub fn method_later<A, R>(
         self,
@@ -111,7 +111,7 @@ impl Service {
         self.with(name, false, handler)
     }
 
-    /// The names of its methods.
+    /// Returns the names of the service's methods.
     pub fn names(&self) -> impl Iterator<Item = &'static str> {
         self.methods.iter().map(|method| method.name)
     }
@@ -123,12 +123,14 @@ impl Service {
         handler: impl Fn(A, Responder<R>) + Send + Sync + 'static,
     ) -> Self {
         assert!(self.find(name).is_none(), "the method {name} is given twice");
-        let handler = move |bytes: &[u8], way: Box<dyn WayBack>| match decode::<A>(bytes) {
+        let handler = move |bytes: &[u8], sink: Box<dyn ReplySink>| match decode::<A>(bytes) {
             Ok(args) => {
-                way.arrived(&args);
-                handler(args, Responder { way: Some(way), reply: PhantomData });
+                sink.arrived(&args);
+                handler(args, Responder { sink: Some(sink), reply: PhantomData });
             }
-            Err(error) => way.refuse(format!("the arguments of {name} are no {}: {error}", std::any::type_name::<A>())),
+            Err(error) => {
+                sink.refuse(format!("the arguments of {name} are no {}: {error}", std::any::type_name::<A>()))
+            }
         };
         self.methods.push(Method { name, handler: Box::new(handler), may_wait });
         self

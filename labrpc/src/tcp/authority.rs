@@ -8,7 +8,7 @@ use rcgen::{
     KeyUsagePurpose,
 };
 
-use super::host::Role;
+use super::gate::Role;
 use super::tls::SERVER_NAME;
 
 /// A certificate is valid from this long before it is made, because the clocks of machines differ.
@@ -21,9 +21,9 @@ pub struct Authority(KeyPair);
 /// A certificate and its private key, in PEM.
 #[non_exhaustive]
 pub struct Credentials {
-    /// What its holder shows.
+    /// The certificate, which its holder shows to others.
     pub certificate: String,
-    /// What its holder keeps secret.
+    /// The private key, which its holder keeps secret.
     pub key: String,
 }
 
@@ -35,7 +35,7 @@ fn named(name: String) -> CertificateParams {
 }
 
 impl Authority {
-    /// An authority with a new key.
+    /// Creates an authority with a new key.
     ///
     /// # Errors
     ///
@@ -44,7 +44,7 @@ impl Authority {
         KeyPair::generate().map(Self).map_err(io::Error::other)
     }
 
-    /// The authority whose [`key`](Self::key) this is.
+    /// Restores an authority from its [`key`](Self::key).
     ///
     /// # Errors
     ///
@@ -58,7 +58,7 @@ impl Authority {
         self.0.serialize_pem()
     }
 
-    /// Its own certificate in PEM, which every server and client needs. It does not expire.
+    /// Returns the authority's own certificate in PEM, which every server and client needs. It does not expire.
     ///
     /// # Errors
     ///

@@ -9,30 +9,29 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
+use parking_lot::{Condvar, Mutex};
 
 use super::frame::{self, Frame, Frames, Kind};
 use super::host::Host;
 use super::outbox::Outbox;
 use super::stream::{self, Input};
-use super::trouble::Trouble;
+use crate::end::{ClientEnd, OnReply, RemoteCaller, Transport};
 use crate::error::CallError;
+use crate::trouble::Trouble;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a server may take to answer the greeting.
 const GREETING_TIME: Duration = Duration::from_secs(2);
-/// Calls to a server that cannot be reached take this long. Else a caller that asks again at once would spin.
+/// A call to an unreachable server takes this long, so that a caller that retries at once does not spin.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(10);
-/// After this much silence the server is asked for a sign of life.
+/// The caller pings the server after this much silence.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// After so many such intervals in a row it is given up.
+/// The caller gives the connection up after this many silent ping intervals in a row.
 const SILENCES_MAX: u32 = 4;
 const CALLS_MAX: usize = 4096;
 
-type Then = Box<dyn FnOnce(Result<&[u8], CallError>) + Send>;
-
-/// What the clones of an end share.
-pub(crate) struct Caller(Arc<Shared>);
+/// The TCP side of a client end, which all clones of the end share.
+struct Caller(Arc<Shared>);
 
 struct Shared {
     host: Host,
@@ -42,36 +41,68 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    /// That of the present connection.
+    /// The outbox of the current connection, if there is a connection.
     outbox: Option<Arc<Outbox>>,
-    open: BTreeMap<u64, Then>,
+    open: BTreeMap<u64, OnReply>,
     calls: u64,
     /// The server gets this revision of the host's introduction, or a later one, before the next request.
     revision: u64,
     trouble: Option<Trouble>,
-    /// No end is left: the connection ends with its last call.
+    /// True if all clones of the end were dropped. The connection then closes after its last call.
     is_dropped: bool,
 }
 
-impl Caller {
-    pub(super) fn new(host: Host, address: String) -> Self {
-        Self(Arc::new(Shared { host, address, state: Mutex::default() }))
+impl Host {
+    /// Returns an end of this host that leads to `address`. The ends that [`ClientEnd::to`] makes from it belong to
+    /// this host too.
+    ///
+    /// # Panics
+    ///
+    /// Panics in a simulation, because the seed would no longer decide the run.
+    pub fn end(&self, address: impl Into<String>) -> ClientEnd {
+        assert!(!labsim::is_simulated(), "a simulation cannot use sockets; use `Network::end`");
+        let shared = Shared { host: self.clone(), address: address.into(), state: Mutex::default() };
+        ClientEnd { transport: Transport::Remote(Arc::new(Caller(Arc::new(shared)))) }
     }
+}
 
-    pub(crate) fn address(&self) -> &str {
+impl Caller {
+    fn connect(&self) -> Option<Arc<Outbox>> {
+        let outbox = Arc::new(Outbox::new(None));
+        let (shared, own) = (Arc::clone(&self.0), Arc::clone(&outbox));
+        super::spawn("replies", move || shared.run(&own)).ok().map(|_| outbox)
+    }
+}
+
+impl RemoteCaller for Caller {
+    fn address(&self) -> &str {
         &self.0.address
     }
 
-    pub(crate) fn host(&self) -> &Host {
-        &self.0.host
+    fn end_to(&self, address: &str) -> ClientEnd {
+        self.0.host.end(address)
     }
 
-    pub(crate) fn trouble(&self) -> Option<Trouble> {
+    fn trouble(&self) -> Option<Trouble> {
         self.0.state.lock().trouble.clone()
     }
 
-    /// Sends a request, and does not wait.
-    pub(crate) fn call(&self, name: &str, body: &[u8], then: Then) {
+    /// Waits on a Condvar. A channel's receiver spins first, which under load takes the CPU from the threads that bring the
+    /// reply.
+    fn call_and_wait(&self, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError> {
+        let slot = Arc::new((Mutex::new(None), Condvar::new()));
+        let filled = Arc::clone(&slot);
+        let fill = move |reply: Result<&[u8], _>| {
+            *filled.0.lock() = Some(reply.map(<[u8]>::to_vec));
+            filled.1.notify_one();
+        };
+        self.call(method, args, Box::new(fill));
+        let mut reply = slot.0.lock();
+        slot.1.wait_while(&mut reply, |reply| reply.is_none());
+        reply.take().expect("it has come")
+    }
+
+    fn call(&self, name: &str, body: &[u8], then: OnReply) {
         let mut state = self.0.state.lock();
         let revision = self.0.host.revision();
         let is_introduced = match &state.outbox {
@@ -98,12 +129,6 @@ impl Caller {
         if !outbox.push(&Frame { kind: Kind::Request, call, name, body }) {
             self.0.finish(call, Err(CallError::Lost));
         }
-    }
-
-    fn connect(&self) -> Option<Arc<Outbox>> {
-        let outbox = Arc::new(Outbox::new(None));
-        let (shared, own) = (Arc::clone(&self.0), Arc::clone(&outbox));
-        super::spawn("replies", move || shared.run(&own)).ok().map(|_| outbox)
     }
 }
 
@@ -134,7 +159,7 @@ impl State {
 }
 
 impl Shared {
-    /// The life of a connection. Whatever ends it, its open calls are lost.
+    /// Runs a connection from its opening to its end. Whatever ends it, its open calls are lost.
     fn run(&self, outbox: &Arc<Outbox>) {
         let trouble = match self.dial().map(Arc::new) {
             Ok(stream) => {
@@ -172,7 +197,7 @@ impl Shared {
         stream.set_nodelay(true)?;
         let (input, mut output) = stream::halves(stream, GREETING_TIME);
         let silences = Arc::new(AtomicU32::new(0));
-        let mut frames = Frames::new(Watched { input, outbox, silences: &silences });
+        let mut frames = Frames::new(PingingReader { input, outbox, silences: &silences });
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.host.tls {
             tls.connect(&mut frames.get_mut().input, &mut output)?;
@@ -181,28 +206,28 @@ impl Shared {
         let hello = Frame { kind: Kind::Hello, call: 0, name, body: &introduction };
         output.send(&frame::opening(&[hello, Frame::empty(Kind::Ping, 0)]))?;
         frames.greeting()?;
-        self.judge(&frames.read()?)?;
+        self.check_greeting(&frames.read()?)?;
         self.state.lock().trouble = None;
 
-        frames.get_mut().input.socket.relax(PING_INTERVAL)?;
+        frames.get_mut().input.socket.set_idle_timeout(PING_INTERVAL)?;
         let (requests, counted) = (Arc::clone(outbox), Arc::clone(&silences));
         super::spawn("requests", move || requests.run(output, || counted.store(0, Ordering::Relaxed)))?;
         self.read_replies(&mut frames, outbox)
     }
 
-    /// Judges the server's first frame.
-    fn judge(&self, first: &Frame<'_>) -> Result<(), Trouble> {
-        let approve = || self.host.approve(first.body).map_err(|why| Trouble::told(why.as_bytes()));
+    /// Checks the server's first frame, which accepts or refuses this caller.
+    fn check_greeting(&self, first: &Frame<'_>) -> Result<(), Trouble> {
+        let approve = || self.host.approve(first.body).map_err(|why| Trouble::refused(why.as_bytes()));
         match first.kind {
             Kind::Hello | Kind::Ping => approve(),
-            Kind::Refused if first.body.is_empty() => Err(Trouble::told(first.name.as_bytes())),
+            Kind::Refused if first.body.is_empty() => Err(Trouble::refused(first.name.as_bytes())),
             // The gate may know better why the two sides do not belong together.
-            Kind::Refused => approve().and(Err(Trouble::told(first.name.as_bytes()))),
+            Kind::Refused => approve().and(Err(Trouble::refused(first.name.as_bytes()))),
             _ => Err(io::Error::from(ErrorKind::InvalidData).into()),
         }
     }
 
-    fn read_replies(&self, frames: &mut Frames<Watched<'_>>, outbox: &Outbox) -> Result<(), Trouble> {
+    fn read_replies(&self, frames: &mut Frames<PingingReader<'_>>, outbox: &Outbox) -> Result<(), Trouble> {
         let (mut pinged, mut has_reply) = (Instant::now(), false);
         loop {
             // The server needs signs of life too, while it only answers.
@@ -218,9 +243,9 @@ impl Shared {
                     }
                     self.finish(call, Ok(body));
                 }
-                Kind::Refused if call == 0 => return Err(Trouble::told(name.as_bytes())),
+                Kind::Refused if call == 0 => return Err(Trouble::refused(name.as_bytes())),
                 Kind::Refused => {
-                    self.state.lock().trouble = Some(Trouble::told(body));
+                    self.state.lock().trouble = Some(Trouble::refused(body));
                     self.finish(call, Err(CallError::Refused));
                 }
                 Kind::Abandoned => self.finish(call, Err(CallError::Lost)),
@@ -239,14 +264,14 @@ impl Shared {
     }
 }
 
-/// A stream that fails when the server gives no sign of life.
-struct Watched<'a> {
+/// A reader that pings a silent server, and fails if the server stays silent.
+struct PingingReader<'a> {
     input: Input,
     outbox: &'a Outbox,
     silences: &'a AtomicU32,
 }
 
-impl Read for Watched<'_> {
+impl Read for PingingReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.silences.store(0, Ordering::Relaxed);
         loop {

@@ -1,4 +1,4 @@
-//! The open connections of a server, and which of them gives way to a new connection.
+//! The open connections of a server, and the choice of the connection to close when the server is full.
 //!
 //! A server that refused new connections when it is full could be locked by idle connections. So the longest-idle
 //! connection is closed instead: its end connects again with its next call.
@@ -12,23 +12,23 @@ use parking_lot::Mutex;
 #[derive(Default)]
 pub(super) struct Connections {
     entries: Mutex<Vec<Entry>>,
-    /// It advances with each new connection, which is all the precision that the choice needs.
+    /// A logical clock that advances with each new connection, which is precise enough to find an idle connection.
     clock: AtomicU64,
 }
 
 struct Entry {
-    /// The descriptor is free when the connection's threads have dropped this.
+    /// The socket. Its file descriptor is free once the connection's threads have dropped it.
     stream: Weak<TcpStream>,
     used: Arc<AtomicU64>,
-    place: Place,
+    kind: ConnectionKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum ConnectionKind {
     /// A client's connection, or a connection that has not greeted yet.
     Client,
     Peer,
-    /// It was closed, and its threads have not ended yet.
+    /// A closed connection whose threads have not ended yet.
     Closed,
 }
 
@@ -39,7 +39,7 @@ impl Connections {
     pub(super) fn add(&self, stream: &Arc<TcpStream>) -> LastUse {
         // What is used from now on is younger than this connection.
         let used = Arc::new(AtomicU64::new(self.clock.fetch_add(2, Ordering::Relaxed) + 1));
-        let entry = Entry { stream: Arc::downgrade(stream), used: Arc::clone(&used), place: Place::Client };
+        let entry = Entry { stream: Arc::downgrade(stream), used: Arc::clone(&used), kind: ConnectionKind::Client };
         self.entries.lock().push(entry);
         LastUse(used)
     }
@@ -49,19 +49,20 @@ impl Connections {
     }
 
     pub(super) fn make_peer(&self, last_use: &LastUse) {
-        let is_meant = |entry: &&mut Entry| entry.place == Place::Client && Arc::ptr_eq(&entry.used, &last_use.0);
-        self.entries.lock().iter_mut().filter(is_meant).for_each(|entry| entry.place = Place::Peer);
+        let is_meant =
+            |entry: &&mut Entry| entry.kind == ConnectionKind::Client && Arc::ptr_eq(&entry.used, &last_use.0);
+        self.entries.lock().iter_mut().filter(is_meant).for_each(|entry| entry.kind = ConnectionKind::Peer);
     }
 
-    pub(super) fn count(&self, place: Place) -> usize {
+    pub(super) fn count(&self, kind: ConnectionKind) -> usize {
         let mut entries = self.entries.lock();
         entries.retain(|entry| entry.stream.strong_count() > 0);
-        entries.iter().filter(|entry| entry.place == place).count()
+        entries.iter().filter(|entry| entry.kind == kind).count()
     }
 
-    pub(super) fn close_longest_idle(&self, place: Place) {
+    pub(super) fn close_longest_idle(&self, kind: ConnectionKind) {
         let mut entries = self.entries.lock();
-        let open = entries.iter_mut().filter(|entry| entry.place == place && entry.stream.strong_count() > 0);
+        let open = entries.iter_mut().filter(|entry| entry.kind == kind && entry.stream.strong_count() > 0);
         if let Some(entry) = open.min_by_key(|entry| entry.used.load(Ordering::Relaxed)) {
             entry.close();
         }
@@ -74,7 +75,7 @@ impl Connections {
 
 impl Entry {
     fn close(&mut self) {
-        self.place = Place::Closed;
+        self.kind = ConnectionKind::Closed;
         let _ = self.stream.upgrade().map(|stream| stream.shutdown(Shutdown::Both)); // It may have ended already.
     }
 }

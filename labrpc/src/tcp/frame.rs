@@ -17,7 +17,7 @@
 use std::io::{self, BufReader, ErrorKind, Read};
 
 use super::limits::SMALL_BYTES;
-use super::trouble::refusal;
+use crate::trouble::refusal;
 
 pub(super) const GREETING: &[u8; 9] = b"labrpc 1\n";
 /// The first byte of a caller that uses TLS.
@@ -38,9 +38,9 @@ pub(super) enum Kind {
     Reply,
     /// The request was not executed, and the body says why. For call 0, the connection ends.
     Refused,
-    /// There will be no reply.
+    /// The server will not reply to this call.
     Abandoned,
-    /// Asks for a sign of life, or is one.
+    /// A ping, or the reply to a ping.
     Ping,
 }
 
@@ -59,7 +59,7 @@ impl Frame<'_> {
         Self { kind, call, name: "", body: &[] }
     }
 
-    /// It must not have more than [`BYTES_MAX`].
+    /// Appends the frame to `bytes`. Its name and body must not exceed [`BYTES_MAX`] together.
     pub(super) fn write(&self, bytes: &mut Vec<u8>) {
         bytes.push(self.kind as u8);
         bytes.extend(self.call.to_le_bytes());
@@ -70,14 +70,14 @@ impl Frame<'_> {
     }
 }
 
-/// The first bytes of a direction.
+/// Returns the first bytes that one side sends: the greeting and `frames`.
 pub(super) fn opening(frames: &[Frame<'_>]) -> Vec<u8> {
     let mut bytes = GREETING.to_vec();
     frames.iter().for_each(|frame| frame.write(&mut bytes));
     bytes
 }
 
-/// What is known of a frame before its body is read.
+/// The header of a frame, which is read before its body.
 #[derive(Clone, Copy)]
 pub(super) struct Head {
     pub(super) kind: Kind,
@@ -119,7 +119,7 @@ impl<R: Read> Frames<R> {
         self.body(head)
     }
 
-    /// Reads a frame up to its body. Then [`body`](Self::body) or [`skip`](Self::skip) is due.
+    /// Reads a frame up to its body. Call [`body`](Self::body) or [`skip`](Self::skip) next.
     pub(super) fn head(&mut self) -> io::Result<Head> {
         self.body.clear();
         self.body.shrink_to(BUFFER_BYTES_MAX);
@@ -137,7 +137,7 @@ impl<R: Read> Frames<R> {
         Ok(Head { kind, call, body_bytes })
     }
 
-    /// The name in the last head.
+    /// Returns the name of the frame whose header was read last.
     pub(super) fn name(&self) -> &str {
         &self.name
     }

@@ -1,4 +1,4 @@
-//! What the clients of a server may take from it, and the count of the bytes that they hold.
+//! The limits on the connections and the memory that clients may take from a server.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,8 +13,8 @@ pub(super) const SMALL_BYTES: usize = 16 << 10;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Limits {
-    /// The most connections of clients, with those that have not greeted yet. A further connection takes the place of
-    /// the connection whose last request is oldest. Each has one file descriptor and two threads.
+    /// The most connections of clients, with those that have not greeted yet. A further connection replaces the
+    /// connection whose last request is oldest. Each has one file descriptor and two threads.
     pub clients: usize,
     /// The most connections of peers, which only other peers displace.
     pub peers: usize,
@@ -47,7 +47,7 @@ impl Default for Limits {
 #[derive(Default)]
 pub(super) struct Budget(AtomicUsize);
 
-/// Bytes of a budget, which return to it when this is dropped.
+/// Bytes that were taken from a budget. They return to the budget when the share is dropped.
 pub(super) struct Share {
     budget: Arc<Budget>,
     bytes: usize,

@@ -1,4 +1,4 @@
-//! The same calls between processes, over TCP.
+//! Calls between real processes, over TCP.
 //!
 //! ```
 //! use labrpc::{Service, tcp};
@@ -14,9 +14,9 @@
 //! An address is `host:port`, or `name@host:port`: then only a server of that [name](Server::named) answers, and not
 //! another one that has taken its port.
 //!
-//! An end has one connection, which the first call makes, and the first after a break. All its calls share that. A call
-//! is [lost](crate::CallError::Lost) when the connection cannot be made or breaks, and when the server has sent nothing
-//! for two seconds although it was asked for a sign of life. A slow handler is waited for, as in a world.
+//! An end has one connection, which all its calls share. The first call opens the connection, and so does the first
+//! call after a break. A call is [lost](crate::CallError::Lost) if the connection cannot be made or breaks, or if the
+//! server has sent nothing for two seconds in spite of pings. A slow handler is waited for, as in a simulation.
 //!
 //! | limit | beyond it |
 //! |---|---|
@@ -38,13 +38,14 @@
 //! - With the cargo feature `tls`, a `Tls` gives mutual TLS, and an `Authority` makes the certificates. The gate then
 //!   learns the [`Role`] in a caller's certificate.
 //!
-//! Boundary: sockets, on threads outside of any world.
+//! Boundary: sockets, on threads outside of any simulation.
 
 #[cfg(feature = "tls")]
 mod authority;
 mod caller;
 mod connections;
 mod frame;
+mod gate;
 mod host;
 mod limits;
 mod outbox;
@@ -55,29 +56,28 @@ mod session;
 mod stream;
 #[cfg(feature = "tls")]
 mod tls;
-mod trouble;
 
 #[cfg(feature = "tls")]
 pub use self::authority::{Authority, Credentials};
-pub(crate) use self::caller::Caller;
-pub use self::host::{Gate, Host, Pass, Role, Visitor};
+pub use self::gate::{Gate, Pass, Role, Visitor};
+pub use self::host::Host;
 pub use self::limits::Limits;
 pub use self::server::{Server, Serving};
 #[cfg(feature = "tls")]
 pub use self::tls::{SERVER_NAME, Tls};
-pub use self::trouble::Trouble;
 use crate::end::ClientEnd;
+pub use crate::trouble::Trouble;
 
-/// An end that leads to the server at `address`. It does not connect yet.
+/// Returns an end that leads to the server at `address`. It does not connect yet.
 ///
 /// # Panics
 ///
-/// In a simulation: its seed would not decide the run.
+/// Panics in a simulation, because the seed would no longer decide the run.
 pub fn end(address: impl Into<String>) -> ClientEnd {
     Host::default().end(address)
 }
 
-/// The name in an address, which may be empty, and its `host:port`.
+/// Splits an address into the server's name, which may be empty, and `host:port`.
 pub fn split(address: &str) -> (&str, &str) {
     address.split_once('@').unwrap_or(("", address))
 }

@@ -1,7 +1,7 @@
 //! The frames that wait to be sent on a connection.
 //!
-//! One thread writes them, all that have come meanwhile at once. So no other thread ever waits for a peer that does
-//! not read, and under load many frames share a system call.
+//! One thread writes all waiting frames at once. So no other thread ever waits for a peer that does not read, and under
+//! load many frames share a system call.
 
 use std::net::Shutdown;
 use std::sync::Arc;
@@ -13,18 +13,18 @@ use super::frame::{BUFFER_BYTES_MAX, BYTES_MAX, Frame};
 use super::limits::{Budget, SMALL_BYTES, Share};
 use super::stream::Output;
 
-/// No frame is added to this many bytes.
+/// The outbox is full when this many bytes are waiting.
 const WAITING_BYTES_MAX: usize = 64 << 20;
-/// What a frame holds beside its name and body: its head, and its share.
+/// The memory that is counted for a frame in addition to its name and body.
 const FRAME_OVERHEAD_BYTES: usize = 40;
 /// The writer reports its progress after this many bytes.
 const STEP_BYTES: usize = 256 << 10;
 
 pub(super) struct Outbox {
-    /// None once it is closed.
+    /// The frames that wait to be written, or None once the outbox is closed.
     waiting: Mutex<Option<Batch>>,
     changed: Condvar,
-    /// What the outboxes of all clients share, and how many bytes that is. The first few bytes of a batch are free.
+    /// The budget that the outboxes of all clients share, and its size. The first few bytes of a batch are free.
     budget: Option<(Arc<Budget>, usize)>,
 }
 
@@ -39,7 +39,7 @@ impl Outbox {
         Self { waiting: Mutex::new(Some(Batch::default())), changed: Condvar::new(), budget }
     }
 
-    /// Returns false if it is closed or full, or the frame is too large.
+    /// Queues a frame. Returns false if the outbox is closed or full, or if the frame is too large.
     pub(super) fn push(&self, frame: &Frame<'_>) -> bool {
         let (size, mut waiting) = (frame.name.len() + frame.body.len(), self.waiting.lock());
         let Some(batch) = waiting.as_mut().filter(|batch| size <= BYTES_MAX && batch.bytes.len() < WAITING_BYTES_MAX)
@@ -61,10 +61,10 @@ impl Outbox {
         self.changed.notify_one();
     }
 
-    /// Writes until it is closed or the connection breaks, and ends the connection. Calls `progresses` during a long
-    /// write, which no sign of life can overtake.
+    /// Writes frames until the outbox is closed or the connection breaks, and then ends the connection. Calls
+    /// `progresses` during a long write, because no ping can overtake that write.
     pub(super) fn run(&self, mut output: Output, progresses: impl Fn()) {
-        let (mut batch, mut gives_way_from) = (Batch::default(), Instant::now());
+        let (mut batch, mut yields_from) = (Batch::default(), Instant::now());
         let kept_bytes = if self.budget.is_some() { 2 * SMALL_BYTES } else { BUFFER_BYTES_MAX };
         let mut write = |step: &[u8]| {
             if step.len() == STEP_BYTES {
@@ -72,8 +72,7 @@ impl Outbox {
             }
             output.send(step)
         };
-        while self.take(&mut batch, &mut gives_way_from)
-            && batch.bytes.chunks(STEP_BYTES).try_for_each(&mut write).is_ok()
+        while self.take(&mut batch, &mut yields_from) && batch.bytes.chunks(STEP_BYTES).try_for_each(&mut write).is_ok()
         {
             batch.bytes.clear();
             batch.bytes.shrink_to(kept_bytes);
@@ -82,18 +81,18 @@ impl Outbox {
         let _ = output.stream.shutdown(Shutdown::Both); // It may have ended already.
     }
 
-    /// Waits for a batch, and exchanges it for an empty batch. False if it is closed.
-    fn take(&self, empty: &mut Batch, gives_way_from: &mut Instant) -> bool {
+    /// Waits for a batch, and exchanges it for an empty batch. Returns false if the outbox is closed.
+    fn take(&self, empty: &mut Batch, yields_from: &mut Instant) -> bool {
         let mut waiting = self.waiting.lock();
         self.changed.wait_while(&mut waiting, |waiting| waiting.as_ref().is_some_and(|batch| batch.bytes.is_empty()));
-        MutexGuard::unlocked(&mut waiting, || give_way(gives_way_from));
+        MutexGuard::unlocked(&mut waiting, || yield_to_sender(yields_from));
         waiting.as_mut().map(|batch| std::mem::swap(batch, empty)).is_some()
     }
 }
 
-/// The writer has mostly interrupted the thread that woke it, which has more frames: it lets that one go on. But beside
-/// programs that keep the CPU this costs a whole time slice, and is then left out for a while.
-fn give_way(from: &mut Instant) {
+/// Yields once, so that the sender can queue more frames for the same write. On a busy machine a yield costs a whole
+/// time slice, so after a slow yield this function does nothing until `from`.
+fn yield_to_sender(from: &mut Instant) {
     const SLICE: Duration = Duration::from_millis(2);
     const PAUSE: Duration = Duration::from_millis(100);
     let now = Instant::now();

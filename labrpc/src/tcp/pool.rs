@@ -1,4 +1,4 @@
-//! Threads for handlers that may wait: one for each request, and used again.
+//! A thread pool for handlers that may block. Each running request has its own thread.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

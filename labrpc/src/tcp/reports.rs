@@ -1,6 +1,6 @@
-//! The lines that a host has reported, so that a fault which repeats with every heartbeat takes one line of the log.
+//! The deduplication of log lines, so that a fault which repeats with every heartbeat is logged once.
 //!
-//! Its memory and its rate are bounded, whatever callers send.
+//! The memory and the rate of lines are bounded, whatever callers send.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,17 +8,18 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::host::Gate;
-use super::trouble::printable;
+use super::gate::Gate;
+use crate::trouble::printable;
 
-/// So many lines are remembered. A further line takes the place of a line that is older than [`PERIOD`], or is dropped.
+/// The number of lines that are remembered. A further line replaces a line that is older than [`PERIOD`], or is
+/// dropped.
 const LINES_MAX: usize = 256;
 const PERIOD: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Reports {
     gate: Option<Arc<dyn Gate>>,
-    /// Strangers cannot push the lines about dialed servers out.
+    /// The lines about dialed servers. They are kept apart, so that unknown callers cannot displace them.
     of_servers: Mutex<Lines>,
     of_callers: Mutex<Lines>,
 }
@@ -36,7 +37,7 @@ impl Reports {
         self.report(&self.of_servers, &format!("cannot call {address}: {why}"), Duration::MAX);
     }
 
-    /// The next trouble with this server is news again.
+    /// Forgets the failures to call this server, so that the next failure is logged again.
     pub(super) fn has_called(&self, address: &str) {
         let beginning = printable(&format!("cannot call {address}: "));
         self.of_servers.lock().0.retain(|line, _| !line.starts_with(&beginning));

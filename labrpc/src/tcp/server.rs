@@ -7,20 +7,20 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::connections::{Connections, Place};
+use super::connections::{ConnectionKind, Connections};
 use super::host::Host;
 use super::limits::{Budget, Limits};
 use super::pool::Pool;
 use super::session;
 use crate::service::Service;
 
-/// The listener waits while so many connections are closed and still have their file descriptors.
+/// The listener waits while this many connections are closed and still have their file descriptors.
 const CLOSING_MAX: usize = 16;
 const CLOSING_POLL: Duration = Duration::from_millis(1);
 /// The pause after the system has refused a connection, mostly for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// A port that is taken, and not served yet.
+/// A TCP server that has bound its port, and does not serve yet.
 #[derive(Debug)]
 pub struct Server {
     listener: TcpListener,
@@ -30,14 +30,14 @@ pub struct Server {
     limits: Limits,
 }
 
-/// A server at work. It goes on if this is dropped.
+/// A handle to a running server. The server keeps running if the handle is dropped.
 pub struct Serving {
     shared: Arc<Shared>,
     address: SocketAddr,
     acceptor: JoinHandle<()>,
 }
 
-/// What the sessions of a server share.
+/// The state that all sessions of a server share.
 pub(super) struct Shared {
     pub(super) name: String,
     pub(super) host: Host,
@@ -54,11 +54,11 @@ pub(super) struct Shared {
 }
 
 impl Server {
-    /// Takes a port; any free one for port 0.
+    /// Binds a port. Port 0 stands for any free port.
     ///
     /// # Errors
     ///
-    /// Those of [`TcpListener::bind`].
+    /// Fails if [`TcpListener::bind`] fails.
     pub fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
         let listener = TcpListener::bind(address)?;
         Ok(Self {
@@ -70,30 +70,30 @@ impl Server {
         })
     }
 
-    /// The same, which also answers ends that lead to `name@host:port`.
+    /// Names the server, so that it also serves ends that lead to `name@host:port`.
     #[must_use]
     pub fn named(self, name: impl Into<String>) -> Self {
         Self { name: name.into(), ..self }
     }
 
-    /// The same, with the gate and the TLS of this host.
+    /// Makes the server use the gate and the TLS settings of `host`.
     #[must_use]
     pub fn on(self, host: Host) -> Self {
         Self { host, ..self }
     }
 
-    /// The same, with other limits than the default limits.
+    /// Replaces the server's default limits.
     #[must_use]
     pub fn limited(self, limits: Limits) -> Self {
         Self { limits, ..self }
     }
 
-    /// Where it listens.
+    /// Returns the address on which the server listens.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Answers calls, on threads of its own.
+    /// Starts to serve calls, on background threads.
     ///
     /// # Panics
     ///
@@ -156,11 +156,11 @@ impl Shared {
                 // Descriptors, threads or memory are used up, and an idle client holds some of each.
                 Err(error) => {
                     self.host.reports.reached_limit(&format!("cannot take a connection: {error}"));
-                    self.connections.close_longest_idle(Place::Client);
+                    self.connections.close_longest_idle(ConnectionKind::Client);
                     std::thread::sleep(ACCEPT_PAUSE);
                 }
             }
-            while self.connections.count(Place::Closed) >= CLOSING_MAX {
+            while self.connections.count(ConnectionKind::Closed) >= CLOSING_MAX {
                 std::thread::sleep(CLOSING_POLL);
             }
         }
@@ -169,19 +169,22 @@ impl Shared {
     }
 
     fn start_session(self: &Arc<Self>, stream: Arc<TcpStream>) -> io::Result<JoinHandle<()>> {
-        self.make_room(Place::Client, self.limits.clients.saturating_sub(1));
+        self.make_room(ConnectionKind::Client, self.limits.clients.saturating_sub(1));
         let (shared, last_use) = (Arc::clone(self), self.connections.add(&stream));
         super::spawn("connection", move || session::run(shared, &stream, last_use))
     }
 
     /// Closes a connection if there are more than `most`.
-    pub(super) fn make_room(&self, place: Place, most: usize) {
-        if self.connections.count(place) > most {
-            let (limit, whose) =
-                if place == Place::Peer { (self.limits.peers, "peers") } else { (self.limits.clients, "clients") };
+    pub(super) fn make_room(&self, kind: ConnectionKind, most: usize) {
+        if self.connections.count(kind) > most {
+            let (limit, whose) = if kind == ConnectionKind::Peer {
+                (self.limits.peers, "peers")
+            } else {
+                (self.limits.clients, "clients")
+            };
             let line = format!("{whose} have {limit} connections, so each new one closes the one that is idle longest");
             self.host.reports.reached_limit(&line);
-            self.connections.close_longest_idle(place);
+            self.connections.close_longest_idle(kind);
         }
     }
 }

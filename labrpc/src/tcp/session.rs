@@ -1,6 +1,6 @@
 //! One connection of a server: its greeting, and then its requests.
 //!
-//! Bytes that are no frames end their connection, and nothing else.
+//! Malformed bytes end their own connection, and affect no other connection.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Shutdown, TcpStream};
@@ -9,23 +9,23 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use super::connections::{LastUse, Place};
+use super::connections::{ConnectionKind, LastUse};
 use super::frame::{self, Frame, Frames, GREETING, Head, Kind, TLS_HANDSHAKE};
-use super::host::{Pass, Role, Visitor};
+use super::gate::{Pass, Role, Visitor};
 use super::limits::{SMALL_BYTES, Share};
 use super::outbox::Outbox;
 use super::server::Shared;
 use super::stream::{self, Input, Output};
-use super::trouble::{Trouble, refusal};
 use crate::observe::Message;
-use crate::service::WayBack;
+use crate::service::ReplySink;
+use crate::trouble::{Trouble, refusal};
 
-/// A connection is closed after this much silence. A caller that lives asks for a sign of life long before.
+/// A connection is closed after this much silence. A live caller pings much more often.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// How long a request waits for room among the open requests, and how often it looks.
 const ROOM_TIME: Duration = Duration::from_secs(1);
 const ROOM_POLL: Duration = Duration::from_millis(5);
-/// What an open request is taken to hold beside its arguments.
+/// The memory that is counted for an open request, in addition to its arguments.
 const REQUEST_OVERHEAD_BYTES: usize = 512;
 
 struct Session {
@@ -36,7 +36,7 @@ struct Session {
     frames: Frames<Input>,
 }
 
-/// The life of a connection. Whatever ends it, the caller learns that its calls are lost.
+/// Serves a connection from its greeting to its end. Whatever ends it, the caller learns that its calls are lost.
 pub(super) fn run(server: Arc<Shared>, stream: &Arc<TcpStream>, last_use: LastUse) {
     let Ok(caller) = stream.set_nodelay(true).and_then(|()| stream.peer_addr()) else { return };
     let (input, output) = stream::halves(stream, server.limits.greeting_time);
@@ -116,11 +116,11 @@ impl Session {
         let pass = admitted.map_err(|why| turn_away(output, &why, &introduction))?;
         if pass.is_peer {
             self.server.connections.make_peer(&self.last_use);
-            self.server.make_room(Place::Peer, self.server.limits.peers);
+            self.server.make_room(ConnectionKind::Peer, self.server.limits.peers);
         }
         let hello = [Frame { body: &introduction, ..Frame::empty(Kind::Hello, 0) }];
         output.send(&frame::opening(if introduction.is_empty() { &[] } else { &hello }))?;
-        self.frames.get_mut().socket.relax(SILENCE_MAX)?;
+        self.frames.get_mut().socket.set_idle_timeout(SILENCE_MAX)?;
         Ok(pass)
     }
 
@@ -135,7 +135,7 @@ impl Session {
         } else {
             Err(format!("the caller asks for `{}`, and the server is `{own}`", hello.name))
         };
-        Ok(admitted.map_err(|why| super::trouble::printable(&why)))
+        Ok(admitted.map_err(|why| crate::trouble::printable(&why)))
     }
 
     fn read_requests(&mut self, pass: &mut Pass, outbox: &Arc<Outbox>) -> io::Result<()> {
@@ -160,12 +160,12 @@ impl Session {
             let most = limits.request_bytes;
             host.reports.reached_limit(&format!("refused a client's request of more than {most} bytes"));
             let why = format!("the request has {} bytes, and the server takes at most {most}", head.body_bytes);
-            Answer::new(&self.server, outbox, head.call, None).refuse(why);
+            PendingReply::new(&self.server, outbox, head.call, None).refuse(why);
             return self.frames.skip(head);
         }
         if is_peer || limits.open_bytes == usize::MAX {
-            let answer = |server| Answer::new(server, outbox, head.call, None);
-            return self.frames.body(head).map(|request| handle(&self.server, &request, is_peer, answer(&self.server)));
+            let reply = |server| PendingReply::new(server, outbox, head.call, None);
+            return self.frames.body(head).map(|request| handle(&self.server, &request, is_peer, reply(&self.server)));
         }
         // A small request takes its share when it has come, so that a caller that stalls holds nothing.
         let is_small = head.body_bytes <= SMALL_BYTES;
@@ -173,21 +173,21 @@ impl Session {
         if !is_small {
             share = take_share(&self.server, head.body_bytes, limits.open_bytes / 2);
             if share.is_none() {
-                Answer::new(&self.server, outbox, head.call, None).abandon();
+                PendingReply::new(&self.server, outbox, head.call, None).abandon();
                 return self.frames.skip(head);
             }
-            self.frames.get_mut().socket.hurry(limits.greeting_time.saturating_mul(4));
+            self.frames.get_mut().socket.set_deadline(limits.greeting_time.saturating_mul(4));
         }
         let request = self.frames.body(head)?;
         match share.or_else(|| take_share(&self.server, head.body_bytes, limits.open_bytes)) {
             Some(share) => {
-                handle(&self.server, &request, false, Answer::new(&self.server, outbox, head.call, Some(share)))
+                handle(&self.server, &request, false, PendingReply::new(&self.server, outbox, head.call, Some(share)))
             }
-            None => Answer::new(&self.server, outbox, head.call, None).abandon(),
+            None => PendingReply::new(&self.server, outbox, head.call, None).abandon(),
         }
         if !is_small {
             self.frames.release();
-            self.frames.get_mut().socket.relax(SILENCE_MAX)?;
+            self.frames.get_mut().socket.set_idle_timeout(SILENCE_MAX)?;
         }
         Ok(())
     }
@@ -208,20 +208,20 @@ fn take_share(server: &Shared, bytes: usize, most: usize) -> Option<Share> {
     }
 }
 
-fn handle(server: &Arc<Shared>, request: &Frame<'_>, is_peer: bool, answer: Box<Answer>) {
+fn handle(server: &Arc<Shared>, request: &Frame<'_>, is_peer: bool, reply: Box<PendingReply>) {
     match server.service.find(request.name) {
-        None => answer.refuse(format!("the server has no method `{}`", super::trouble::printable(request.name))),
-        Some(method) if !method.may_wait => (method.handler)(request.body, answer),
+        None => reply.refuse(format!("the server has no method `{}`", crate::trouble::printable(request.name))),
+        Some(method) if !method.may_wait => (method.handler)(request.body, reply),
         Some(_) => {
             let (shared, name, args) = (Arc::clone(server), request.name.to_owned(), request.body.to_vec());
             let pool = if is_peer { &server.peers_pool } else { &server.clients_pool };
-            pool.run(Box::new(move || (shared.service.find(&name).expect("it was found").handler)(&args, answer)));
+            pool.run(Box::new(move || (shared.service.find(&name).expect("it was found").handler)(&args, reply)));
         }
     }
 }
 
-/// The answer to a request. It is sent when it is dropped, so each request has exactly one.
-struct Answer {
+/// The reply to one request. It is sent when it is dropped, so each request gets exactly one reply frame.
+struct PendingReply {
     outbox: Arc<Outbox>,
     open: Arc<AtomicUsize>,
     share: Option<Share>,
@@ -230,7 +230,7 @@ struct Answer {
     body: Vec<u8>,
 }
 
-impl Answer {
+impl PendingReply {
     fn new(server: &Shared, outbox: &Arc<Outbox>, call: u64, share: Option<Share>) -> Box<Self> {
         server.open.fetch_add(1, Ordering::Relaxed);
         let (outbox, open) = (Arc::clone(outbox), Arc::clone(&server.open));
@@ -238,7 +238,7 @@ impl Answer {
     }
 }
 
-impl WayBack for Answer {
+impl ReplySink for PendingReply {
     fn reply(mut self: Box<Self>, _reply: &dyn Message, bytes: Vec<u8>) {
         (self.kind, self.body) = (Kind::Reply, bytes);
     }
@@ -250,7 +250,7 @@ impl WayBack for Answer {
     fn abandon(self: Box<Self>) {}
 }
 
-impl Drop for Answer {
+impl Drop for PendingReply {
     fn drop(&mut self) {
         self.open.fetch_sub(1, Ordering::Relaxed);
         self.share = None;

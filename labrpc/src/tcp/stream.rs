@@ -42,13 +42,13 @@ pub(super) fn halves(stream: &Arc<TcpStream>, time: Duration) -> (Input, Output)
 }
 
 impl Socket {
-    /// All reads from now on have to end within `time`.
-    pub(super) fn hurry(&mut self, time: Duration) {
+    /// Sets one deadline, `time` from now, for all further reads together.
+    pub(super) fn set_deadline(&mut self, time: Duration) {
         self.deadline = Instant::now().checked_add(time);
     }
 
-    /// Each read from now on may wait for `silence`.
-    pub(super) fn relax(&mut self, silence: Duration) -> io::Result<()> {
+    /// Removes the deadline, and lets each further read wait for `silence`.
+    pub(super) fn set_idle_timeout(&mut self, silence: Duration) -> io::Result<()> {
         self.deadline = None;
         self.stream.set_read_timeout(Some(silence))
     }
@@ -57,7 +57,7 @@ impl Socket {
         self.deadline.is_some()
     }
 
-    /// The next byte, which stays unread.
+    /// Returns the next byte without consuming it.
     pub(super) fn peek(&mut self) -> io::Result<u8> {
         let mut byte = [0];
         match self.wait(|stream| stream.peek(&mut byte))? {
@@ -69,7 +69,7 @@ impl Socket {
     /// Reads until the other side closes, for a second at most. A socket that is closed with unread bytes resets its
     /// connection, and the other side may then lose the reason that was just sent.
     pub(super) fn linger(&mut self) {
-        self.hurry(Duration::from_secs(1));
+        self.set_deadline(Duration::from_secs(1));
         let _ = io::copy(self, &mut io::sink());
     }
 

@@ -23,9 +23,9 @@ use rustls::{
     ServerConnection,
 };
 
-use super::host::Role;
+use super::gate::Role;
 use super::stream::{Input, Output, Socket};
-use super::trouble::refusal;
+use crate::trouble::refusal;
 
 /// The DNS name that makes a certificate a server's. No real host has it.
 pub const SERVER_NAME: &str = "server.labrpc.invalid";
@@ -55,7 +55,8 @@ fn certificates(pem: &str, what: &str) -> io::Result<Vec<CertificateDer<'static>
 }
 
 impl Tls {
-    /// Takes three texts in PEM. The authority's text may have several certificates, each of which is trusted.
+    /// Reads the authority's certificate, this process's certificate and its key, all in PEM. The authority's text may
+    /// have several certificates, each of which is trusted.
     ///
     /// # Errors
     ///
@@ -93,7 +94,8 @@ impl Tls {
         Ok(Self { calling: Arc::new(calling), serving: Arc::new(serving), verifier, caller_verifier, chain })
     }
 
-    /// Checks the own certificate as other processes will check it if this process serves, and calls other servers.
+    /// Checks this process's certificate as other processes will check it if this process serves, and calls other
+    /// servers.
     ///
     /// # Errors
     ///
@@ -165,7 +167,7 @@ fn process(session: &mut Connection) -> io::Result<()> {
     session.process_new_packets().map(drop).map_err(|error| explain(&error, own, other))
 }
 
-/// The cause in the same words on both sides, and without the time of day, so that a log has it once.
+/// Describes a TLS error in the same words on both sides, and without the time of day, so that it is logged once.
 fn explain(error: &Error, own: &str, other: &str) -> io::Error {
     use {AlertDescription as Alert, CertificateError as Fault};
     const OUT_OF_DATE: &str = "has expired, or is not valid yet";

@@ -52,7 +52,7 @@ fn each_property_changes_calls_and_is_recorded() {
         let outcome = calls(|pair| links::change(pair.client, pair.server, *change));
         assert!(
             outcome.result.unwrap() != perfect,
-            "`{name}` does nothing; see Arrival::suffer, or Link::fate and is_quick"
+            "`{name}` does nothing; see Arrival::apply_faults, or Link::fate and is_quick"
         );
         let is_recorded = outcome.record.events.iter().any(|event| {
             event.kind == "cut" || event.kind == "link" && event.fields.iter().any(|field| field.0.starts_with(name))

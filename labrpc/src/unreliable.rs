@@ -1,40 +1,43 @@
-//! What the course's unreliable network draws for one call.
-//!
-//! `call.rs` carries them out.
+//! The random delays and losses of the course's unreliable network. This file draws them, and `call.rs` applies them.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labsim::decision::Kind;
 
-use crate::arrival::Leg;
-use crate::call::Call;
-use crate::network::Shared;
+use crate::call_id::{CallId, Leg};
 
 /// An unreliable network delays a request by less than this many milliseconds.
 const REQUEST_DELAY_MS: u64 = 27;
-/// The probability that an unreliable network loses a request; and a reply.
+/// The probability that an unreliable network loses a request. A reply is lost with the same probability.
 const LOSS: f64 = 0.1;
 /// The probability that long reordering delays a reply.
 const REORDER: f64 = 2.0 / 3.0;
 /// The least time that a reordered reply waits, in milliseconds.
 const REORDER_MS_MIN: u64 = 200;
-/// It waits longer by a time below a bound, which is itself drawn up to this many milliseconds.
+/// The upper limit, in milliseconds, of the additional random delay of a reordered reply.
 const REORDER_MS: u64 = 2000;
 
-/// What is drawn for a request, or for its reply.
+/// The delay and the loss that were drawn for a request or a reply.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Chances {
+pub(crate) struct DelayOrLoss {
     pub(crate) delay: Duration,
     pub(crate) is_lost: bool,
 }
 
-impl Chances {
-    /// Those of the request, and those of the reply.
-    pub(crate) fn draw(call: Call, network: &Shared) -> [Self; 2] {
-        let unreliable = network.unreliable.load(Ordering::Relaxed);
-        let reordering = network.long_reordering.load(Ordering::Relaxed);
-        let [mut request, mut reply] = [Self::default(); 2];
+/// The switches of a network that make it delay and lose messages.
+#[derive(Default)]
+pub(crate) struct Unreliability {
+    pub(crate) unreliable: AtomicBool,
+    pub(crate) long_reordering: AtomicBool,
+}
+
+impl Unreliability {
+    /// Draws the fate of the call's request, and the fate of its reply.
+    pub(crate) fn draw(&self, call: CallId) -> [DelayOrLoss; 2] {
+        let unreliable = self.unreliable.load(Ordering::Relaxed);
+        let reordering = self.long_reordering.load(Ordering::Relaxed);
+        let [mut request, mut reply] = [DelayOrLoss::default(); 2];
         if !unreliable && !reordering {
             return [request, reply];
         }
@@ -45,16 +48,18 @@ impl Chances {
             reply.is_lost = draws.chance(LOSS);
         }
         if reordering && draws.chance(REORDER) {
-            // A bound that is drawn itself: short delays are the likelier ones.
+            // The bound is random too, which makes short delays more likely than long delays.
             let bound = 1 + draws.below(REORDER_MS);
             reply.delay = Duration::from_millis(REORDER_MS_MIN + draws.below(bound));
         }
         [request, reply]
     }
+}
 
-    /// What the run keeps of them, as the message leaves.
+impl DelayOrLoss {
+    /// Records the loss or the delay as a decision of the run, and leaves out what shrinking has removed.
     #[inline]
-    pub(crate) fn kept(self, call: Call, leg: Leg) -> Self {
+    pub(crate) fn kept(self, call: CallId, leg: Leg) -> Self {
         if self.is_lost && call.keeps(Kind::Loss, leg, &|| "is lost".to_owned()) {
             return self;
         }

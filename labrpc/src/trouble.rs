@@ -1,4 +1,4 @@
-//! Why a connection has failed, in words for an operator.
+//! The reason why a TCP connection has failed, in words for an operator.
 //!
 //! What a caller may conclude about its call is in `CallError`.
 
@@ -16,8 +16,8 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// A refusal whose text the other side has sent.
-    pub(super) fn told(why: &[u8]) -> Self {
+    /// Makes a refusal from a text that the other side has sent.
+    pub(crate) fn refused(why: &[u8]) -> Self {
         Self::Refused(printable(&String::from_utf8_lossy(why)))
     }
 }
@@ -43,13 +43,13 @@ impl fmt::Display for Trouble {
     }
 }
 
-/// An error that becomes a [`Trouble::Refused`].
-pub(super) fn refusal(why: impl Into<String>) -> io::Error {
+/// Makes an I/O error that converts to a [`Trouble::Refused`].
+pub(crate) fn refusal(why: impl Into<String>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why.into())
 }
 
-/// One short line, whatever a stranger has put into the text.
-pub(super) fn printable(text: &str) -> String {
+/// Cuts untrusted text down to one short line without control characters.
+pub(crate) fn printable(text: &str) -> String {
     const CHARS_MAX: usize = 600;
     text.chars().take(CHARS_MAX).map(|char| if char.is_control() { '?' } else { char }).collect()
 }

@@ -1,0 +1,85 @@
+//! Admission control: which callers a server admits, and which servers a caller accepts.
+
+use std::fmt;
+
+/// Decides whom a process talks to. Both sides of a connection ask their gates before the first call travels.
+///
+/// The methods run on the connection's thread. They may wait, for a disk say; a caller waits for two seconds.
+pub trait Gate: Send + Sync {
+    /// Returns the bytes that this process sends when a connection opens: at least one byte, and at most 64 KiB.
+    fn introduction(&self) -> Vec<u8>;
+
+    /// A number that changes after the introduction has changed. Each end then sends the introduction again before its
+    /// next call, and the server [admits](Self::admit) it anew. This method runs for every call, and must not wait.
+    fn revision(&self) -> u64 {
+        0
+    }
+
+    /// Decides whether a caller may use this process's server.
+    ///
+    /// # Errors
+    ///
+    /// The reason to refuse the caller, which both sides report.
+    fn admit(&self, visitor: Visitor<'_>) -> Result<Pass, String>;
+
+    /// Decides whether this process may call a server that it has dialed. This method is called even if that server
+    /// refuses the connection. The introduction of a server without a gate is empty.
+    ///
+    /// # Errors
+    ///
+    /// The reason to send no call to the server.
+    fn approve(&self, introduction: &[u8]) -> Result<(), String>;
+
+    /// Takes a line for the log. A line comes once for each peer and reason, and again after a call to that peer has
+    /// succeeded. A line about a limit comes once a minute at most.
+    fn report(&self, _line: &str) {}
+}
+
+/// What a server knows of a caller when the connection opens.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Visitor<'a> {
+    /// The caller's introduction, which is empty if the caller has no gate.
+    pub introduction: &'a [u8],
+    /// The role in the caller's certificate, which TLS has verified. None without TLS.
+    pub certificate: Option<Role>,
+}
+
+/// What a certificate says of its holder.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Role {
+    /// The holder may serve and call.
+    Server,
+    /// The holder may only call.
+    Client,
+}
+
+type Check = Box<dyn FnMut(&str) -> Result<(), String> + Send>;
+
+/// The rights of a caller that was admitted.
+pub struct Pass {
+    pub(super) is_peer: bool,
+    pub(super) check: Check,
+}
+
+impl Pass {
+    /// The pass of a caller to which the server's [`Limits`](super::Limits) apply.
+    ///
+    /// `check` gets the method's name before each request is read. Its error ends the connection, and both sides
+    /// report it.
+    pub fn client(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
+        Self { is_peer: false, check: Box::new(check) }
+    }
+
+    /// The pass of another server. Peers have connections, threads and memory that no client can take from them.
+    pub fn peer(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
+        Self { is_peer: true, check: Box::new(check) }
+    }
+}
+
+impl fmt::Debug for Pass {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pass").field("is_peer", &self.is_peer).finish_non_exhaustive()
+    }
+}
