@@ -193,3 +193,22 @@ fn unsafe_code_stays_where_it_is() {
         }
     }
 }
+
+#[test]
+fn files_of_labrpc_know_only_those_before_them_in_its_table() {
+    let src = root().join("labrpc/src");
+    let lib = read(&src.join("lib.rs"));
+    let cells = lib.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next());
+    let order: Vec<_> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
+    let level = |name: &str| order.iter().position(|file| file.split(['.', '/']).next() == Some(name));
+    let mut dependencies = 0;
+    for (path, text) in sources(&src).into_iter().filter(|(path, _)| !path.ends_with("lib.rs")) {
+        let file = path.strip_prefix(&src).expect("it is in there").to_string_lossy();
+        let own = file.split(['.', '/']).next().and_then(level).unwrap_or_else(|| panic!("lib.rs lacks {file}"));
+        for name in named_below("crate::", &text) {
+            assert!(level(&name).is_some_and(|level| level <= own), "{file} knows crate::{name}");
+            dependencies += 1;
+        }
+    }
+    assert!(dependencies > 30, "only {dependencies} were recognised");
+}
