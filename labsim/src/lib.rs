@@ -190,3 +190,7 @@ pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};
 pub use sim::exit;
 pub use watch::fail;
+
+/// Cargo compiles a crate again when a variable that it has read changes. Workspaces that each have a copy of labsim,
+/// and share a target folder, set this variable to their path. Nothing uses its value.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");

@@ -50,7 +50,7 @@ pub trait Student: Sync {
     /// A message, if it is one of Raft's.
     fn read(&self, message: &dyn Message) -> Option<Contents>;
 
-    /// The sources of this program, as `labsim/build.rs` lists them.
+    /// The sources of this program, as `tests/build` lists them.
     fn sources(&self) -> &'static str;
 }
 

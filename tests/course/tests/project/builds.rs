@@ -30,7 +30,7 @@ fn every_crate_wants_what_all_of_them_want() {
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
         let others: Vec<_> = own.difference(&whole).filter(|package| !package.starts_with("labs-bridge ")).collect();
-        assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see labsim/Cargo.toml");
+        assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see tests/features");
     }
 }
 
@@ -39,7 +39,7 @@ fn every_crate_wants_what_all_of_them_want() {
 fn a_program_knows_its_own_sources() {
     let packages = sources::listed_packages();
     let names: Vec<_> = packages.iter().map(|(name, _)| *name).collect();
-    assert_eq!(names, ["tests", "labsim", "raft", "kvraft", "tests/grading", "tests/runner"]);
+    assert_eq!(names, ["tests", "raft", "kvraft", "tests/grading", "tests/runner"]);
     let count: usize = packages.iter().map(|(_, files)| files).sum();
     assert!(packages.iter().all(|(_, files)| *files > 3) && count > 200, "{packages:?}");
     // The files may be edited while this test runs.

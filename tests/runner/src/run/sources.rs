@@ -2,7 +2,7 @@
 //!
 //! A program of the labs runs the Raft that was compiled into it. If the program was installed, or built for another
 //! workspace that shares the target folder, that is not its caller's Raft: an empty one would be graded 20 of 20. So
-//! the program has a list of its sources, each with a digest, which `labsim/build.rs` makes. It compares this list with
+//! the program has a list of its sources, each with a digest, which `tests/build` makes. It compares this list with
 //! the files of the workspace in which it is called.
 //!
 //! A file that is not on the list was not compiled, and is not checked. Cargo goes by times: a file that is older than

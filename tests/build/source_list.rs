@@ -1,0 +1,95 @@
+// The code of the build script. `main.rs` describes it, and `labsim/build.rs` includes it too.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::hash::{DefaultHasher, Hasher};
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+/// Has cargo run this script again in another workspace that shares the target folder (`.cargo/config.toml`).
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
+/// The packages whose lists `tests` gets, besides its own.
+const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
+/// Packages without this script, each with one that uses it and lists it.
+const OTHERS_OF: [(&str, &[&str]); 2] = [
+    ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/linear", "tests/raft-interface"]),
+    ("tests/runner", &["tests/page", "tests/story"]),
+];
+
+fn main() {
+    let here = std::env::current_dir().expect("cargo starts this in the package's folder");
+    let Some(root) = here.ancestors().take(3).find(|folder| folder.join("tests/grading").is_dir()) else {
+        return println!("cargo::rerun-if-changed=Cargo.toml"); // The crate lies outside of a workspace of the labs.
+    };
+    let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().into_owned();
+    let mut sources = vec![list(root, &package)];
+    if package == "tests" {
+        for other in OTHERS {
+            let name = other.rsplit('/').next().unwrap_or(other);
+            let listed = std::env::var(format!("DEP_RAFTLAB_{}_SOURCES", name.to_uppercase()));
+            // The manifest of a crate may be older than this script. Then it is listed as it is now.
+            sources.push(listed.unwrap_or_else(|_| list(root, other)));
+        }
+        println!("cargo::rustc-env=LAB_SOURCES={}", sources.join("\t"));
+    }
+    println!("cargo::metadata=SOURCES={}", sources.join("\t"));
+}
+
+/// The package with the time, and each file with its digest. There is a tab between any two of these.
+fn list(root: &Path, package: &str) -> String {
+    let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
+    let mut files = BTreeMap::new();
+    let further = OTHERS_OF.iter().filter(|(user, _)| *user == package).flat_map(|(_, used)| *used);
+    for folder in [package].iter().chain(further) {
+        read(root, &format!("{folder}/Cargo.toml"), &mut files);
+        read_below(root, &format!("{folder}/src"), &mut files);
+    }
+    if package == "tests" {
+        read(root, "Cargo.toml", &mut files);
+        read(root, "Cargo.lock", &mut files);
+    }
+    // A copy of the workspace may have a copy of what was built here.
+    let up =
+        "../".repeat(std::env::current_dir().map_or(1, |here| here.components().count() - root.components().count()));
+    let mut list = format!("{package} {now}");
+    for (name, bytes) in &files {
+        println!("cargo::rerun-if-changed={up}{name}");
+        list += &format!("\t{:016x} {name}", digest(bytes));
+    }
+    list
+}
+
+/// Reads the sources in a folder of the workspace, and other files that a source names, for `include_str!` and the
+/// like. What an editor keeps beside them is neither. Programs are not part of the library.
+fn read_below(root: &Path, folder: &str, files: &mut BTreeMap<String, Vec<u8>>) {
+    let mut folders = vec![folder.to_owned()];
+    let mut others = Vec::new();
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(root.join(&folder)).into_iter().flatten().flatten() {
+            let Ok(name) = entry.file_name().into_string() else { continue };
+            let path = format!("{folder}/{name}");
+            match () {
+                () if name.starts_with('.') || path.ends_with("/src/bin") => {}
+                () if entry.path().is_dir() => folders.push(path),
+                () if name.ends_with(".rs") => read(root, &path, files),
+                () => others.push((name, path)),
+            }
+        }
+    }
+    others.retain(|(name, _)| files.values().any(|text| String::from_utf8_lossy(text).contains(name)));
+    others.iter().for_each(|(_, path)| read(root, path, files));
+}
+
+fn read(root: &Path, path: &str, files: &mut BTreeMap<String, Vec<u8>>) {
+    if let Ok(bytes) = fs::read(root.join(path)) {
+        files.insert(path.to_owned(), bytes);
+    }
+}
+
+/// A digest that does not depend on how lines end: the compiler does not see that.
+fn digest(bytes: &[u8]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(&bytes.iter().copied().filter(|byte| *byte != b'\r').collect::<Vec<_>>());
+    hasher.finish()
+}
