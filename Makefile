@@ -1,21 +1,18 @@
 # Short names for the commands of the README. Each of them is one cargo command.
 
-PARTS := 2a 2b 2c 2d 2e 3a 3b
-CAPITALS := $(shell echo $(PARTS) | tr a-z A-Z)
+# A goal that begins with a digit is a part. The tests know which parts there are.
+PARTS := $(filter 1% 2% 3% 4% 5% 6% 7% 8% 9%,$(MAKECMDGOALS))
 
-.PHONY: help lab test check real $(PARTS) $(CAPITALS)
+.PHONY: help lab test check real $(PARTS)
 
 help:
-	@echo "make 2a     the tests of a part, as cargo runs them: $(PARTS)"
+	@echo "make 2a     the tests of a part, as cargo runs them; cargo lab list shows the parts"
 	@echo "make lab    all graded parts, many seeds, a report card"
-	@echo "make test   everything that has a test"
+	@echo "make test   the tests of all crates, except for a few that take minutes each"
 	@echo "make check  format, lints and docs"
-	@echo "make real   part $(firstword $(PARTS)) on OS threads, in real time"
+	@echo "make real   the first part on OS threads, in real time"
 
 $(PARTS):
-	cargo test $@
-
-$(CAPITALS):
 	cargo test $(shell echo $@ | tr A-Z a-z)
 
 lab:
@@ -30,7 +27,7 @@ check:
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items
 
 real:
-	cargo lab run $(firstword $(PARTS)) --real
+	cargo lab run "$$(cargo lab list | awk 'NR == 1 { print $$1 }')" --real
 
 # Where the solution is: more targets, for its maintainers.
 -include tests/course/targets.mk

@@ -10,6 +10,7 @@
 
 mod compat;
 mod observed;
+mod parts;
 mod student;
 
 pub use linear;
@@ -54,9 +55,10 @@ pub mod run {
 pub mod suites {
     //! The parts of the course, and their tests.
     pub use crate::compat::suites::*;
+    pub use crate::parts::PARTS;
     pub use grading::suites::{
-        LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, PARTS, Part, Registry, Service, Setup,
-        all, find,
+        LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Registry, Service, Setup, all,
+        find,
     };
 }
 

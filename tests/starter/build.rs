@@ -1,17 +1,13 @@
 //! Puts the files that students' workspaces are made from into an archive, which the installed program carries.
 //!
-//! In a clone of the repository they are read from there. A package has them in `course.tar.gz`, since it cannot have
-//! files from outside of its folder.
-
-#[allow(dead_code, unreachable_pub, missing_docs, reason = "it is a module of the library")]
-#[path = "src/starter/course.rs"]
-mod course;
+//! In a clone of the repository they are read from there. A package has them in `course.tar.gz`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use starter::Sources;
 
 /// The archive of a package.
 const PACKED: &str = "course.tar.gz";
@@ -20,7 +16,6 @@ fn main() {
     let archive = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it")).join(PACKED);
     let repository = Path::new("../..");
     let bytes = if repository.join("raft/skeleton/src/lib.rs").is_file() {
-        course::COPIED.iter().for_each(|name| println!("cargo::rerun-if-changed=../../{name}"));
         pack(repository)
     } else {
         println!("cargo::rerun-if-changed={PACKED}");
@@ -30,10 +25,12 @@ fn main() {
 }
 
 fn pack(repository: &Path) -> Vec<u8> {
-    let course = course::Course::read(repository).unwrap_or_else(|error| panic!("{error}"));
+    let mut sources = Sources::read(repository).unwrap_or_else(|error| panic!("{error}"));
+    let course = sources.course().unwrap_or_else(|error| panic!("{error}"));
+    course.starter.copied.iter().for_each(|name| println!("cargo::rerun-if-changed=../../{name}"));
+    sources.remove_secret_solutions(&course);
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::best()));
-    // Nobody is given the solution of the service.
-    for (path, bytes) in course.files.iter().filter(|(path, _)| !path.starts_with("kvraft/src")) {
+    for (path, bytes) in &sources.files {
         let mut header = tar::Header::new_gnu();
         header.set_size(bytes.len() as u64);
         header.set_mode(0o644);

@@ -4,7 +4,6 @@
 //! |---|---|
 //! | [`bank`] | mistakes that are put into a copy of the solution, and the tests that find them |
 //! | [`habits`] | harmless habits that are put into programs like those of students, and what they cost |
-//! | [`starter`] | a student's workspace, made from this one; the installed `lab` has it as well |
 //!
 //! The tests of this package are about the project as a whole: its commands, pages, crates, and programs that are bad on
 //! purpose (`src/bin/hostile`).
@@ -13,5 +12,3 @@
 
 pub mod bank;
 pub mod habits;
-#[path = "../../starter/src/starter/mod.rs"]
-pub mod starter;

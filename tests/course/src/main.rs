@@ -2,20 +2,18 @@
 //!
 //! Boundary: arguments in, an exit code out.
 
-mod bugs;
-mod habit_command;
+mod bugs_command;
+mod habits_command;
 
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+use starter::{Sources, StarterArguments};
 use tests::cli;
 use tests::suites::Registry;
 
-use course::starter::Course;
-use course::starter::command::StarterArguments;
-
-use self::bugs::Bugs;
-use self::habit_command::Habits;
+use self::bugs_command::Bugs;
+use self::habits_command::Habits;
 
 #[derive(Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab")]
@@ -40,7 +38,8 @@ fn main() -> ExitCode {
         Verb::Bugs(bugs) => cli::finish(cli::with_own_code().and_then(|()| bugs.execute(&Registry::labs()))),
         Verb::Habits(habits) => cli::finish(habits.execute()),
         Verb::Starter(starter) => cli::finish(cli::workspace().and_then(|root| {
-            starter.execute(&Course::read(&root)?, Some(&root))?;
+            grading::suites::check_course()?;
+            starter.execute(&Sources::read(&root)?, Some(&root))?;
             Ok(ExitCode::SUCCESS)
         })),
     }

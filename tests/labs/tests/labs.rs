@@ -1,24 +1,20 @@
+// Generated from tests/course.toml. `lab starter DIR --update` writes this file anew in a starter, and
+// `UPDATE_COPIES=1 cargo test -p course --test project copies` does in the repository with the solution.
+
 //! The lab tests, as cargo and editors see them: one `#[test]` for each.
 //!
-//! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and
-//! `LAB_SEED=17 cargo test reelection` one seed of it. What a test does stands
-//! in `tests/grading/src/suites`, in the file of its part.
+//! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and `LAB_SEED=17 cargo test reelection` one
+//! seed of it. The body of a test is in `tests/grading/src/suites`, in the file of its part.
 
 use tests::run::cargo_test;
 
+/// A test of the registry that is missing here would never run under cargo.
 #[test]
-fn initial_election_2a() {
-    cargo_test("initial_election_2a");
-}
-
-#[test]
-fn reelection_2a() {
-    cargo_test("reelection_2a");
-}
-
-#[test]
-fn many_elections_2a() {
-    cargo_test("many_elections_2a");
+fn every_lab_test_is_here() {
+    for test in tests::suites::all() {
+        let is_here = include_str!("labs.rs").contains(&format!("fn {}()", test.name));
+        assert!(is_here, "{} has no #[test] in tests/labs/tests/labs.rs; see the first lines there", test.name);
+    }
 }
 
 #[test]
@@ -27,23 +23,43 @@ fn adversary_2a() {
 }
 
 #[test]
+fn initial_election_2a() {
+    cargo_test("initial_election_2a");
+}
+
+#[test]
+fn many_elections_2a() {
+    cargo_test("many_elections_2a");
+}
+
+#[test]
+fn reelection_2a() {
+    cargo_test("reelection_2a");
+}
+
+#[test]
+fn adversary_2b() {
+    cargo_test("adversary_2b");
+}
+
+#[test]
+fn backup_2b() {
+    cargo_test("backup_2b");
+}
+
+#[test]
 fn basic_agree_2b() {
     cargo_test("basic_agree_2b");
 }
 
 #[test]
-fn rpc_bytes_2b() {
-    cargo_test("rpc_bytes_2b");
+fn concurrent_starts_2b() {
+    cargo_test("concurrent_starts_2b");
 }
 
 #[test]
-fn follower_failure_2b() {
-    cargo_test("follower_failure_2b");
-}
-
-#[test]
-fn leader_failure_2b() {
-    cargo_test("leader_failure_2b");
+fn count_2b() {
+    cargo_test("count_2b");
 }
 
 #[test]
@@ -57,8 +73,13 @@ fn fail_no_agree_2b() {
 }
 
 #[test]
-fn concurrent_starts_2b() {
-    cargo_test("concurrent_starts_2b");
+fn follower_failure_2b() {
+    cargo_test("follower_failure_2b");
+}
+
+#[test]
+fn leader_failure_2b() {
+    cargo_test("leader_failure_2b");
 }
 
 #[test]
@@ -67,18 +88,23 @@ fn rejoin_2b() {
 }
 
 #[test]
-fn backup_2b() {
-    cargo_test("backup_2b");
+fn rpc_bytes_2b() {
+    cargo_test("rpc_bytes_2b");
 }
 
 #[test]
-fn count_2b() {
-    cargo_test("count_2b");
+fn adversary_2c() {
+    cargo_test("adversary_2c");
 }
 
 #[test]
-fn adversary_2b() {
-    cargo_test("adversary_2b");
+fn figure8_2c() {
+    cargo_test("figure8_2c");
+}
+
+#[test]
+fn figure8_unreliable_2c() {
+    cargo_test("figure8_unreliable_2c");
 }
 
 #[test]
@@ -97,8 +123,8 @@ fn persist3_2c() {
 }
 
 #[test]
-fn figure8_2c() {
-    cargo_test("figure8_2c");
+fn reliable_churn_2c() {
+    cargo_test("reliable_churn_2c");
 }
 
 #[test]
@@ -107,23 +133,18 @@ fn unreliable_agree_2c() {
 }
 
 #[test]
-fn figure8_unreliable_2c() {
-    cargo_test("figure8_unreliable_2c");
-}
-
-#[test]
-fn reliable_churn_2c() {
-    cargo_test("reliable_churn_2c");
-}
-
-#[test]
 fn unreliable_churn_2c() {
     cargo_test("unreliable_churn_2c");
 }
 
 #[test]
-fn adversary_2c() {
-    cargo_test("adversary_2c");
+fn adversary_2d() {
+    cargo_test("adversary_2d");
+}
+
+#[test]
+fn snapshot_all_crash_2d() {
+    cargo_test("snapshot_all_crash_2d");
 }
 
 #[test]
@@ -132,13 +153,13 @@ fn snapshot_basic_2d() {
 }
 
 #[test]
-fn snapshot_install_2d() {
-    cargo_test("snapshot_install_2d");
+fn snapshot_init_2d() {
+    cargo_test("snapshot_init_2d");
 }
 
 #[test]
-fn snapshot_install_unreliable_2d() {
-    cargo_test("snapshot_install_unreliable_2d");
+fn snapshot_install_2d() {
+    cargo_test("snapshot_install_2d");
 }
 
 #[test]
@@ -152,18 +173,8 @@ fn snapshot_install_uncrash_2d() {
 }
 
 #[test]
-fn snapshot_all_crash_2d() {
-    cargo_test("snapshot_all_crash_2d");
-}
-
-#[test]
-fn snapshot_init_2d() {
-    cargo_test("snapshot_init_2d");
-}
-
-#[test]
-fn adversary_2d() {
-    cargo_test("adversary_2d");
+fn snapshot_install_unreliable_2d() {
+    cargo_test("snapshot_install_unreliable_2d");
 }
 
 #[test]
@@ -172,13 +183,18 @@ fn add_servers_2e() {
 }
 
 #[test]
-fn catch_up_2e() {
-    cargo_test("catch_up_2e");
+fn adversary_2e() {
+    cargo_test("adversary_2e");
 }
 
 #[test]
 fn both_majorities_2e() {
     cargo_test("both_majorities_2e");
+}
+
+#[test]
+fn catch_up_2e() {
+    cargo_test("catch_up_2e");
 }
 
 #[test]
@@ -197,18 +213,8 @@ fn replace_all_2e() {
 }
 
 #[test]
-fn adversary_2e() {
-    cargo_test("adversary_2e");
-}
-
-/// A test of the registry that is missing here would never run under cargo.
-#[test]
-fn every_lab_test_is_here() {
-    let here = include_str!("labs.rs");
-    for test in tests::suites::all() {
-        let line = format!("fn {}() {{\n    cargo_test(\"{}\");\n}}", test.name, test.name);
-        assert!(here.contains(&line), "{} has no #[test] in tests/labs/tests/labs.rs", test.name);
-    }
+fn adversary_3a() {
+    cargo_test("adversary_3a");
 }
 
 #[test]
@@ -217,33 +223,8 @@ fn basic_3a() {
 }
 
 #[test]
-fn speed_3a() {
-    cargo_test("speed_3a");
-}
-
-#[test]
 fn concurrent_3a() {
     cargo_test("concurrent_3a");
-}
-
-#[test]
-fn unreliable_3a() {
-    cargo_test("unreliable_3a");
-}
-
-#[test]
-fn unreliable_one_key_3a() {
-    cargo_test("unreliable_one_key_3a");
-}
-
-#[test]
-fn one_partition_3a() {
-    cargo_test("one_partition_3a");
-}
-
-#[test]
-fn many_partitions_one_client_3a() {
-    cargo_test("many_partitions_one_client_3a");
 }
 
 #[test]
@@ -252,8 +233,13 @@ fn many_partitions_many_clients_3a() {
 }
 
 #[test]
-fn persist_one_client_3a() {
-    cargo_test("persist_one_client_3a");
+fn many_partitions_one_client_3a() {
+    cargo_test("many_partitions_one_client_3a");
+}
+
+#[test]
+fn one_partition_3a() {
+    cargo_test("one_partition_3a");
 }
 
 #[test]
@@ -264,6 +250,11 @@ fn persist_concurrent_3a() {
 #[test]
 fn persist_concurrent_unreliable_3a() {
     cargo_test("persist_concurrent_unreliable_3a");
+}
+
+#[test]
+fn persist_one_client_3a() {
+    cargo_test("persist_one_client_3a");
 }
 
 #[test]
@@ -282,23 +273,23 @@ fn persist_partition_unreliable_linearizable_3a() {
 }
 
 #[test]
-fn adversary_3a() {
-    cargo_test("adversary_3a");
+fn speed_3a() {
+    cargo_test("speed_3a");
 }
 
 #[test]
-fn snapshot_rpc_3b() {
-    cargo_test("snapshot_rpc_3b");
+fn unreliable_3a() {
+    cargo_test("unreliable_3a");
 }
 
 #[test]
-fn snapshot_size_3b() {
-    cargo_test("snapshot_size_3b");
+fn unreliable_one_key_3a() {
+    cargo_test("unreliable_one_key_3a");
 }
 
 #[test]
-fn speed_3b() {
-    cargo_test("speed_3b");
+fn adversary_3b() {
+    cargo_test("adversary_3b");
 }
 
 #[test]
@@ -309,6 +300,16 @@ fn snapshot_recover_3b() {
 #[test]
 fn snapshot_recover_many_clients_3b() {
     cargo_test("snapshot_recover_many_clients_3b");
+}
+
+#[test]
+fn snapshot_rpc_3b() {
+    cargo_test("snapshot_rpc_3b");
+}
+
+#[test]
+fn snapshot_size_3b() {
+    cargo_test("snapshot_size_3b");
 }
 
 #[test]
@@ -332,6 +333,6 @@ fn snapshot_unreliable_recover_concurrent_partition_linearizable_3b() {
 }
 
 #[test]
-fn adversary_3b() {
-    cargo_test("adversary_3b");
+fn speed_3b() {
+    cargo_test("speed_3b");
 }

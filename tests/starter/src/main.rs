@@ -1,22 +1,17 @@
 //! The `lab` command for machines without a clone of the repository.
 //!
 //! `lab starter my-raft` makes a workspace. All other commands are those of the workspace in which it is called: cargo
-//! builds that one's own program, and runs it. So it never grades another Raft than the one that is there.
+//! builds that workspace's own program, and runs it. So it grades only the Raft that is there.
 //!
 //! Boundary: makes workspaces and starts cargo. Contains no test.
 
-#[allow(unused_imports, reason = "`tests/course` uses more of it")]
-mod starter;
-
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use clap::{Parser, Subcommand};
 use flate2::read::GzDecoder;
-
-use self::starter::command::StarterArguments;
-use self::starter::{Course, Files};
+use starter::{Files, Sources, StarterArguments, workspace_around};
 
 /// The files that workspaces are made from.
 const COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.tar.gz"));
@@ -51,8 +46,8 @@ fn main() -> ExitCode {
             (Verb::Starter(starter), workspace) => {
                 // In a clone of the repository, its own files are the ones to hand out.
                 let clone = workspace.filter(|folder| folder.join("raft/skeleton").is_dir());
-                let course = clone.as_deref().map_or_else(carried, Course::read);
-                course.and_then(|course| starter.execute(&course, clone.as_deref())).map(|()| ExitCode::SUCCESS)
+                let sources = clone.as_deref().map_or_else(carried, Sources::read);
+                sources.and_then(|sources| starter.execute(&sources, clone.as_deref())).map(|()| ExitCode::SUCCESS)
             }
             (Verb::Other(words), Some(workspace)) => start(&workspace, words),
             (Verb::Other(words), None) => Err(format!(
@@ -68,7 +63,7 @@ fn main() -> ExitCode {
 }
 
 /// The files that this program carries.
-fn carried() -> Result<Course, String> {
+fn carried() -> Result<Sources, String> {
     let mut files = Files::new();
     let damaged = |error: std::io::Error| format!("this program is damaged; install it again: {error}");
     let mut archive = tar::Archive::new(GzDecoder::new(COURSE));
@@ -78,13 +73,7 @@ fn carried() -> Result<Course, String> {
         std::io::copy(&mut entry, &mut bytes).map_err(damaged)?;
         files.insert(entry.path().map_err(damaged)?.into_owned(), bytes);
     }
-    Ok(Course { files, untracked: None })
-}
-
-/// The nearest workspace that the folder is in.
-fn workspace_around(folder: &Path) -> Option<PathBuf> {
-    let is_one = |folder: &&Path| folder.join("raft/Cargo.toml").is_file() && folder.join("tests/Cargo.toml").is_file();
-    folder.ancestors().find(is_one).map(Path::to_owned)
+    Ok(Sources { files, untracked: None })
 }
 
 /// Has cargo build the program of this workspace, and runs it.

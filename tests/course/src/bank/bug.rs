@@ -13,7 +13,7 @@
 //! with     ..
 //! ```
 //!
-//! `workshop.rs` puts the bugs into the copy.
+//! `scratch_copy.rs` puts the bugs into the copy.
 
 use std::path::Path;
 
@@ -25,17 +25,17 @@ use ::tests::check::IDS;
 /// A mistake, and its description.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bug {
-    /// The name of its file, which begins with its number: `02-commit-old-term`.
+    /// The name of the bug's file, which begins with its number: `02-commit-old-term`.
     pub name: String,
     /// The mistake in one line.
     pub title: String,
-    /// The part whose graded run must find it.
+    /// The part whose graded run must find the bug.
     pub part: String,
-    /// The rule that it breaks.
+    /// The rule that the bug breaks.
     pub breaks: String,
-    /// The consequences.
+    /// The consequences of the bug.
     pub leads_to: String,
-    /// The rule ids that a report may give for it.
+    /// The rule ids that a report may give for the bug.
     pub named_by: Vec<String>,
     /// The edits that make the mistake.
     pub edits: Vec<Edit>,
@@ -45,21 +45,21 @@ pub struct Bug {
 const KEYS: [&str; 4] = ["Part:", "Breaks:", "Leads to:", "Named by:"];
 
 impl Bug {
-    /// Reads the bug of that name.
+    /// Parses the file of the bug with this name.
     pub fn parse(name: &str, text: &str) -> Result<Self, String> {
         let number = name.split('-').next().unwrap_or_default();
         let (title, [part, breaks, leads_to, named_by]) = header::parse(text, number, KEYS)?;
         let named_by: Vec<String> = named_by.split(',').map(|id| id.trim().to_owned()).collect();
-        let is_known = |id: &&String| !IDS.contains(&id.as_str());
-        if let Some(id) = named_by.iter().find(is_known) {
+        let is_unknown = |id: &&String| !IDS.contains(&id.as_str());
+        if let Some(id) = named_by.iter().find(is_unknown) {
             return Err(format!("`{id}` is no id of a rule or a promise"));
         }
         let edits = Edit::parse(text, 1)?;
         Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
     }
 
-    /// True if that word names this bug: its number, its name, or a part of its name.
-    pub fn is_meant_by(&self, word: &str) -> bool {
+    /// True if the word names this bug: its number, its name, or a part of its name.
+    pub fn matches(&self, word: &str) -> bool {
         let number = self.name.split('-').next().unwrap_or_default();
         let is_number = |word: &str| word.parse::<u32>().is_ok_and(|word| number.parse() == Ok(word));
         if word.chars().all(|letter| letter.is_ascii_digit()) { is_number(word) } else { self.name.contains(word) }
@@ -97,12 +97,12 @@ with     two
         assert_eq!(bug.named_by, ["StaleReply", "Figure3.StateMachineSafety"]);
         assert_eq!(bug.edits.len(), 1);
         for (word, is_meant) in [("7", true), ("07", true), ("stale", true), ("70", false), ("fresh", false)] {
-            assert_eq!(bug.is_meant_by(word), is_meant, "{word}");
+            assert_eq!(bug.matches(word), is_meant, "{word}");
         }
     }
 
     #[test]
-    fn what_is_no_bug_is_refused() {
+    fn a_malformed_bug_is_refused() {
         for (from, to, error) in [
             ("# 07:", "# 08:", "the first line is not `# 07: what is wrong`"),
             ("# Part:     2b\n", "", "is not `Part:`"),

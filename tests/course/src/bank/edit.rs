@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_edit_is_said_with_its_line() {
+    fn a_malformed_edit_is_refused_with_its_line() {
         for (text, error) in [
             ("", "ends where `with` is due"),
             ("replace a\nwith b", "line 8: no `in`"),

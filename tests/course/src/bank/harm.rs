@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::hunt::{in_order, setting};
+use super::block::{in_order, setting};
 use ::tests::check::{Class, Code};
 use ::tests::report::{Card, RunSummary};
 use ::tests::run::{Job, Jobs, Run, supervise_runs};
@@ -23,15 +23,15 @@ const ADVERSARY_RUNS: u64 = 500;
 /// The harm of a bug.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Harm {
-    /// The worst class in its graded run.
+    /// The worst class of finding in the bug's graded run.
     class: Option<Class>,
-    /// The codes of that class.
+    /// The codes of the findings of the worst class.
     codes: BTreeSet<Code>,
     points: f64,
     of: u64,
     /// How many further runs the adversary has made.
     adversary_runs: u64,
-    /// The safety violation that has ended them, with its test and its seed.
+    /// The safety violation that has ended the further runs, with its test and its seed.
     refuted_by: Option<String>,
 }
 
@@ -66,7 +66,7 @@ impl Harm {
     /// True if the bug costs what its class says, and no further run has refuted that class.
     pub fn holds(&self) -> bool {
         match self.class {
-            Some(Class::Safety) => 2.0 * self.points <= self.of as f64,
+            Some(Class::Safety) => 100.0 * self.points <= Weights::default().safety_cap_percent * self.of as f64,
             _ => self.refuted_by.is_none(),
         }
     }

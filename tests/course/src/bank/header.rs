@@ -13,12 +13,12 @@ use std::path::Path;
 
 /// The title, and the values of these keys, which have to come in this order.
 pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) -> Result<(String, [String; N]), String> {
-    let mut said = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
-    let title = said.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));
+    let mut output = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
+    let title = output.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));
     let title = title.ok_or_else(|| format!("the first line is not `# {label}: what is wrong`"))?;
 
     let mut values: Vec<String> = Vec::new();
-    for line in said.filter(|line| !line.is_empty()) {
+    for line in output.filter(|line| !line.is_empty()) {
         if let Some(value) = keys.get(values.len()).and_then(|key| line.strip_prefix(key)) {
             values.push(value.trim().to_owned());
         } else if let Some(value) = values.last_mut() {

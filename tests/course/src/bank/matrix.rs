@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::block::Block;
 use super::bug::Bug;
 use super::harm::Harm;
-use super::hunt::Block;
 use super::shrunk::Shrunk;
 use ::tests::check::{Class, Code, Rule};
 
@@ -21,24 +21,24 @@ pub const HEADING: &str =
 /// A bug, and the result of each block.
 #[derive(Clone, Debug)]
 pub struct Row<'a> {
-    /// The bug.
+    /// The bug that was measured.
     pub bug: &'a Bug,
     /// The blocks, at least one.
     pub blocks: Vec<Block>,
 }
 
 impl Row<'_> {
-    /// True if the suites find it often enough.
+    /// True if the suites find the bug often enough.
     pub fn is_found(&self) -> bool {
         self.found() * 100 >= ENOUGH_PERCENT * self.blocks.len()
     }
 
-    /// The number of blocks that found it.
+    /// The number of blocks that found the bug.
     pub fn found(&self) -> usize {
-        self.blocks.iter().filter(|block| block.find.is_some()).count()
+        self.blocks.iter().filter(|block| block.detection.is_some()).count()
     }
 
-    /// The number of blocks whose report gave one of its own rule ids.
+    /// The number of blocks whose report gave one of the bug's rule ids.
     fn named(&self) -> usize {
         self.blocks.iter().filter(|block| is_named(self.bug, block)).count()
     }
@@ -47,8 +47,11 @@ impl Row<'_> {
     pub fn render(&self) -> String {
         let count = self.blocks.len();
         // A block that did not find it counts as worse than any number.
-        let mut seeds: Vec<u64> =
-            self.blocks.iter().map(|block| block.find.as_ref().map_or(u64::MAX, |find| find.seeds)).collect();
+        let mut seeds: Vec<u64> = self
+            .blocks
+            .iter()
+            .map(|block| block.detection.as_ref().map_or(u64::MAX, |detection| detection.seeds))
+            .collect();
         seeds.sort_unstable();
         let seeds_at = |nth: usize| if seeds[nth] == u64::MAX { "-".to_owned() } else { seeds[nth].to_string() };
         let mut cpu: Vec<Duration> = self.blocks.iter().map(|block| block.cpu).collect();
@@ -71,9 +74,9 @@ impl Row<'_> {
     /// The most frequent rule and test; if several are equal, the first by name.
     fn mostly(&self) -> String {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-        for find in self.blocks.iter().filter_map(|block| block.find.as_ref()) {
-            let name = find.finding.rule.map_or(find.finding.kind.name(), Rule::id);
-            *counts.entry(format!("{name} in {}", find.test)).or_default() += 1;
+        for detection in self.blocks.iter().filter_map(|block| block.detection.as_ref()) {
+            let name = detection.finding.rule.map_or(detection.finding.kind.name(), Rule::id);
+            *counts.entry(format!("{name} in {}", detection.test)).or_default() += 1;
         }
         let most = counts.into_iter().max_by(|(one, a), (two, b)| a.cmp(b).then(two.cmp(one)));
         most.map(|(what, _)| what).unwrap_or_default()
@@ -81,7 +84,7 @@ impl Row<'_> {
 }
 
 fn is_named(bug: &Bug, block: &Block) -> bool {
-    let rule = block.find.as_ref().and_then(|find| find.finding.rule);
+    let rule = block.detection.as_ref().and_then(|detection| detection.finding.rule);
     rule.is_some_and(|rule| bug.named_by.iter().any(|id| id == rule.id()))
 }
 
@@ -110,23 +113,23 @@ struct BlockLine<'a> {
 
 /// A block as a line of JSON.
 pub fn block_line(bug: &Bug, block: &Block) -> String {
-    let find = block.find.as_ref();
+    let detection = block.detection.as_ref();
     let line = BlockLine {
         bug: &bug.name,
         part: &bug.part,
-        found: find.is_some(),
-        seeds_to_find: find.map(|find| find.seeds),
+        found: detection.is_some(),
+        seeds_to_find: detection.map(|detection| detection.seeds),
         cpu_us: u64::try_from(block.cpu.as_micros()).unwrap_or(u64::MAX),
         rule_wanted: &bug.named_by,
-        rule_named: find.and_then(|find| find.finding.rule).map(Rule::id),
+        rule_named: detection.and_then(|detection| detection.finding.rule).map(Rule::id),
         named: is_named(bug, block),
         first_seed: block.first_seed.to_string(),
-        test: find.map(|find| find.test),
-        seed: find.map(|find| find.seed.to_string()),
-        kind: find.map(|find| find.finding.kind.name()),
-        message: find.map(|find| find.finding.message()),
-        code: find.map(|find| find.finding.code),
-        class: find.map(|find| find.finding.class()),
+        test: detection.map(|detection| detection.test),
+        seed: detection.map(|detection| detection.seed.to_string()),
+        kind: detection.map(|detection| detection.finding.kind.name()),
+        message: detection.map(|detection| detection.finding.message()),
+        code: detection.map(|detection| detection.finding.code),
+        class: detection.map(|detection| detection.finding.class()),
         harm: block.harm.as_ref(),
         shrunk: block.shrunk.as_ref(),
     };
@@ -135,7 +138,7 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::hunt::Find;
+    use super::super::block::Detection;
     use super::*;
     use ::tests::check::{Kind, Violation};
 
@@ -145,14 +148,14 @@ mod tests {
         Bug::parse("07-stale-reply", text).unwrap()
     }
 
-    fn block(find: Option<(u64, &'static str)>) -> Block {
-        let find = find.map(|(seeds, rule)| Find {
+    fn block(detection: Option<(u64, &'static str)>) -> Block {
+        let detection = detection.map(|(seeds, rule)| Detection {
             seeds,
             test: "rejoin_2b",
             seed: 99 + seeds,
             finding: (&Violation::new(Kind::Safety, rule, "facts")).into(),
         });
-        Block { shrunk: None, harm: None, first_seed: 100, find, cpu: Duration::from_millis(5) }
+        Block { shrunk: None, harm: None, first_seed: 100, detection, cpu: Duration::from_millis(5) }
     }
 
     #[test]

@@ -9,23 +9,23 @@
 //!
 //! Boundary: knows files, builds and runs. Knows no bug.
 
+mod block;
 mod bug;
 mod edit;
 mod harm;
 pub(crate) mod header;
-mod hunt;
 mod matrix;
+mod scratch_copy;
 mod shrunk;
-mod workshop;
 
+pub use self::block::{Block, Detection, block_seeds, run_block};
 pub use self::bug::{Bug, load};
 pub use self::edit::Edit;
 pub use self::harm::Harm;
-pub use self::hunt::{Block, Find, block_seeds, hunt};
 pub use self::matrix::{HEADING, Row, block_line};
+pub(crate) use self::scratch_copy::make_edits;
+pub use self::scratch_copy::{Assertions, ScratchCopy};
 pub use self::shrunk::Shrunk;
-pub(crate) use self::workshop::make_edits;
-pub use self::workshop::{Assertions, Workshop};
 
 /// The folder of the bank, in a workspace.
 pub const FOLDER: &str = "tests/bugs";

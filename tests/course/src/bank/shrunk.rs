@@ -1,4 +1,4 @@
-//! What a report makes of the first failed run of a bug: how small it gets, and whether it is still that bug.
+//! Shrinks the first failed run of a bug, and measures how small it gets, and whether it still shows the bug.
 
 use std::fmt;
 use std::path::Path;
@@ -14,7 +14,7 @@ use ::tests::watch::Strictness;
 /// How often the small run is made again, each time in a new process.
 const REPLAYS: usize = 100;
 
-/// A failed run before and after it was made smaller.
+/// A failed run before and after shrinking.
 #[derive(Clone, Debug, Serialize)]
 pub struct Shrunk {
     faults: [usize; 2],
@@ -30,18 +30,18 @@ pub struct Shrunk {
     replays: usize,
     /// Without the bug, the small run passes.
     solution_passes: bool,
-    /// The text of its file.
+    /// The text of the shrunk run's file.
     file: String,
 }
 
 impl Shrunk {
-    /// Makes a failed run of `program` smaller. None if a report would show it as it is.
+    /// Shrinks a failed run of `program`. None if a report would show it as it is.
     pub fn of(program: &Path, job: Job) -> Option<Self> {
         let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
         let pool = &mut Pool::new(&setting);
         let whole = Run::alone(job, Strictness::Strict, Limits::default(), setting.program.clone())?;
-        let smaller = whole.shrink(pool)?;
-        let (small, saved) = (&smaller.run.result, smaller.run.result.saved.as_ref()?);
+        let shrunk = whole.shrink(pool)?;
+        let (small, saved) = (&shrunk.run.result, shrunk.run.result.saved.as_ref()?);
         let signature = |run: &Run| run.finding.as_ref().map(Finding::signature);
         let count = |is_counted: fn(Kind) -> bool| {
             [&small.taken_by_whole, &small.taken].map(|taken: &Taken| taken.count(is_counted))
@@ -51,9 +51,9 @@ impl Shrunk {
             preemptions: count(Kind::is_preemption),
             decisions: count(|_| true),
             virtual_us: [whole.result.elapsed, small.elapsed].map(micros),
-            cpu_us: micros(smaller.cpu),
-            minimal: smaller.is_minimal,
-            same_place: signature(&smaller.run) == signature(&whole),
+            cpu_us: micros(shrunk.cpu),
+            minimal: shrunk.is_minimal,
+            same_place: signature(&shrunk.run) == signature(&whole),
             replays: (0..REPLAYS)
                 .filter_map(|_| pool.replay(job, Strictness::Strict, saved))
                 .filter(|run| signature(run) == signature(&whole))

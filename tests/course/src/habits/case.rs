@@ -67,7 +67,7 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Grades it under this number of seeds, or those of a graded run. While a required finding has not shown, the
+    /// Grades the case under this number of seeds, or under those of a graded run. While a required finding has not shown, the
     /// adversaries try further seeds, which add findings and leave the points alone.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
@@ -176,9 +176,10 @@ mod tests {
         ] {
             let report =
                 |(code, function): (Code, &str)| (Report { code, function: Some(function.into()) }, "x".into());
-            let said = case.objections(&Grade { points, of: 20.0, reports: reports.into_iter().map(report).collect() });
-            assert_eq!(said.len(), usize::from(!objection.is_empty()), "{}: {said:?}", case.name);
-            assert!(said.concat().contains(objection), "{}: {said:?}", case.name);
+            let output =
+                case.objections(&Grade { points, of: 20.0, reports: reports.into_iter().map(report).collect() });
+            assert_eq!(output.len(), usize::from(!objection.is_empty()), "{}: {output:?}", case.name);
+            assert!(output.concat().contains(objection), "{}: {output:?}", case.name);
         }
     }
 }

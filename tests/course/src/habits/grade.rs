@@ -19,18 +19,18 @@ use super::program::VARIABLE;
 /// A program that was built with all of its habits.
 #[derive(Clone, Debug)]
 pub struct Grader {
-    /// Its `lab`.
+    /// The path of the program's `lab`.
     pub lab: PathBuf,
-    /// The workspace that it was built from.
+    /// The workspace that the program was built from.
     pub root: PathBuf,
     /// How many runs are made at a time.
     pub workers: usize,
 }
 
-/// What a graded run has given.
+/// The result of a graded run.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Grade {
-    /// The points.
+    /// The points that were earned.
     pub points: f64,
     /// The points that the parts have.
     pub of: f64,
@@ -41,9 +41,9 @@ pub struct Grade {
 /// A warning, or the finding that has ended a run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Report {
-    /// Its code.
+    /// The code of the finding.
     pub code: Code,
-    /// The function in which its source line lies.
+    /// The function in which the finding's source line lies.
     pub function: Option<String>,
 }
 

@@ -28,17 +28,17 @@ use crate::bank::{Edit, header};
 /// A harmless habit, from a `.habit` file, or a safety mistake, from a `.mistake` file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Habit {
-    /// The name of its file.
+    /// The name of the habit's file.
     pub name: String,
-    /// The program that it changes.
+    /// The program that the habit changes.
     pub program: Program,
-    /// The parts with which it is graded.
+    /// The parts with which the habit is graded.
     pub parts: Vec<String>,
     /// What the reports have to name, and what they may name.
     pub findings: Vec<Expectation>,
-    /// It goes with the other habits of its program.
+    /// True if the habit can be combined with the other habits of its program.
     pub is_compatible: bool,
-    /// It is not harmless.
+    /// True for a safety mistake, and false for a harmless habit.
     pub is_mistake: bool,
     /// The edits, with the switch.
     pub edits: Vec<Edit>,
@@ -47,16 +47,16 @@ pub struct Habit {
 /// A finding that a habit leads to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
-    /// Its code.
+    /// The code of the finding.
     pub code: Code,
-    /// The function in which its source line has to lie.
+    /// The function in which the finding's source line has to lie.
     pub function: Option<String>,
-    /// A graded run has to report it.
+    /// True if a graded run has to report the finding.
     pub is_required: bool,
 }
 
 impl Habit {
-    /// Reads the habit or the mistake of that name.
+    /// Parses the file of the habit or the mistake with this name.
     pub fn parse(name: &str, text: &str, is_mistake: bool) -> Result<Self, String> {
         let (_, [parts, _, findings, together]) =
             header::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;

@@ -4,18 +4,18 @@ use std::path::Path;
 
 use super::Habit;
 use crate::bank::make_edits;
-use crate::starter::Files;
+use starter::Files;
 
 /// A correct program that was written from the handouts, and can stand in for a crate of the solution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Program {
-    /// What the output calls it.
+    /// The program's name in the output.
     pub name: &'static str,
-    /// The folder with its sources.
+    /// The folder with the program's sources.
     pub folder: &'static str,
-    /// The folder whose sources it replaces.
+    /// The folder whose sources the program replaces.
     pub replaces: &'static str,
-    /// The parts that grade it.
+    /// The parts that grade the program.
     pub parts: &'static [&'static str],
 }
 

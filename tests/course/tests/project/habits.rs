@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use course::habits::{PROGRAMS, load};
-use course::starter::Files;
+use starter::Files;
 
 use super::root;
 

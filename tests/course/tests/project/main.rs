@@ -8,6 +8,8 @@ mod blocked_threads;
 mod builds;
 mod citations;
 mod command;
+mod copies;
+mod course_file;
 mod decisions;
 mod findings;
 mod former_names;

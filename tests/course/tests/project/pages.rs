@@ -1,4 +1,4 @@
-//! The pages in Markdown: links lead somewhere, and commands are ones that there are.
+//! The pages in Markdown: links lead somewhere, and commands exist.
 //!
 //! A link within the workspace must name a file, and behind `#` a heading of it. Of a command
 //! its verb, its flags and the tests that it names must exist; so must examples, tests and
@@ -8,92 +8,88 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use course::starter::{Course, Starter};
+use course_config::Course;
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMergeStream};
+use starter::{Files, collect};
 use tests::suites::{PARTS, all};
 
 use super::command::{lab, stdout};
 use super::root;
+use super::starter::starter;
 
 /// Words in commands that stand for something.
 const PLACEHOLDERS: [&str; 8] = ["TEST", "NAME", "S", "FILE", "FILE..", "DIR", "PART", "N"];
 /// Pages that say so of a program that the reader is to write.
 const TO_BE_WRITTEN: [&str; 2] = ["mine", "muted_leader"];
 
-/// Every page, by its path from the root on.
-fn pages() -> BTreeMap<PathBuf, String> {
-    let mut pages = BTreeMap::new();
-    let mut folders = vec![root().to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display())) {
-            let path = entry.expect("the folder can be read").path();
-            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_dir() && name != "target" && !name.starts_with('.') {
-                folders.push(path);
-            } else if name.ends_with(".md") {
-                let text = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-                pages.insert(path.strip_prefix(root()).expect("it lies there").to_owned(), text);
-            }
-        }
-    }
-    pages
+/// The Markdown pages among these files.
+fn pages_in(files: &Files) -> BTreeMap<PathBuf, String> {
+    let pages = files.iter().filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));
+    pages.map(|(path, bytes)| (path.clone(), String::from_utf8_lossy(bytes).into_owned())).collect()
 }
 
-/// A page's lines outside of blocks of code, and those inside of blocks of that language.
-fn split<'a>(text: &'a str, language: &str) -> (Vec<&'a str>, Vec<&'a str>) {
-    let (mut prose, mut code) = (Vec::new(), Vec::new());
-    let mut block: Option<&str> = None;
-    for line in text.lines() {
-        match (block, line.strip_prefix("```")) {
-            (None, Some(begun)) => block = Some(begun),
-            (Some(_), Some(_)) => block = None,
-            (None, None) => prose.push(line),
-            (Some(begun), None) if begun == language => code.push(line),
-            _ => {}
-        }
-    }
-    (prose, code)
+/// The files of the repository that pages may be among, or link to.
+fn repository() -> Files {
+    let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
+    let names = course.starter.copied.iter().map(String::as_str).chain(["README.md", ".ci"]);
+    collect(root(), names).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// What a heading is called behind `#`, as GitHub does it.
+fn events(page: &str) -> impl Iterator<Item = Event<'_>> {
+    TextMergeStream::new(Parser::new_ext(page, Options::ENABLE_TABLES))
+}
+
+/// The name of a heading behind `#`, as GitHub makes it.
 fn anchor(heading: &str) -> String {
     let kept = heading.trim().chars().filter(|char| char.is_alphanumeric() || " -_".contains(*char));
     kept.map(|char| if char == ' ' { '-' } else { char.to_ascii_lowercase() }).collect()
 }
 
-fn anchors(text: &str) -> BTreeSet<String> {
-    let (prose, _) = split(text, "");
-    prose.into_iter().filter(|line| line.starts_with('#')).map(|line| anchor(line.trim_start_matches('#'))).collect()
-}
-
-/// The targets of links in a text: what stands in `](..)`.
-fn links(text: &str) -> Vec<String> {
-    // A link may be broken over two lines.
-    let (prose, _) = split(text, "");
-    let prose = prose.join("\n");
-    prose.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0.to_owned())).collect()
-}
-
-/// Links that lead nowhere, of so many. `read` has what there is, files and folders, by their
-/// paths from the root on.
-fn broken_links(pages: &BTreeMap<PathBuf, String>, read: &dyn Fn(&Path) -> Option<String>) -> (usize, Vec<String>) {
-    let (mut count, mut broken) = (0, Vec::new());
-    for (page, text) in pages {
-        let folder = page.parent().unwrap_or(Path::new(""));
-        for link in links(text).into_iter().filter(|link| !link.contains("://") && !link.starts_with('{')) {
-            count += 1;
-            let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
-            let target = if file.is_empty() { page.clone() } else { without_detours(&folder.join(file)) };
-            let leads = read(&target).is_some_and(|text| heading.is_empty() || anchors(&text).contains(heading));
-            if !leads {
-                broken.push(format!("{}: {link}", page.display()));
-            }
+fn anchors(page: &str) -> BTreeSet<String> {
+    let (mut anchors, mut text) = (BTreeSet::new(), String::new());
+    for event in events(page) {
+        match event {
+            Event::Start(Tag::Heading { .. }) => text.clear(),
+            Event::Text(words) | Event::Code(words) => text += &words,
+            Event::End(TagEnd::Heading(_)) => _ = anchors.insert(anchor(&text)),
+            _ => {}
         }
     }
-    (count, broken)
+    anchors
 }
 
-/// `a/../b` is `b`.
-fn without_detours(path: &Path) -> PathBuf {
+/// The targets of a page's links and pictures.
+fn links(page: &str) -> Vec<String> {
+    let target = |event| match event {
+        Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => Some(dest_url.to_string()),
+        _ => None,
+    };
+    events(page).filter_map(target).collect()
+}
+
+/// Fails unless each link in these files leads to a file, a folder or a heading among them.
+#[track_caller]
+fn check_links(files: &Files, whose: &str) {
+    let (pages, mut count, mut broken) = (pages_in(files), 0, Vec::new());
+    // The links of a starter's first page are checked in a starter.
+    for (page, text) in pages.iter().filter(|(page, _)| !page.starts_with("tests/starter")) {
+        for link in links(text).into_iter().filter(|link| !link.contains("://")) {
+            count += 1;
+            let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
+            let target = if file.is_empty() { page.clone() } else { normalized(&page.join("..").join(file)) };
+            let leads = match heading {
+                "" => files.keys().any(|file| file.starts_with(&target)),
+                _ => pages.get(&target).is_some_and(|text| anchors(text).contains(heading)),
+            };
+            broken.extend((!leads).then(|| format!("{}: {link}", page.display())));
+        }
+    }
+    assert!(count > 40, "{whose}: {count} links");
+    assert!(broken.is_empty(), "{whose}: links that lead nowhere:\n{}", broken.join("\n"));
+}
+
+/// A path without `..`: `a/../b` is `b`.
+fn normalized(path: &Path) -> PathBuf {
     path.components().fold(PathBuf::new(), |mut whole, part| {
         if part == Component::ParentDir {
             whole.pop();
@@ -106,65 +102,29 @@ fn without_detours(path: &Path) -> PathBuf {
 
 #[test]
 fn links_lead_somewhere() {
-    let read = |path: &Path| {
-        let whole = root().join(path);
-        if whole.is_dir() { Some(String::new()) } else { fs::read(whole).ok().map(lossy) }
-    };
-    // A starter's first page is read where the starter has it.
-    let mut pages = pages();
-    pages.retain(|page, _| !page.starts_with("tests/starter"));
-    let (count, broken) = broken_links(&pages, &read);
-    assert!(count > 40, "{count} links");
-    assert!(broken.is_empty(), "links that lead nowhere:\n{}", broken.join("\n"));
-}
-
-fn lossy(bytes: Vec<u8>) -> String {
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
-/// Whatever its parts are.
-#[test]
-fn links_of_a_starter_lead_somewhere() {
-    let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
-    for parts in
-        [PARTS, &PARTS[..1], &PARTS[..2], &PARTS[..6], &[&PARTS[..4], &PARTS[5..]].concat(), &PARTS[5..], &PARTS[5..6]]
-    {
-        let names: Vec<&str> = parts.iter().map(|part| part.name).collect();
-        let starter = Starter::new(&course, &names).unwrap_or_else(|error| panic!("{error}"));
-        let read = |path: &Path| match starter.files().get(path) {
-            Some(bytes) => Some(lossy(bytes.clone())),
-            None => starter.files().keys().any(|file| file.starts_with(path)).then(String::new),
-        };
-        let is_page = |path: &&PathBuf| path.extension().is_some_and(|extension| extension == "md");
-        let pages = starter.files().keys().filter(is_page);
-        let pages: BTreeMap<PathBuf, String> =
-            pages.map(|page| (page.clone(), read(page).unwrap_or_default())).collect();
-        let (count, broken) = broken_links(&pages, &read);
-        assert!(count > 40, "{names:?}: {count} links");
-        assert!(broken.is_empty(), "{names:?}: links that lead nowhere:\n{}", broken.join("\n"));
-        assert!(!pages[Path::new("README.md")].contains('{'), "{names:?}: something is not filled in");
+    check_links(&repository(), "the repository");
+    for parts in ["", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"] {
+        let starter = starter(parts);
+        check_links(starter.files(), &format!("the starter {parts}"));
+        assert!(!starter.files()[Path::new("README.md")].contains(&b'{'), "{parts}: something is not filled in");
     }
 }
 
-/// A panic of the skeletons names the part's page.
+/// A panic of the skeletons names the part's page. A bonus has no function of its own.
 #[test]
-fn each_part_has_a_page_that_the_skeleton_names() {
-    for part in PARTS {
-        let package = if part.name.starts_with('2') { "raft" } else { "kvraft" };
-        let page = format!("{package}/docs/{}.md", part.name);
-        assert!(pages().contains_key(Path::new(&page)), "there is no {page}");
-        if part.name == "2e" {
-            continue; // The bonus has no function of its own.
-        }
-        let panics = format!("{}: not implemented yet: {page}\"", part.name.to_uppercase());
-        let sources = fs::read_dir(root().join(package).join("skeleton/src")).expect("it is there");
-        let sources = sources.filter_map(|file| fs::read_to_string(file.ok()?.path()).ok());
-        assert!(sources.into_iter().any(|text| text.contains(&panics)), "no skeleton says {panics}");
+fn the_skeletons_name_the_page_of_each_part() {
+    for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus) {
+        let panics = format!("{}: not implemented yet: {}\"", part.name.to_uppercase(), part.page);
+        let skeleton = collect(&root().join(&part.package), ["skeleton/src"]).unwrap();
+        assert!(
+            skeleton.values().any(|bytes| String::from_utf8_lossy(bytes).contains(&panics)),
+            "no skeleton says {panics}"
+        );
     }
 }
 
-/// What a page shows of a debugger that is not so: a line of source under a number that no file
-/// has which the page names, or a thread that waits where nothing waits. And how much it shows.
+/// The number of lines that a page quotes from a debugger, and the stale lines among them: source that no file named on
+/// the page has under that number, or a thread that waits where nothing waits.
 fn stale_quotes(page: &str) -> (usize, Vec<String>) {
     let places: BTreeSet<&str> = page.split_whitespace().filter(|word| word.contains(".rs:")).collect();
     let places: Vec<(&str, &str)> = places.into_iter().filter_map(|place| place.split_once(':')).collect();
@@ -195,7 +155,7 @@ fn stale_quotes(page: &str) -> (usize, Vec<String>) {
 #[test]
 fn what_a_debugger_shows_is_there() {
     let (mut count, mut stale) = (0, Vec::new());
-    for (path, page) in pages() {
+    for (path, page) in pages_in(&repository()) {
         let (quotes, wrong) = stale_quotes(&page);
         count += quotes;
         stale.extend(wrong.into_iter().map(|line| format!("{}: {line}", path.display())));
@@ -205,16 +165,25 @@ fn what_a_debugger_shows_is_there() {
 }
 
 /// The commands of a page: lines of its shell blocks, and what stands between backticks.
-fn commands(text: &str) -> Vec<String> {
-    let (prose, shell) = split(text, "sh");
-    let prose = prose.join("\n");
-    let inline = prose.split('`').skip(1).step_by(2).map(|code| code.replace('\n', " "));
-    let lines = shell.iter().map(|line| line.split(" #").next().unwrap_or_default().trim().to_owned());
-    let is_command = |command: &String| command.starts_with("cargo ") || command.starts_with("make ");
-    lines.chain(inline).map(|line| without_settings(&line).to_owned()).filter(is_command).collect()
+fn commands(page: &str) -> Vec<String> {
+    let (mut lines, mut is_shell) = (Vec::new(), false);
+    for event in events(page) {
+        match event {
+            Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(language))) => is_shell = &*language == "sh",
+            Event::End(TagEnd::CodeBlock) => is_shell = false,
+            Event::Text(block) if is_shell => lines.extend(block.lines().map(str::to_owned)),
+            Event::Code(code) => lines.push(code.to_string()),
+            _ => {}
+        }
+    }
+    let commands = lines.iter().map(|line| without_settings(line.split(" #").next().unwrap_or_default().trim()));
+    commands
+        .filter(|command| command.starts_with("cargo ") || command.starts_with("make "))
+        .map(str::to_owned)
+        .collect()
 }
 
-/// A command without what is set for it alone: `LAB_SEED=17 ..`.
+/// A command without the environment variables before it: `LAB_SEED=17 ..`.
 fn without_settings(command: &str) -> &str {
     match command.split_once(' ') {
         Some((setting, rest)) if setting.contains('=') && !setting.starts_with('-') => {
@@ -294,10 +263,10 @@ fn helps() -> impl FnMut(&str) -> String {
 }
 
 #[test]
-fn commands_are_ones_that_there_are() {
+fn the_commands_on_the_pages_exist() {
     let mut help = helps();
     let (mut count, mut wrong) = (0, Vec::new());
-    for (page, text) in pages() {
+    for (page, text) in pages_in(&repository()) {
         // A starter's page is filled in when the starter is made; its Raft is given, or not.
         let filled = [("2a", "reelection", "reelection_2a"), ("3a", "basic", "basic_3a")]
             .map(|(first, word, test)| text.replace("{first}", first).replace("{word}", word).replace("{test}", test));

@@ -5,251 +5,149 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use course::starter::{Course, Files, Starter};
-use tests::suites::{PART_2A, PART_2B, PART_2C, PART_3A, PART_3B, PARTS, Part};
+use course_config::COURSE_FILE;
+use starter::{Sources, Starter};
 
 use super::command::stderr;
 use super::root;
 
-fn course() -> Course {
-    Course::read(root()).unwrap_or_else(|error| panic!("{error}"))
+pub(crate) fn sources() -> Sources {
+    Sources::read(root()).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn names(parts: &[Part]) -> Vec<&'static str> {
-    parts.iter().map(|part| part.name).collect()
+/// A starter of the parts in this list, or of all parts if the list is empty.
+pub(crate) fn starter(parts: &str) -> Starter {
+    let all = tests::suites::PARTS.iter().map(|part| part.name).collect();
+    let names = if parts.is_empty() { all } else { Vec::from_iter(parts.split(',')) };
+    Starter::new(&sources(), &names).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn starter(parts: &[Part]) -> Starter {
-    Starter::new(&course(), &names(parts)).unwrap_or_else(|error| panic!("{error}"))
+pub(crate) fn text(starter: &Starter, path: &str) -> String {
+    String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
 }
 
-/// The files of the solution that a starter does not have as they are.
-fn solution(starter: &Starter) -> Files {
-    let mut files = course().files;
-    files.retain(|path, bytes| {
-        let is_solution = ["raft/src", "kvraft/src"].iter().any(|folder| path.starts_with(folder));
-        is_solution && starter.files().get(path) != Some(bytes)
-    });
-    files
-}
+/// Words of the passages that the skeleton of Raft is meant to share with the solution.
+const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
 
-/// Lines of the solution that anybody would write, or that are in what is given.
-const EXCEPTIONS: &[&str] = &[
-    "**The failure that you will probably meet first**",
-    "//! # The order to read it in",
-    "//! # What is left out",
-    "/// A key's value; empty if it was never written.",
-    "/// Gives a key a value.",
-    "/// How many there are.",
-    "/// The most entries in one AppendEntries.",
-    "A: Serialize + 'static,",
-    "EntryId { term, index }",
-    "R: DeserializeOwned + 'static,",
-    "RequestVoteReply { term, granted: true }",
-    "SessionExpired,",
-    "const SNAPSHOT_FILE: &str = \"snapshot\";",
-    "early: BTreeMap::new(),",
-    "election_deadline: None,",
-    "f.write_str(match self {",
-    "fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {",
-    "for step in steps {",
-    "for voter in voters {",
-    "if new.is_empty() {",
-    "last_applied: 0,",
-    "let (tx, rx) = channel::unbounded();",
-    "let before = Instant::now();",
-    "let configuration = self.configuration();",
-    "let mut bytes = Vec::new();",
-    "let mut entries = Vec::new();",
-    "let mut state = self.state.lock();",
-    "let now = Instant::now();",
-    "let outcome = simulate(Config::seed(1), || {",
-    "max_raft_state: Option<usize>,",
-    "nodes[0].restart();",
-    "outcome.result.unwrap()",
-    "outcome.result.unwrap();",
-    "pub fn count(&self) -> usize {",
-    "pub fn raft(&self) -> &Arc<Raft> {",
-    "pub number: u64,",
-    "pub(crate) current_term: Term,",
-    "pub(crate) last_applied: Index,",
-    "pub(crate) limits: Limits,",
-    "pub(crate) to: ServerId,",
-    "pub(crate) voted_for: Option<ServerId>,",
-    "pub(super) fn is_due(&self) -> bool {",
-    "pub(super) mode: Mode,",
-    "term: self.current_term,",
-    "ApplyMsg::Snapshot { index, data, .. } => {",
-    "const MS: Duration = Duration::from_millis(1);",
-    "environment::set(limits);",
-    "fn eq(&self, other: &Self) -> bool {",
-    "fn len(&self) -> usize {",
-    "let mut limits = Limits::default();",
-    "let outcome = labsim::simulate(labsim::Config::seed(1), || {",
-    "match message {",
-    "mod membership;",
-    "pub(crate) enum Request {",
-    "pub(crate) fn configuration(&self) -> &Configuration {",
-    "pub(crate) index: Index,",
-    "pub(crate) struct Log {",
-    "pub(crate) term: u64,",
-    "self.disk.sync();",
-    "let result = body(&mut state);",
-    "self.with_state(|state| {",
-    "struct Server {",
-    "let mut log = Log::default();",
-    "pub(crate) term: Term,",
-    "pub(crate) log: Log,",
-    "configuration: Option<Configuration>,",
-    "from: ServerId,",
-    "const SECOND: Duration = Duration::from_secs(1);",
-    "deadline: Instant,",
-    "deadline: Option<Instant>,",
-    "is_stopped: false,",
-    "limits: Limits,",
-    "match command {",
-    "method: &'static str,",
-    "mod extensions;",
-    "pub key: String,",
-    "pub(crate) struct Tuning {",
-    "pub(super) bytes: usize,",
-    "pub(super) number: u64,",
-    "pub(super) struct Budget {",
-    "result => return result,",
-    "struct Session {",
-    "thread::sleep(SECOND);",
-    "tuning: Tuning,",
-    // The watchers know a log when they see one, and a majority.
-    "id.index < self.base.index || self.term_at(id.index) == Some(id.term)",
-    "let slot = index.checked_sub(self.base.index + 1)?;",
-    "let mut values: Vec<T> = voters.keys().map(|id| value(ServerId(*id))).collect();",
-    "values.sort_unstable();",
-];
-
-/// How many lines the skeletons share with the solution, all of them declarations.
-const DECLARED_MAX: usize = 83;
-
-/// A line that is long enough to be somebody's.
-fn is_telling(line: &str) -> bool {
-    const LETTERS: usize = 12;
-    line.chars().filter(char::is_ascii_alphanumeric).count() >= LETTERS
-        && !["use ", "#[", "pub use "].iter().any(|begin| line.starts_with(begin))
+/// Each three lines of code in a row that are long enough to be somebody's, joined by spaces.
+fn passages(bytes: &[u8]) -> Vec<String> {
+    const LETTERS_MIN: usize = 50;
+    let text = String::from_utf8_lossy(bytes);
+    // A debugger puts the line's number first.
+    let lines = text.lines().map(|line| line.split_once('\t').map_or(line, |(_, code)| code).trim());
+    let is_code = |line: &&str| !["//", "#[", "use ", "pub use ", "mod "].iter().any(|start| line.starts_with(start));
+    let lines: Vec<&str> = lines.filter(|line| !line.is_empty()).filter(is_code).collect();
+    let is_long = |passage: &String| passage.chars().filter(char::is_ascii_alphanumeric).count() >= LETTERS_MIN;
+    lines.windows(3).map(|lines| lines.join(" ")).filter(is_long).collect()
 }
 
 #[test]
-fn no_line_of_the_solution_is_given_away() {
-    for parts in [PARTS, &[PART_2A], &[PART_3A, PART_3B]] {
+fn no_passage_of_the_solution_is_given_away() {
+    let sources = sources();
+    for (parts, secret, least) in [("", &["raft/src", "kvraft/src"][..], 1500), ("3a", &["kvraft/src"], 300)] {
         let starter = starter(parts);
-        let cut = solution(&starter);
-        let is_skeleton = |path: &Path| cut.keys().any(|cut| cut.parent() == path.parent());
-        let (skeleton, others): (Vec<_>, Vec<_>) = starter.files().iter().partition(|(path, _)| is_skeleton(path));
-        let lines = |files: &[(&PathBuf, &Vec<u8>)]| -> BTreeSet<String> {
-            let text = |(_, bytes): &(&PathBuf, &Vec<u8>)| String::from_utf8_lossy(bytes).into_owned();
-            files
-                .iter()
-                .flat_map(|file| text(file).lines().map(|line| line.trim().to_owned()).collect::<Vec<_>>())
-                .collect()
-        };
-        let solution = lines(&cut.iter().collect::<Vec<_>>());
-        let solution: BTreeSet<&str> = solution.iter().map(String::as_str).filter(|line| is_telling(line)).collect();
-        // Both declare the same functions and fields.
-        let declared = lines(&skeleton);
-        let (shared, solution): (BTreeSet<&str>, BTreeSet<&str>) =
-            solution.into_iter().partition(|line| declared.contains(*line));
-        assert!(
-            shared.len() <= DECLARED_MAX,
-            "a skeleton has {} lines of the solution:\n{}",
-            shared.len(),
-            Vec::from_iter(shared).join("\n")
-        );
-        let least = if parts.contains(&PART_2A) { 1500 } else { 300 };
-        assert!(solution.len() >= least, "{} lines are hardly a solution", solution.len());
-
+        let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
+        let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
+        let solution = solution.filter(|(path, bytes)| starter.files().get(*path) != Some(bytes));
+        let mut solution: BTreeSet<String> = solution.flat_map(|(_, bytes)| passages(bytes)).collect();
+        solution.retain(|passage| !EXCEPTIONS.iter().any(|words| passage.contains(words)));
+        assert!(solution.len() >= least, "{} passages are hardly a solution", solution.len());
+        // A skeleton may share declarations with the solution, but no statements.
         let mut given = Vec::new();
-        for (path, bytes) in others {
-            let text = String::from_utf8_lossy(bytes);
-            // A debugger puts the line's number first.
-            let code = |line: &str| line.split_once('\t').map_or(line, |(_, code)| code).trim().to_owned();
-            let lines = (1..).zip(text.lines()).map(|(number, line)| (number, code(line)));
-            let lines =
-                lines.filter(|(_, line)| solution.contains(line.as_str()) && !EXCEPTIONS.contains(&line.as_str()));
-            given.extend(lines.map(|(number, line)| format!("{}:{number}: {line}", path.display())));
+        for (path, bytes) in starter.files() {
+            let is_given_away =
+                |passage: &String| solution.contains(passage) && (!is_secret(path) || passage.contains(';'));
+            given.extend(
+                passages(bytes).into_iter().filter(is_given_away).map(|found| format!("{}: {found}", path.display())),
+            );
         }
-        assert!(given.is_empty(), "{} lines of the solution are in the starter:\n{}", given.len(), given.join("\n"));
+        assert!(given.is_empty(), "the starter has passages of the solution:\n{}", given.join("\n"));
     }
 }
 
 #[test]
 fn raft_is_given_to_whoever_begins_after_it() {
-    let text = |starter: &Starter, path: &str| -> String {
-        String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
-    };
-    let service = starter(&[PART_3A]);
+    let (raft, service) = (starter("2B,2a"), starter("3a"));
     let election = text(&service, "raft/src/election.rs");
     assert!(election.contains("fn begin_election") && !election.contains("not implemented yet"));
     assert!(text(&service, "kvraft/src/clerk.rs").contains("3A: not implemented yet: kvraft/docs/3a.md"));
-    let raft = starter(&[PART_2A, PART_2B]);
     let election = text(&raft, "raft/src/election.rs");
     assert!(!election.contains("fn begin_election") && election.contains("2A: not implemented yet: raft/docs/2a.md"));
     for (starter, here, not_here) in [(&service, "basic_3a", "speed_3b"), (&raft, "basic_agree_2b", "persist1_2c")] {
         let labs = text(starter, "tests/labs/tests/labs.rs");
         assert!(labs.contains(&format!("fn {here}()")) && !labs.contains(&format!("fn {not_here}()")));
     }
-    assert!(text(&raft, "tests/grading/src/suites/mod.rs").contains("PARTS: &[Part] = &[PART_2A, PART_2B];"));
+    assert!(text(&raft, "Cargo.toml").contains(r#"parts = ["2a", "2b"]"#));
+    assert_eq!(text(&raft, "tests/src/parts.rs").matches("name: ").count(), 2);
 }
 
-/// Its pages speak of the parts that it has, and it has no tests of others.
+/// A starter's pages speak of the parts that it has, and it has no tests of other parts.
 #[test]
 fn a_starter_of_some_parts_is_about_them() {
-    let page = |starter: &Starter, path: &str| String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned();
-    let [all, first, service] = [PARTS, &[PART_2A, PART_2B], &[PART_3A, PART_3B]].map(starter);
-    let [whole, cut] = [&all, &first].map(|starter| page(starter, "raft/README.md"));
+    let [all, first, service] = ["", "2a,2b", "3a,3b"].map(starter);
+    let [whole, cut] = [&all, &first].map(|starter| text(starter, "raft/README.md"));
     assert!(whole.contains("| [2C](docs/2c.md) |") && all.files().contains_key(Path::new("raft/docs/2c.md")));
     assert!(cut.contains("| [2B](docs/2b.md) |") && !cut.contains("docs/2c.md"), "{cut}");
     assert!(!first.files().contains_key(Path::new("raft/docs/2c.md")));
-    assert!(page(&first, "README.md").contains("You write `raft/src`, and nothing else"));
-    assert!(page(&first, "kvraft/README.md").contains("not in your course"));
+    assert!(text(&first, "README.md").contains("You write `raft/src`, and nothing else"));
+    assert!(text(&first, "kvraft/README.md").contains("not in your course"));
     let has_tests = |starter: &Starter| starter.files().keys().any(|path| path.starts_with("kvraft/tests"));
     assert!(has_tests(&all) && has_tests(&service) && !has_tests(&first));
 
-    let given = page(&service, "raft/README.md");
-    assert!(given.contains("solved here") && !given.contains("2A]"), "{given}");
-    assert!(page(&service, "README.md").contains("Begin with [kvraft/README.md](kvraft/README.md):"));
+    let given = text(&service, "raft/README.md");
+    assert!(given.contains("with labs 2A to 2E solved") && !given.contains("2A]"), "{given}");
+    assert!(text(&service, "README.md").contains("Begin with [kvraft/README.md](kvraft/README.md):"));
 }
 
-/// In earlier releases a solution had marks, and an instructor may have more of them.
 #[test]
 fn marks_are_refused_with_their_line() {
     for (file, mark) in [("raft/src/log.rs", "    // BEGIN 2B"), ("kvraft/README.md", "<!-- BEGIN 3A -->")] {
-        let mut course = course();
-        let text = course.files.get_mut(Path::new(file)).expect("it is there");
+        let mut sources = sources();
+        let text = sources.files.get_mut(Path::new(file)).expect("it is there");
         text.splice(0..0, format!("first\n{mark}\n").into_bytes());
-        let error = Starter::new(&course, &names(PARTS)).expect_err("it has a mark");
+        let error = Starter::new(&sources, &["2a"]).expect_err("it has a mark");
         let begin = format!("{file}, line 2: `{}`", mark.trim());
         assert!(error.starts_with(&begin) && error.contains("change the files there"), "{error}");
     }
 }
 
-/// The tests have their own copy of Raft's types, so that any other Raft can take the place of the solution.
 #[test]
-fn the_tests_know_the_types_that_are_handed_out() {
-    for file in ["interface.rs", "message.rs", "view.rs"] {
-        let read = |folder: &str| fs::read_to_string(root().join(folder).join(file)).expect("it is there");
-        assert_eq!(read("tests/raft-interface/src"), read("raft/src"), "{file}: copy it from raft/src");
+fn a_part_comes_with_the_parts_that_it_needs() {
+    let sources = sources();
+    for (parts, lack) in [
+        (&["2b"][..], "part 2b needs part 2a"),
+        (&["2a", "2c"], "part 2c needs part 2b"),
+        (&["2a", "3a"], "part 3a needs part 2d"),
+        (&["3b"], "part 3b needs part 3a"),
+        (&[], "name at least one part"),
+    ] {
+        let error = Starter::new(&sources, parts).err().unwrap_or_else(|| panic!("{parts:?} were taken"));
+        assert!(error.contains(lack), "{error}");
     }
 }
 
 #[test]
-fn parts_follow_each_other() {
-    for parts in [&[PART_2B][..], &[PART_2A, PART_2C], &[PART_2C, PART_3A], &[PART_3B], &[]] {
-        let error = Starter::new(&course(), &names(parts)).err().unwrap_or_else(|| panic!("{parts:?} were taken"));
-        assert!(error.contains("name"), "{error}");
-    }
-    assert_eq!(
-        starter(&[PART_2B, PART_2A]).files().keys().collect::<Vec<_>>(),
-        starter(&[PART_2A, PART_2B]).files().keys().collect::<Vec<_>>(),
-        "in any order"
-    );
+fn the_course_says_which_solutions_leave_the_repository() {
+    let mut sources = sources();
+    let has = |sources: &Sources, folder: &str| sources.files.keys().any(|path| path.starts_with(folder));
+    sources.remove_secret_solutions(&sources.course().unwrap());
+    assert!(has(&sources, "raft/src") && !has(&sources, "kvraft/src"));
+
+    let secret = b"[starter]\ncopied = []\nleft_out = []\ngiven_solved = []";
+    sources.files.insert(COURSE_FILE.into(), secret.into());
+    sources.remove_secret_solutions(&sources.course().unwrap());
+    assert!(!has(&sources, "raft/src") && Starter::new(&sources, &["2a"]).is_ok());
+    assert!(Starter::new(&sources, &["3a"]).expect_err("it needs Raft").contains("`given_solved`"));
+}
+
+#[test]
+fn a_misspelled_name_of_what_is_left_out_is_refused() {
+    let folder = folder("misspelled");
+    let course = b"[starter]\ncopied = []\nleft_out = [\"tests/bgus\"]\ngiven_solved = []";
+    let files = [(COURSE_FILE.into(), course.into()), ("raft/skeleton/Cargo.toml".into(), Vec::new())];
+    starter::write_over(&files.into(), &folder).expect("there is room");
+    assert!(Sources::read(&folder).expect_err("it is refused").contains("`left_out` names tests/bgus"));
+    fs::remove_dir_all(folder).expect("it can go");
 }
 
 /// A folder for a test's starter, which is not there yet.
@@ -322,7 +220,7 @@ fn a_starter_is_a_repository_of_its_own() {
 }
 
 #[test]
-fn a_wrong_folder_is_said() {
+fn a_wrong_folder_is_refused() {
     let inside = root().join("target/inside");
     let taken = folder("file");
     fs::write(&taken, "").expect("it can be written");
@@ -331,8 +229,8 @@ fn a_wrong_folder_is_said() {
         (vec!["starter", inside.to_str().expect("a name")], "name a folder outside of it"),
         (vec!["starter", taken.to_str().expect("a name")], "Not a directory"),
         (vec!["starter", "/proc/nothing/here"], "/proc/nothing"),
-        (vec!["starter", "x", "--parts", "2f"], "there are 2a, 2b, 2c, 2d, 2e, 3a, 3b"),
-        (vec!["starter", "x", "--parts", "2b"], "2b is no row of parts"),
+        (vec!["starter", "x", "--parts", "2f"], "there are 2a, 2b, "),
+        (vec!["starter", "x", "--parts", "2b"], "name that part too"),
     ] {
         let refused = lab_in(root(), &arguments);
         assert_eq!(refused.status.code(), Some(2), "{arguments:?}");

@@ -1,16 +1,14 @@
 //! `cargo lab starter DIR --update`: a student's workspace gets today's tests, and keeps what is the student's.
-//!
-//! `.ci/starter` builds an updated workspace.
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Output};
-
-use course::starter::{Course, PARTS, Starter};
 
 use super::command::{stderr, stdout};
 use super::root;
+use super::starter::{starter, text};
+
+const FILE_LIST: &str = "tests/handed-out.txt";
 
 /// A workspace in which a student has worked for a while.
 struct Workspace(PathBuf);
@@ -70,7 +68,14 @@ impl Drop for Workspace {
 #[test]
 fn a_students_work_stays_and_the_rest_is_todays() {
     let workspace = Workspace::new("work");
-    // As an earlier release was.
+    // The workspace is from a release without a list of its files.
+    fs::remove_file(workspace.0.join(FILE_LIST)).expect("it is there");
+    workspace.write("tests/grading/src/suites/mod.rs", "pub const PARTS: &[Part] = &[PART_2A, PART_2B];");
+    workspace.replace(
+        "tests/grading/Cargo.toml",
+        "\n[dependencies]\n",
+        "\n[dependencies]\nraft = { path = \"old\" }\n",
+    );
     workspace.write("tests/src/linear/mod.rs", "old");
     workspace.write("labsim/tests/golden.rs", "old");
     workspace.write("labsim/benches/workloads.rs", "old");
@@ -79,9 +84,9 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     fs::remove_file(workspace.0.join("raft/src/publish.rs")).expect("it is there");
     workspace.write("tests/grading/src/suites/part_2a.rs", "old");
     fs::remove_file(workspace.0.join("raft/docs/working.md")).expect("it is there");
-    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\n", "");
+    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\nparts = ", "# ");
     let lock = "\n[[package]]\nname = \"zulu\"\nversion = \"1.0.0\"\n";
-    // And the student's.
+    // The student has worked in it.
     let theirs = [
         ("raft/src/election.rs", "mine"),
         ("kvraft/src/store.rs", "mine"),
@@ -105,12 +110,13 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert!(workspace.read("raft/Cargo.toml").contains("itertools = \"0.14\" # for windows\n"));
     let manifest = workspace.read("Cargo.toml");
     assert!(manifest.contains("\"mine\"") && !manifest.contains("handout"), "{manifest}");
+    assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
+    assert!(!workspace.read("tests/grading/Cargo.toml").contains("\"old\""));
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
     assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n*.swp\n");
-    let course = Course::read(root()).expect("it can be read");
-    let starter = Starter::new(&course, &PARTS).expect("there is one");
+    let starter = starter("2a,2b");
     for file in ["tests/grading/src/suites/part_2a.rs", "raft/docs/working.md"] {
-        assert_eq!(workspace.read(file).as_bytes(), starter.files()[Path::new(file)], "{file}");
+        assert_eq!(workspace.read(file), text(&starter, file), "{file}");
     }
     assert!(!workspace.read("labsim/Cargo.toml").contains("[[bench]]"));
     assert!(!workspace.0.join("raft/src/publish.rs").exists(), "the student's files are as they were");
@@ -186,26 +192,34 @@ fn only_a_students_workspace_is_updated() {
     assert!(stderr(&workspace.starter(&["--update"])).contains("`git pull` brings it up to date"));
 }
 
-/// An update removes files that are not handed out any more, and knows them by this list.
 #[test]
-fn files_that_were_handed_out_once_are_listed() {
-    const LIST: &str = "tests/starter/src/starter/former.txt";
-    let git = |arguments: &[&str]| {
-        let said = Command::new("git").arg("-C").arg(root()).args(arguments).output().expect("git starts");
-        String::from_utf8_lossy(&said.stdout).into_owned()
-    };
-    let list = fs::read_to_string(root().join(LIST)).expect("it is there");
-    let listed: BTreeSet<&str> = list.lines().collect();
-    assert!(listed.len() > 50 && listed.iter().all(|file| !file.starts_with("raft/src")), "{list}");
-    // In a clone without its history there is nothing more to compare.
-    let Some(begun) = git(&["log", "--format=%H", "--", LIST]).lines().last().map(str::to_owned) else { return };
-    let course = Course::read(root()).expect("it can be read");
-    let gone = git(&["log", "--no-renames", "--diff-filter=D", "--name-only", "--format=", &format!("{begun}..HEAD")]);
-    let handed_out = ["labsim/", "labrpc/", "tests/grading/src/", "tests/linear/", "tests/labs/", "tests/docs/"];
-    let is_missing = |file: &&str| {
-        let was_handed_out = handed_out.iter().any(|folder| file.starts_with(folder));
-        was_handed_out && !listed.contains(file) && !course.files.contains_key(Path::new(file))
-    };
-    let missing: Vec<&str> = gone.lines().filter(is_missing).collect();
-    assert!(missing.is_empty(), "{LIST} lacks files that earlier releases have handed out:\n{}", missing.join("\n"));
+fn an_update_removes_only_what_the_workspace_was_given() {
+    let workspace = Workspace::new("list");
+    // The second name was handed out once, but not to this workspace.
+    let (given, own) = ("labsim/src/gone/mod.rs", "labsim/tests/golden.rs");
+    [given, own, "raft/src/gone.rs"].iter().for_each(|file| workspace.write(file, ""));
+    workspace.write(FILE_LIST, &format!("{}{given}\nraft/src/gone.rs\n", workspace.read(FILE_LIST)));
+    for manifest in ["labrpc/Cargo.toml", "raft/Cargo.toml"] {
+        workspace.replace(manifest, "\n[dependencies]\n", "\n[dependencies]\ngone = \"1\"\nmine = \"1\"\n");
+        workspace.replace(FILE_LIST, manifest, &format!("{manifest}\tdependencies.gone"));
+    }
+    workspace.commit();
+    let updated = workspace.starter(&["--update"]);
+    assert!(updated.status.success(), "{}", stderr(&updated));
+    let changes = " M labrpc/Cargo.toml\n D labsim/src/gone/mod.rs\n M tests/handed-out.txt\n";
+    assert_eq!(workspace.git(&["status", "--short"]), changes);
+    assert!(workspace.read("labrpc/Cargo.toml").contains("mine = "));
+
+    let list = workspace.read(FILE_LIST);
+    workspace.write("raft/docs/go.md", "mine");
+    for (list, refusal) in [
+        (list.replace("raft/docs/go.md\n", ""), "raft/docs/go.md: this file is yours"),
+        (list.replace("Version 1", "Version 2"), "use a newer `lab`"),
+        (list + "../beside\n", "not a path inside the workspace"),
+    ] {
+        workspace.write(FILE_LIST, &list);
+        workspace.commit();
+        let refused = workspace.starter(&["--update"]);
+        assert!(refused.status.code() == Some(2) && stderr(&refused).contains(refusal), "{}", stderr(&refused));
+    }
 }

@@ -7,35 +7,35 @@ use crate::adversary::{
 };
 use crate::watch::Goal;
 
-/// These tests, one for each part.
+/// The tests of the adversary, one for each part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2A, "adversary_2a", 7, drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
+    test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
         .shows("elections against an adversary that cuts and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
-    test(PART_2B, "adversary_2b", 10, drawn(|seed| setup(&RECIPE_2B, seed)), |lab| run(lab, &RECIPE_2B))
+    test(PART_2B, "adversary_2b", drawn(|seed| setup(&RECIPE_2B, seed)), |lab| run(lab, &RECIPE_2B))
         .shows("logs against an adversary that cuts and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
-    test(PART_2C, "adversary_2c", 10, drawn(|seed| setup(&RECIPE_2C, seed)), |lab| run(lab, &RECIPE_2C))
+    test(PART_2C, "adversary_2c", drawn(|seed| setup(&RECIPE_2C, seed)), |lab| run(lab, &RECIPE_2C))
         .shows("disks against an adversary that crashes servers, too")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
-    test(PART_2D, "adversary_2d", 7, drawn(|seed| setup(&RECIPE_2D, seed)), |lab| run(lab, &RECIPE_2D))
+    test(PART_2D, "adversary_2d", drawn(|seed| setup(&RECIPE_2D, seed)), |lab| run(lab, &RECIPE_2D))
         .shows("snapshots against an adversary that crashes servers, too")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
-    test(PART_2E, "adversary_2e", 0, drawn(|seed| setup(&RECIPE_2E, seed)), |lab| run(lab, &RECIPE_2E))
+    test(PART_2E, "adversary_2e", drawn(|seed| setup(&RECIPE_2E, seed)), |lab| run(lab, &RECIPE_2E))
         .shows("changes of members against an adversary that interrupts them")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
-    test(PART_3A, "adversary_3a", 5, drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run(lab, &RECIPE_3A))
+    test(PART_3A, "adversary_3a", drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run(lab, &RECIPE_3A))
         .shows("clients against an adversary that doubles and delays their requests")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_3B, "adversary_3b", 4, drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run(lab, &RECIPE_3B))
+    test(PART_3B, "adversary_3b", drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run(lab, &RECIPE_3B))
         .shows("clients against that adversary, and servers that make snapshots")
         .must_see(&[Goal::LeaderDeposed, Goal::SnapshotInstalled]),
 ];
 
-/// The recipe of each of them.
+/// The recipe of each test in [`TESTS`].
 const RECIPES: [&Recipe; 7] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_2E, &RECIPE_3A, &RECIPE_3B];
 
-/// The recipe of a test, if it is one of these.
+/// The recipe of the test with this name, if it is a test of the adversary.
 pub(super) fn recipe(name: &str) -> Option<&'static Recipe> {
     let number = TESTS.iter().position(|test| test.name == name)?;
     Some(RECIPES[number])
@@ -62,7 +62,7 @@ fn setup(recipe: &Recipe, seed: u64) -> Setup {
     Setup { batches, service, volatile, ..Setup::reliable(plan.servers).flexible(fewest) }
 }
 
-/// The same with the key-value service.
+/// The setup of a run of the key-value service with this seed.
 fn key_value(recipe: &Recipe, seed: u64) -> Setup {
     setup(recipe, seed).key_value(if recipe.allowed.snapshots { MAX_RAFT_STATE } else { None })
 }

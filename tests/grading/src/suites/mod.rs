@@ -1,13 +1,13 @@
 //! The registry: every lab test, its part, its points, and its body.
 //!
 //! `cargo test` and `cargo lab` read this one list. A test's full name is its name in the course,
-//! followed by `_` and its part.
+//! followed by `_` and its part. Points and seeds come from `tests/course.toml`.
 //!
-//! Boundary: the list. The body of a test is in the file of its part; the code that runs it is in
-//! `run`.
+//! Boundary: lists the tests. The body of a test is in the file of its part, and the crate `runner` runs it.
 
 mod adversary;
-mod handout;
+mod bonus;
+mod course;
 mod launch;
 mod part_2a;
 mod part_2b;
@@ -16,10 +16,15 @@ mod part_2d;
 mod part_2e;
 mod part_3a;
 mod part_3b;
+mod scoring;
 mod single_scenario;
 mod workload;
 
-pub use self::handout::{Scoring, Weights, demands_thrift};
+pub use course_config::{Weights, workspace_around};
+
+use self::course::workspace;
+pub use self::course::{check_course, points_digest};
+pub use self::scoring::{Scoring, demands_thrift};
 use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
@@ -27,9 +32,9 @@ use crate::watch::Goal;
 /// A part of the labs, handed in and graded by itself.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Part {
-    /// Its name, in lower case, which is also the end of its tests' names: `2a`.
+    /// The part's name in lower case, which also ends the names of its tests: `2a`.
     pub name: &'static str,
-    /// Its subject.
+    /// The part's subject.
     pub title: &'static str,
 }
 
@@ -45,7 +50,7 @@ pub const PART_2C: Part = Part { name: "2c", title: "persistence" };
 /// Snapshots.
 pub const PART_2D: Part = Part { name: "2d", title: "log compaction" };
 
-/// Membership changes: a bonus, without points.
+/// Membership changes: a bonus.
 pub const PART_2E: Part = Part { name: "2e", title: "membership changes" };
 
 /// A key-value service on Raft.
@@ -54,13 +59,10 @@ pub const PART_3A: Part = Part { name: "3a", title: "key-value service" };
 /// The key-value service with snapshots.
 pub const PART_3B: Part = Part { name: "3b", title: "key-value service with snapshots" };
 
-/// The parts of this course, in the order in which they are solved.
-pub const PARTS: &[Part] = &[PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B];
-
 /// One graded test.
 #[derive(Clone, Copy, Debug)]
 pub struct LabTest {
-    /// Its full name: `initial_election_2a`.
+    /// The test's full name: `initial_election_2a`.
     pub name: &'static str,
     /// The part that it grades.
     pub part: Part,
@@ -68,7 +70,7 @@ pub struct LabTest {
     pub title: &'static str,
     /// The points for passing it.
     pub points: u32,
-    /// Its setup.
+    /// The cluster that the test runs on.
     pub setup: Setup,
     /// The coverage goals that a sweep over seeds must reach.
     pub must_see: &'static [Goal],
@@ -76,17 +78,12 @@ pub struct LabTest {
     pub body: fn(&Lab),
 }
 
-/// A test, with its points and its function, in a part's list.
-const fn test(part: Part, name: &'static str, points: u32, setup: Setup, body: fn(&Lab)) -> LabTest {
-    LabTest { name, part, title: "", points, setup, must_see: &[], body }
+/// An entry in a part's list of tests. The registry adds the points that the course gives it.
+const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> LabTest {
+    LabTest { name, part, title: "", points: 0, setup, must_see: &[], body }
 }
 
-/// The seeds of a graded run are 0 to this number, which is excluded.
-const SEEDS: u64 = 20;
-/// The same number for a test whose seeds decide which faults it has: it needs more seeds.
-const DRAWN_SEEDS: u64 = 40;
-
-/// Any one, for a result that is still to get the right one.
+/// A placeholder for deserialization, which is replaced by the real test.
 impl Default for &'static LabTest {
     fn default() -> Self {
         all().next().expect("there are tests")
@@ -104,19 +101,26 @@ impl LabTest {
         Self { must_see, ..self }
     }
 
-    /// False for a test of the bonus if the student has not begun that: it runs only when it is asked for by name.
+    /// False for a test of a bonus that the student has not begun. Such a test runs only when it is named.
     pub fn is_expected(&self) -> bool {
-        self.part != PART_2E || handout::has_begun_bonus()
+        !course::is_untouched_bonus(self.part.name)
     }
 
     /// The number of seeds that this test has in a graded run.
     pub fn seeds(&self) -> u64 {
-        if self.setup.drawn.is_some() { DRAWN_SEEDS } else { SEEDS }
+        let seeds = &workspace().course.seeds;
+        let usual = if self.setup.drawn.is_some() { &seeds.adversary } else { &seeds.default };
+        seeds.tests.get(self.name).unwrap_or(usual).get().into()
     }
 }
 
-/// Every test of [`PARTS`], part by part, in the order of the course; the adversary's last.
+/// Every test of this workspace's parts, in the order of the course. The adversary is the last test of each part.
 pub fn all() -> impl Iterator<Item = &'static LabTest> {
+    workspace().tests.iter()
+}
+
+/// The tests of all parts, without points.
+fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
     let lists = [
         part_2a::TESTS,
         part_2b::TESTS,
@@ -125,12 +129,12 @@ pub fn all() -> impl Iterator<Item = &'static LabTest> {
         part_2e::TESTS,
         part_3a::TESTS,
         part_3b::TESTS,
+        adversary::TESTS,
     ];
-    let tests = move || lists.into_iter().chain([adversary::TESTS]).flatten();
-    PARTS.iter().flat_map(move |part| tests().filter(|test| test.part == *part))
+    lists.into_iter().flatten()
 }
 
-/// The test of that full name.
+/// The test with this full name.
 pub fn find(name: &str) -> Option<&'static LabTest> {
     all().find(|test| test.name == name)
 }
@@ -145,9 +149,9 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// The registry of the labs.
+    /// The parts and tests of this workspace.
     pub fn labs() -> Self {
-        Self { parts: PARTS, tests: all().collect() }
+        Self { parts: &workspace().parts, tests: all().collect() }
     }
 
     /// Every test, in order.
@@ -155,7 +159,7 @@ impl Registry {
         self.tests.iter().copied()
     }
 
-    /// The test of that full name, which may be one scenario of an adversary.
+    /// The test with this full name, which may be one scenario of an adversary.
     pub fn find(&self, name: &str) -> Option<&'static LabTest> {
         self.all().find(|test| test.name == name).or_else(|| self.find_only(name))
     }
@@ -172,14 +176,5 @@ mod tests {
         names.sort_unstable();
         names.dedup();
         assert_eq!(names.len(), all().count());
-    }
-
-    #[test]
-    fn every_part_has_its_points() {
-        let points = |part: Part| all().filter(|test| test.part == part).map(|test| test.points).sum::<u32>();
-        assert_eq!(
-            PARTS.iter().map(|part| (part.name, points(*part))).collect::<Vec<_>>(),
-            [("2a", 20), ("2b", 30), ("2c", 30), ("2d", 20), ("2e", 0), ("3a", 60), ("3b", 40)]
-        );
     }
 }

@@ -7,13 +7,13 @@ use labsim::time::Duration;
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2A, "initial_election_2a", 4, Setup::reliable(3).volatile(), initial_election)
+    test(PART_2A, "initial_election_2a", Setup::reliable(3).volatile(), initial_election)
         .shows("a leader is elected, and stays while nothing fails")
         .must_see(&[Goal::Election]),
-    test(PART_2A, "reelection_2a", 4, Setup::reliable(3).volatile(), reelection)
+    test(PART_2A, "reelection_2a", Setup::reliable(3).volatile(), reelection)
         .shows("a new leader follows a lost one, and none without a majority")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
-    test(PART_2A, "many_elections_2a", 5, Setup::reliable(7).volatile().flexible(7), many_elections)
+    test(PART_2A, "many_elections_2a", Setup::reliable(7).volatile().flexible(7), many_elections)
         .shows("elections go on while servers come and go")
         .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
 ];

@@ -13,25 +13,24 @@ const FIVE: Setup = Setup::reliable(5).volatile();
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2B, "basic_agree_2b", 1, THREE, basic_agree).shows("commands are committed in order"),
-    test(PART_2B, "rpc_bytes_2b", 1, THREE, rpc_bytes)
-        .shows("each command crosses the network about once for each peer"),
-    test(PART_2B, "follower_failure_2b", 2, THREE, follower_failure)
+    test(PART_2B, "basic_agree_2b", THREE, basic_agree).shows("commands are committed in order"),
+    test(PART_2B, "rpc_bytes_2b", THREE, rpc_bytes).shows("each command crosses the network about once for each peer"),
+    test(PART_2B, "follower_failure_2b", THREE, follower_failure)
         .shows("a majority goes on without a follower, and one server alone does not"),
-    test(PART_2B, "leader_failure_2b", 2, THREE, leader_failure).shows("a majority goes on without its leader"),
-    test(PART_2B, "fail_agree_2b", 2, THREE, fail_agree).shows("a follower that was away catches up"),
-    test(PART_2B, "fail_no_agree_2b", 2, FIVE, fail_no_agree)
+    test(PART_2B, "leader_failure_2b", THREE, leader_failure).shows("a majority goes on without its leader"),
+    test(PART_2B, "fail_agree_2b", THREE, fail_agree).shows("a follower that was away catches up"),
+    test(PART_2B, "fail_no_agree_2b", FIVE, fail_no_agree)
         .shows("nothing is committed without a majority")
         .must_see(&[Goal::Conflict]),
-    test(PART_2B, "concurrent_starts_2b", 2, THREE, concurrent_starts)
+    test(PART_2B, "concurrent_starts_2b", THREE, concurrent_starts)
         .shows("commands that are offered at once are all committed"),
-    test(PART_2B, "rejoin_2b", 3, THREE, rejoin)
+    test(PART_2B, "rejoin_2b", THREE, rejoin)
         .shows("commands that a leader accepted alone are replaced when it returns")
         .must_see(&[Goal::Conflict]),
-    test(PART_2B, "backup_2b", 3, FIVE, backup)
+    test(PART_2B, "backup_2b", FIVE, backup)
         .shows("long logs that disagree are brought together in time")
         .must_see(&[Goal::Conflict]),
-    test(PART_2B, "count_2b", 2, THREE, count).shows("no more calls than agreement needs"),
+    test(PART_2B, "count_2b", THREE, count).shows("no more calls than agreement needs"),
 ];
 
 /// Fails unless a command was committed at the index where it had to be.

@@ -19,23 +19,23 @@ const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).fl
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2C, "persist1_2c", 2, Setup::reliable(3), persist1)
+    test(PART_2C, "persist1_2c", Setup::reliable(3), persist1)
         .shows("committed commands survive crashes of one server and of all"),
-    test(PART_2C, "persist2_2c", 2, Setup::reliable(5).flexible(5), persist2)
+    test(PART_2C, "persist2_2c", Setup::reliable(5).flexible(5), persist2)
         .shows("the log survives while the majority that is up changes")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_2C, "persist3_2c", 2, Setup::reliable(3).flexible(3), persist3)
+    test(PART_2C, "persist3_2c", Setup::reliable(3).flexible(3), persist3)
         .shows("a leader and a follower crash while the third is cut off"),
-    test(PART_2C, "figure8_2c", 4, Setup::reliable(5).flexible(3), figure8).shows("leaders crash at the worst moments"),
-    test(PART_2C, "unreliable_agree_2c", 2, Setup::unreliable(5).flexible(3), unreliable_agree)
+    test(PART_2C, "figure8_2c", Setup::reliable(5).flexible(3), figure8).shows("leaders crash at the worst moments"),
+    test(PART_2C, "unreliable_agree_2c", Setup::unreliable(5).flexible(3), unreliable_agree)
         .shows("agreement over a network that loses messages"),
-    test(PART_2C, "figure8_unreliable_2c", 3, LONG_MESSAGES, figure8_unreliable)
+    test(PART_2C, "figure8_unreliable_2c", LONG_MESSAGES, figure8_unreliable)
         .shows("leaders are cut off while messages are lost and late")
         .must_see(&[Goal::Conflict]),
-    test(PART_2C, "reliable_churn_2c", 2, Setup::reliable(5).flexible(3), churn)
+    test(PART_2C, "reliable_churn_2c", Setup::reliable(5).flexible(3), churn)
         .shows("clients lose nothing while servers come and go")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_2C, "unreliable_churn_2c", 3, Setup::unreliable(5).flexible(3), churn)
+    test(PART_2C, "unreliable_churn_2c", Setup::unreliable(5).flexible(3), churn)
         .shows("clients lose nothing while servers come and go, and messages are lost")
         .must_see(&[Goal::LeaderDeposed]),
 ];

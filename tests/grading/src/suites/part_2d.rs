@@ -23,23 +23,23 @@ const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY).fl
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2D, "snapshot_basic_2d", 1, SNAPSHOTS, |lab| snapshots(lab, Fault::None))
+    test(PART_2D, "snapshot_basic_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::None))
         .shows("a log with snapshots stays short"),
-    test(PART_2D, "snapshot_install_2d", 2, SNAPSHOTS, |lab| snapshots(lab, Fault::Cut))
+    test(PART_2D, "snapshot_install_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::Cut))
         .shows("a server that was cut off receives a snapshot")
         .must_see(&[Goal::SnapshotInstalled]),
-    test(PART_2D, "snapshot_install_unreliable_2d", 2, UNRELIABLE, |lab| snapshots(lab, Fault::Cut))
+    test(PART_2D, "snapshot_install_unreliable_2d", UNRELIABLE, |lab| snapshots(lab, Fault::Cut))
         .shows("a server that was cut off receives a snapshot, though messages are lost")
         .must_see(&[Goal::SnapshotInstalled]),
-    test(PART_2D, "snapshot_install_crash_2d", 2, SNAPSHOTS, |lab| snapshots(lab, Fault::Crash))
+    test(PART_2D, "snapshot_install_crash_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::Crash))
         .shows("a server that was down receives a snapshot")
         .must_see(&[Goal::SnapshotInstalled]),
-    test(PART_2D, "snapshot_install_uncrash_2d", 2, UNRELIABLE, |lab| snapshots(lab, Fault::Crash))
+    test(PART_2D, "snapshot_install_uncrash_2d", UNRELIABLE, |lab| snapshots(lab, Fault::Crash))
         .shows("a server that was down receives a snapshot, though messages are lost")
         .must_see(&[Goal::SnapshotInstalled]),
-    test(PART_2D, "snapshot_all_crash_2d", 2, SNAPSHOTS, snapshot_all_crash)
+    test(PART_2D, "snapshot_all_crash_2d", SNAPSHOTS, snapshot_all_crash)
         .shows("all crash, and go on from their snapshots"),
-    test(PART_2D, "snapshot_init_2d", 2, SNAPSHOTS, snapshot_init)
+    test(PART_2D, "snapshot_init_2d", SNAPSHOTS, snapshot_init)
         .shows("a restart does not forget the snapshot of the one before"),
 ];
 

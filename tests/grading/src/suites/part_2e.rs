@@ -16,17 +16,17 @@ const SNAPSHOT_EVERY: u64 = 10;
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2E, "add_servers_2e", 0, Setup::reliable(5), add_servers)
+    test(PART_2E, "add_servers_2e", Setup::reliable(5), add_servers)
         .shows("three servers become five, which survive two crashes"),
-    test(PART_2E, "catch_up_2e", 0, Setup::reliable(6), catch_up)
+    test(PART_2E, "catch_up_2e", Setup::reliable(6), catch_up)
         .shows("new servers neither count nor hinder until they have caught up"),
-    test(PART_2E, "both_majorities_2e", 0, Setup::reliable(6), both_majorities)
+    test(PART_2E, "both_majorities_2e", Setup::reliable(6), both_majorities)
         .shows("in the joint configuration neither the old servers nor the new decide alone"),
-    test(PART_2E, "remove_leader_2e", 0, Setup::reliable(4), remove_leader)
+    test(PART_2E, "remove_leader_2e", Setup::reliable(4), remove_leader)
         .shows("a leader removes itself, until one server is left"),
-    test(PART_2E, "removed_server_2e", 0, Setup::reliable(3), removed_server)
+    test(PART_2E, "removed_server_2e", Setup::reliable(3), removed_server)
         .shows("a removed server does not depose the leader"),
-    test(PART_2E, "replace_all_2e", 0, Setup::unreliable(6).snapshot_every(SNAPSHOT_EVERY), replace_all)
+    test(PART_2E, "replace_all_2e", Setup::unreliable(6).snapshot_every(SNAPSHOT_EVERY), replace_all)
         .shows("all servers are replaced, and snapshots remember it")
         .must_see(&[Goal::SnapshotInstalled]),
 ];

@@ -19,31 +19,31 @@ const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None).flexible(3);
 
 /// The tests of this part.
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_3A, "basic_3a", 3, RELIABLE, |lab| workload(lab, 1, &[])).shows("one client reads what it has written"),
-    test(PART_3A, "speed_3a", 3, Setup::reliable(3).key_value(None), speed)
+    test(PART_3A, "basic_3a", RELIABLE, |lab| workload(lab, 1, &[])).shows("one client reads what it has written"),
+    test(PART_3A, "speed_3a", Setup::reliable(3).key_value(None), speed)
         .shows("a call does not wait for the next heartbeat"),
-    test(PART_3A, "concurrent_3a", 4, RELIABLE, |lab| workload(lab, 5, &[]))
+    test(PART_3A, "concurrent_3a", RELIABLE, |lab| workload(lab, 5, &[]))
         .shows("many clients, each with a key of its own"),
-    test(PART_3A, "unreliable_3a", 4, UNRELIABLE, |lab| workload(lab, 5, &[]))
+    test(PART_3A, "unreliable_3a", UNRELIABLE, |lab| workload(lab, 5, &[]))
         .shows("many clients over a network that loses messages"),
-    test(PART_3A, "unreliable_one_key_3a", 4, Setup::unreliable(3).key_value(None), unreliable_one_key)
+    test(PART_3A, "unreliable_one_key_3a", Setup::unreliable(3).key_value(None), unreliable_one_key)
         .shows("many clients append to one key, and each append is there once"),
-    test(PART_3A, "one_partition_3a", 4, Setup::reliable(5).key_value(None), one_partition)
+    test(PART_3A, "one_partition_3a", Setup::reliable(5).key_value(None), one_partition)
         .shows("a minority answers no client, and a majority goes on"),
-    test(PART_3A, "many_partitions_one_client_3a", 4, RELIABLE, |lab| workload(lab, 1, &[Partitions]))
+    test(PART_3A, "many_partitions_one_client_3a", RELIABLE, |lab| workload(lab, 1, &[Partitions]))
         .shows("the servers are split again and again"),
-    test(PART_3A, "many_partitions_many_clients_3a", 4, RELIABLE, |lab| workload(lab, 5, &[Partitions]))
+    test(PART_3A, "many_partitions_many_clients_3a", RELIABLE, |lab| workload(lab, 5, &[Partitions]))
         .shows("the servers are split again and again, with many clients"),
-    test(PART_3A, "persist_one_client_3a", 4, RELIABLE, |lab| workload(lab, 1, &[Crashes]))
+    test(PART_3A, "persist_one_client_3a", RELIABLE, |lab| workload(lab, 1, &[Crashes]))
         .shows("all servers crash, and nothing is forgotten"),
-    test(PART_3A, "persist_concurrent_3a", 4, RELIABLE, |lab| workload(lab, 5, &[Crashes]))
+    test(PART_3A, "persist_concurrent_3a", RELIABLE, |lab| workload(lab, 5, &[Crashes]))
         .shows("all servers crash, and nothing is forgotten, with many clients"),
-    test(PART_3A, "persist_concurrent_unreliable_3a", 4, UNRELIABLE, |lab| workload(lab, 5, &[Crashes]))
+    test(PART_3A, "persist_concurrent_unreliable_3a", UNRELIABLE, |lab| workload(lab, 5, &[Crashes]))
         .shows("all servers crash, and messages are lost"),
-    test(PART_3A, "persist_partition_3a", 4, RELIABLE, crashes_and_partitions).shows("crashes and partitions"),
-    test(PART_3A, "persist_partition_unreliable_3a", 4, UNRELIABLE, crashes_and_partitions)
+    test(PART_3A, "persist_partition_3a", RELIABLE, crashes_and_partitions).shows("crashes and partitions"),
+    test(PART_3A, "persist_partition_unreliable_3a", UNRELIABLE, crashes_and_partitions)
         .shows("crashes, partitions and lost messages"),
-    test(PART_3A, "persist_partition_unreliable_linearizable_3a", 5, Setup { servers: 7, ..UNRELIABLE }, shared_keys)
+    test(PART_3A, "persist_partition_unreliable_linearizable_3a", Setup { servers: 7, ..UNRELIABLE }, shared_keys)
         .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
 ];
 

@@ -12,22 +12,22 @@ mod request;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use self::request::{Package, Request};
+use course_config::{Course, workspace_around};
+
+use self::request::{LABS, Request};
 
 /// The exit code of a test program whose tests fail.
 const FAILED: u8 = 101;
 
-/// Runs the lab tests that this process's arguments ask of the package with that name.
+/// Runs the lab tests that this process's arguments ask of the package with this name.
 pub fn forward(package: &str) -> ExitCode {
     // Cargo turns on a feature of this library for each of the three packages that it tests.
-    let features = [
-        (Package::Labs, cfg!(feature = "labs")),
-        (Package::Raft, cfg!(feature = "raft")),
-        (Package::Kvraft, cfg!(feature = "kvraft")),
-    ];
-    let selected: Vec<Package> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();
+    let features =
+        [(LABS, cfg!(feature = "labs")), ("raft", cfg!(feature = "raft")), ("kvraft", cfg!(feature = "kvraft"))];
+    let selected: Vec<&str> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();
     let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
-    let outcome = request.forwarded(Package::named(package), &selected, &test_names());
+    let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
+    let outcome = Course::read(&root).and_then(|course| request.forwarded(package, &selected, &course, &test_names()));
     outcome.and_then(|arguments| arguments.map_or(Ok(ExitCode::SUCCESS), run_labs)).unwrap_or_else(|message| {
         eprintln!("error: {message}");
         ExitCode::from(FAILED)

@@ -1,25 +1,11 @@
 //! Which lab tests a `cargo test` asks for, and which package forwards them.
 
+use course_config::Course;
+
+/// The package that has the lab tests.
+pub(crate) const LABS: &str = "labs";
 /// The options of Rust's test programs that take the next word as their value.
 const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads", "-Z"];
-
-/// A package from which the lab tests can be run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Package {
-    Labs,
-    Raft,
-    Kvraft,
-}
-
-impl Package {
-    pub(crate) fn named(name: &str) -> Self {
-        match name {
-            "raft" => Self::Raft,
-            "kvraft" => Self::Kvraft,
-            _ => Self::Labs,
-        }
-    }
-}
 
 /// The arguments of a test program.
 #[derive(Default)]
@@ -52,11 +38,12 @@ impl Request {
     /// If a filter is meant for lab tests, and there are none for it.
     pub(crate) fn forwarded(
         &self,
-        package: Package,
-        selected: &[Package],
+        package: &str,
+        selected: &[&str],
+        course: &Course,
         tests: &[&str],
     ) -> Result<Option<Vec<String>>, String> {
-        if package != Package::Labs && selected.contains(&Package::Labs) {
+        if package != LABS && selected.contains(&LABS) {
             return Ok(None);
         }
         let is_exact = self.options.iter().any(|option| option == "--exact");
@@ -65,8 +52,7 @@ impl Request {
         let mut filters: Vec<String> = self.filters.iter().map(|filter| filter.to_lowercase()).collect();
 
         // In another package, a longer filter may be meant for a unit test.
-        let is_for_labs =
-            |filter: &str| part_of(filter).is_some_and(|part| part == filter || selected == [Package::Labs]);
+        let is_for_labs = |filter: &str| part_of(filter).is_some_and(|part| part == filter || selected == [LABS]);
         if let Some(filter) = filters.iter().find(|filter| is_for_labs(filter) && !finds(filter, tests)) {
             let mut parts: Vec<&str> = tests.iter().filter_map(|test| part_of(test)).collect();
             parts.sort_unstable();
@@ -77,23 +63,24 @@ impl Request {
             ));
         }
 
-        let (other, other_mark) = match package {
-            Package::Labs => {
-                // Cargo itself runs the tests of filters in lower case.
-                filters.retain(|filter| !self.filters.contains(filter) && finds(filter, tests));
-                return Ok((!filters.is_empty()).then(|| [self.options.clone(), filters].concat()));
-            }
-            Package::Raft => (Package::Kvraft, "_3"),
-            Package::Kvraft => (Package::Raft, "_2"),
+        if package == LABS {
+            // Cargo itself runs the tests of filters in lower case.
+            filters.retain(|filter| !self.filters.contains(filter) && finds(filter, tests));
+            return Ok((!filters.is_empty()).then(|| [self.options.clone(), filters].concat()));
+        }
+        // A crate runs the tests of its own parts. It runs those of a crate that cargo is not testing only if a filter
+        // finds nothing else.
+        let tests_of = |is_meant: &dyn Fn(&str) -> bool| -> Vec<&str> {
+            let part = |test| course.part(part_of(test)?);
+            tests.iter().copied().filter(|test| part(test).is_some_and(|part| is_meant(&part.package))).collect()
         };
-        // A crate runs the tests of its own parts, and those of the other crate only if a filter finds nothing else.
-        let of_parts = tests.iter().filter(|test| part_of(test).is_some());
-        let (others, own): (Vec<&str>, Vec<&str>) = of_parts.partition(|test| test.contains(other_mark));
-        let needs_others = |filter: &str| !selected.contains(&other) && finds(filter, &others) && !finds(filter, &own);
+        let (own, others) = (tests_of(&|owner| owner == package), tests_of(&|owner| !selected.contains(&owner)));
+        let needs_others = |filter: &str| finds(filter, &others) && !finds(filter, &own);
         filters.retain(|filter| finds(filter, &own) || needs_others(filter));
         let mut arguments = self.options.clone();
         if !filters.iter().any(|filter| needs_others(filter)) {
-            arguments.extend(["--skip", other_mark].map(str::to_owned));
+            let foreign = course.parts.iter().filter(|part| part.package != package);
+            arguments.extend(foreign.flat_map(|part| ["--skip".to_owned(), format!("_{}", part.name)]));
         }
         let has_tests = if self.filters.is_empty() { !own.is_empty() } else { !filters.is_empty() };
         Ok(has_tests.then(|| [arguments, filters].concat()))
@@ -108,38 +95,40 @@ fn part_of(name: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::Package::{Kvraft, Labs, Raft};
     use super::*;
 
     const TESTS: [&str; 5] = ["election_2a", "snapshot_2d", "every_lab_test_is_here", "basic_3a", "snapshot_3b"];
 
     /// What each of the selected packages forwards.
-    fn forwarded(selected: &[Package], words: &str) -> Result<Vec<String>, String> {
+    fn forwarded(selected: &[&str], words: &str) -> Result<Vec<String>, String> {
         let request = Request::parse(words.split_whitespace().map(str::to_owned));
-        let each = selected.iter().filter_map(|package| request.forwarded(*package, selected, &TESTS).transpose());
+        let mut course = Course::default();
+        course.parts.retain(|part| TESTS.iter().any(|test| test.ends_with(&part.name)));
+        let each =
+            selected.iter().filter_map(|package| request.forwarded(package, selected, &course, &TESTS).transpose());
         each.map(|arguments| Ok(arguments?.join(" "))).collect()
     }
 
     #[test]
     fn each_test_that_is_asked_for_runs_once() {
-        let rows: [(&[Package], &str, &[&str]); 17] = [
-            (&[Labs], "", &[]),
-            (&[Labs], "2a", &[]),
-            (&[Labs], "2A", &["2a"]),
-            (&[Labs], "2a 3B --test-threads 1", &["--test-threads 1 3b"]),
-            (&[Labs], "election_2a --exact", &[]),
-            (&[Labs, Raft, Kvraft], "", &[]),
-            (&[Labs, Raft, Kvraft], "3A", &["3a"]),
-            (&[Labs, Raft, Kvraft], "a_unit_test_2a", &[]),
-            (&[Raft], "", &["--skip _3"]),
-            (&[Raft], "2A", &["--skip _3 2a"]),
-            (&[Raft], "snapshot", &["--skip _3 snapshot"]),
-            (&[Raft], "3a", &["3a"]),
-            (&[Raft], "a_unit_test_2a", &[]),
-            (&[Kvraft], "2a", &["2a"]),
-            (&[Kvraft], "--list --format terse", &["--list --format terse --skip _2"]),
-            (&[Raft, Kvraft], "3a", &["--skip _2 3a"]),
-            (&[Raft, Kvraft], "--exact -- election_2a", &["--exact --skip _3 election_2a"]),
+        let rows: [(&[&str], &str, &[&str]); 17] = [
+            (&[LABS], "", &[]),
+            (&[LABS], "2a", &[]),
+            (&[LABS], "2A", &["2a"]),
+            (&[LABS], "2a 3B --test-threads 1", &["--test-threads 1 3b"]),
+            (&[LABS], "election_2a --exact", &[]),
+            (&[LABS, "raft", "kvraft"], "", &[]),
+            (&[LABS, "raft", "kvraft"], "3A", &["3a"]),
+            (&[LABS, "raft", "kvraft"], "a_unit_test_2a", &[]),
+            (&["raft"], "", &["--skip _3a --skip _3b"]),
+            (&["raft"], "2A", &["--skip _3a --skip _3b 2a"]),
+            (&["raft"], "snapshot", &["--skip _3a --skip _3b snapshot"]),
+            (&["raft"], "3a", &["3a"]),
+            (&["raft"], "a_unit_test_2a", &[]),
+            (&["kvraft"], "2a", &["2a"]),
+            (&["kvraft"], "--list --format terse", &["--list --format terse --skip _2a --skip _2d"]),
+            (&["raft", "kvraft"], "3a", &["--skip _2a --skip _2d 3a"]),
+            (&["raft", "kvraft"], "--exact -- election_2a", &["--exact --skip _3a --skip _3b election_2a"]),
         ];
         for (selected, words, expected) in rows {
             assert_eq!(forwarded(selected, words).expect("it finds tests"), expected, "{selected:?}: {words}");
@@ -148,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_part_that_is_not_there_is_an_error() {
-        for (package, words) in [(Labs, "3c"), (Raft, "2a 4A"), (Kvraft, "2b"), (Labs, "TestElection2A")] {
+        for (package, words) in [(LABS, "3c"), ("raft", "2a 4A"), ("kvraft", "2b"), (LABS, "TestElection2A")] {
             let error = forwarded(&[package], words).expect_err(words);
             assert!(error.contains("The parts are 2a, 2d, 3a, 3b;"), "{error}");
         }

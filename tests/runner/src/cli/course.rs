@@ -28,7 +28,7 @@ pub(super) fn hint(name: &str, parts: &[&str]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use grading::suites::PARTS;
+    use grading::suites::Registry;
 
     #[test]
     fn a_part_of_the_course_is_found() {
@@ -43,6 +43,6 @@ mod tests {
     /// A name of this workspace always means its own part.
     #[test]
     fn no_part_of_this_workspace_is_renamed() {
-        assert!(PARTS.iter().all(|part| hint(part.name, &[]).is_none()));
+        assert!(Registry::labs().parts.iter().all(|part| hint(part.name, &[]).is_none()));
     }
 }

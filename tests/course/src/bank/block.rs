@@ -2,7 +2,7 @@
 //!
 //! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
 //! tests run their first seed, then all their second, and so on, until one fails. The number of
-//! seeds up to that is the time that a student waits.
+//! seeds up to the failure is the time that a student waits.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -18,28 +18,28 @@ use ::tests::watch::Strictness;
 /// The result of a block.
 #[derive(Clone, Debug)]
 pub struct Block {
-    /// Its first seed.
+    /// The first seed of the block.
     pub first_seed: u64,
     /// The first failure. None if all runs passed.
-    pub find: Option<Find>,
-    /// CPU time of the runs up to and including that one.
+    pub detection: Option<Detection>,
+    /// CPU time of the runs up to and including the first failure.
     pub cpu: Duration,
-    /// What a report makes of that run, if that was asked for.
+    /// The failed run after shrinking, with `--shrink`.
     pub shrunk: Option<Shrunk>,
-    /// What the bug costs in this block, if that was asked for.
+    /// What the bug costs in this block, with `--harm`.
     pub harm: Option<Harm>,
 }
 
 /// The first failed run of a block.
 #[derive(Clone, Debug)]
-pub struct Find {
+pub struct Detection {
     /// How many seeds it took: 1 is the first.
     pub seeds: u64,
-    /// The test.
+    /// The name of the failed test.
     pub test: &'static str,
-    /// Its seed.
+    /// The seed of the failed run.
     pub seed: u64,
-    /// The finding in its report.
+    /// The finding in the run's report.
     pub finding: Finding,
 }
 
@@ -50,28 +50,28 @@ pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
 
 /// Runs these tests of `program` under the block of seeds that begins with `first_seed`, up to the
 /// first failure, in this number of processes.
-pub fn hunt(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
+pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
     let jobs = in_order(tests, first_seed).collect::<Jobs>();
-    let mut block = Block { first_seed, find: None, cpu: Duration::ZERO, shrunk: None, harm: None };
-    let mut red = None;
+    let mut block = Block { first_seed, detection: None, cpu: Duration::ZERO, shrunk: None, harm: None };
+    let mut failed = None;
     let each = |run: Run| {
         block.cpu += run.result.cpu;
         if run.finding.is_none() {
             return ControlFlow::Continue(());
         }
-        red = Some(run);
+        failed = Some(run);
         ControlFlow::Break(())
     };
     supervise_runs(&jobs, &setting(program, workers), Strictness::Strict, |_, _| {}, each)?;
-    // The report is that of a run that was made again, with its record.
-    let report = red.map(|red| red.again_alone(Limits::default(), Some(program.to_owned())));
+    // The report comes from a recorded rerun.
+    let report = failed.map(|run| run.again_alone(Limits::default(), Some(program.to_owned())));
     if let Some(Run { result: RunResult { test, seed, .. }, finding: Some(finding), .. }) = report {
-        block.find = Some(Find { seeds: seed - first_seed + 1, test: test.name, seed, finding });
+        block.detection = Some(Detection { seeds: seed - first_seed + 1, test: test.name, seed, finding });
     }
     Ok(block)
 }
 
-/// This number of processes of `program`.
+/// The setting for this number of worker processes of `program`.
 pub(super) fn setting(program: &Path, workers: usize) -> Setting {
     Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
 }

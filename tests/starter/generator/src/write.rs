@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use super::course::{Files, git};
+use crate::Files;
+use crate::git::git;
 
 /// Writes the files into a folder that is new, or empty, and makes it a git repository with one commit. Returns the step
 /// that failed, if git is the reason.
@@ -39,8 +40,8 @@ pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, Stri
     Ok(make_repository(folder).err())
 }
 
-/// Writes the files, also over others.
-pub(crate) fn write_over(files: &Files, folder: &Path) -> Result<(), String> {
+/// Writes the files below `folder`, and replaces files that are there.
+pub fn write_over(files: &Files, folder: &Path) -> Result<(), String> {
     files.iter().try_for_each(|(path, bytes)| {
         let target = folder.join(path);
         let written = target.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&target, bytes));
@@ -48,7 +49,7 @@ pub(crate) fn write_over(files: &Files, folder: &Path) -> Result<(), String> {
     })
 }
 
-/// A repository with one commit, so that `git diff` shows what the student has written.
+/// Makes a repository with one commit, so that `git diff` shows what the student has written.
 fn make_repository(folder: &Path) -> Result<(), String> {
     let commit = ["-c", "user.name=Raftlab", "-c", "user.email=raftlab@localhost", "commit", "--quiet"];
     let steps: [&[&str]; 3] = [

@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
-use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, Value, value};
+use course_config::Part;
+use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value, value};
 
-use super::course::Files;
+use crate::Files;
 
-/// Which demands a workspace has to meet: those of the handout that its student was given. A workspace that does not
-/// say so has the first one.
+/// The number of the handout whose demands a new starter has to meet.
 const HANDOUT: i64 = 3;
 /// Lists of programs, tests and the like, each with the folder of its files.
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
 /// Makes these files a workspace of their own: the manifests name only packages and programs that are there.
-pub(crate) fn for_students(files: &mut Files) -> Result<(), String> {
+pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), String> {
     let has = |folder: &str| files.contains_key(&Path::new(folder).join("Cargo.toml"));
     let mut workspace = read(files, Path::new("Cargo.toml"))?;
     let root = table(&mut workspace, "workspace")?;
@@ -30,6 +30,7 @@ pub(crate) fn for_students(files: &mut Files) -> Result<(), String> {
     let raftlab = table(metadata, "raftlab").map_err(|error| format!("Cargo.toml: {error}"))?;
     raftlab.decor_mut().clear(); // Its comment is about the repository.
     raftlab.insert("handout", value(HANDOUT));
+    raftlab.insert("parts", value(Array::from_iter(parts.iter().map(|part| &part.name))));
     let lock = pruned(read(files, Path::new("Cargo.lock"))?, &names_in(files)?)?;
     let locked = lock.get("package").and_then(Item::as_array_of_tables).into_iter().flatten();
     let locked: BTreeSet<String> = locked.map(name_of).collect();
@@ -62,89 +63,18 @@ pub(crate) fn within(folder: &Path, file: &Path) -> PathBuf {
     path
 }
 
-/// The manifest of a package whose examples are not written yet.
-pub(crate) fn without_examples_in_docs(text: &str) -> String {
+/// A manifest with the unit tests and doctests of its library turned off.
+pub(crate) fn without_library_tests(text: &str) -> String {
     let Ok(mut manifest) = text.parse::<DocumentMut>() else { return text.to_owned() };
     if let Ok(library) = table(&mut manifest, "lib") {
+        library.insert("test", value(false));
         library.insert("doctest", value(false));
     }
     manifest.to_string()
 }
 
-/// A newer `Cargo.toml` or `Cargo.lock` with everything that somebody has added to the older one. `has` says whether a
-/// file or folder is there, seen from the manifest.
-pub(crate) fn merged(newer: &str, older: &str, has: &dyn Fn(&Path) -> bool) -> Result<String, String> {
-    let parsed = |text: &str| text.parse::<DocumentMut>().map_err(|error| error.to_string());
-    let (mut merged, older) = (parsed(newer)?, parsed(older)?);
-    add(&mut merged, &older, has);
-    keep_targets(&mut merged, has);
-    // The packages of a lock have an order. Cargo drops those that nothing needs.
-    if let Some(packages) = merged.get_mut("package").and_then(Item::as_array_of_tables_mut) {
-        let mut sorted: Vec<Table> = packages.iter().cloned().collect();
-        sorted.sort_by_key(name_of);
-        *packages = listed(sorted);
-    }
-    // The demands stay those that the student was given.
-    let keys = ["workspace", "metadata", "raftlab", "handout"];
-    let metadata = merged.get_mut("workspace").and_then(|root| root.get_mut("metadata"));
-    if let Some(metadata) = metadata.and_then(Item::as_table_mut) {
-        match keys.iter().try_fold(older.as_item(), |item, key| item.get(key)) {
-            Some(handout) => metadata["raftlab"]["handout"] = handout.clone(),
-            None => drop(metadata.remove("raftlab")),
-        }
-    }
-    // The order of the lines in a table is no reason to replace a file.
-    let (merged, older) = (merged.to_string(), older.to_string());
-    Ok(if lines_by_table(&merged) == lines_by_table(&older) { older } else { merged })
-}
-
-fn lines_by_table(text: &str) -> Vec<BTreeSet<&str>> {
-    text.split("\n[").map(|table| table.lines().collect()).collect()
-}
-
-/// Adds to a table what only `other` has.
-fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
-    for (name, item) in other {
-        let (key, _) = other.get_key_value(name).expect("it was listed just now");
-        match (to.get_mut(name), item) {
-            (Some(to), _) if item.get("features").is_some_and(Item::is_array) => add_features(to, item),
-            (None, _) => _ = to.insert_formatted(key, item.clone()),
-            (Some(Item::Table(to)), Item::Table(other)) => add(to, other, has),
-            (Some(Item::ArrayOfTables(to)), Item::ArrayOfTables(other)) => {
-                let known: BTreeSet<String> = to.iter().map(name_of).collect();
-                other.iter().filter(|table| !known.contains(&name_of(table))).for_each(|table| to.push(table.clone()));
-            }
-            (Some(Item::Value(Value::Array(to))), Item::Value(Value::Array(other))) => add_members(to, other, has),
-            // The newer value holds.
-            (Some(_), _) => {}
-        }
-    }
-}
-
-/// A dependency keeps the features that it had.
-fn add_features(to: &mut Item, other: &Item) {
-    if let Some(version) = to.as_str() {
-        *to = value(InlineTable::from_iter([("version", version)]));
-    }
-    let features = to.as_table_like_mut().map(|to| to.entry("features").or_insert(value(Array::new())));
-    let Some(features) = features.and_then(Item::as_array_mut) else { return };
-    for feature in other["features"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-        if features.iter().all(|known| known.as_str() != Some(feature)) {
-            features.push(feature);
-        }
-    }
-}
-
-/// Packages of the older list that are still there.
-fn add_members(to: &mut Array, other: &Array, has: &dyn Fn(&Path) -> bool) {
-    let known: Vec<String> = to.iter().filter_map(Value::as_str).map(str::to_owned).collect();
-    let is_new = |word: &&str| !known.iter().any(|known| known == word);
-    let there = |word: &&str| has(&Path::new(word).join("Cargo.toml"));
-    other.iter().filter_map(Value::as_str).filter(is_new).filter(there).for_each(|word| to.push(word));
-}
-
 /// Removes programs, tests and the like without a file.
-fn keep_targets(manifest: &mut DocumentMut, has: &dyn Fn(&Path) -> bool) {
+pub(crate) fn keep_targets(manifest: &mut DocumentMut, has: &dyn Fn(&Path) -> bool) {
     for (kind, folder) in TARGETS {
         let Some(list) = manifest.get_mut(kind).and_then(Item::as_array_of_tables_mut) else { continue };
         let is_there = |target: &&Table| {
@@ -198,11 +128,11 @@ fn names_in(files: &Files) -> Result<BTreeSet<String>, String> {
     Ok(names)
 }
 
-fn name_of(table: &Table) -> String {
+pub(crate) fn name_of(table: &Table) -> String {
     table.get("name").and_then(Item::as_str).unwrap_or_default().to_owned()
 }
 
-fn listed(tables: Vec<Table>) -> ArrayOfTables {
+pub(crate) fn listed(tables: Vec<Table>) -> ArrayOfTables {
     let mut list = ArrayOfTables::new();
     for mut table in tables {
         table.set_position(None); // It comes where the list is.
@@ -216,7 +146,7 @@ fn table<'a>(parent: &'a mut Table, name: &str) -> Result<&'a mut Table, String>
     item.as_table_mut().ok_or_else(|| format!("{name} is no table"))
 }
 
-fn read(files: &Files, path: &Path) -> Result<DocumentMut, String> {
+pub(crate) fn read(files: &Files, path: &Path) -> Result<DocumentMut, String> {
     let bytes = files.get(path).ok_or_else(|| format!("{} is not there", path.display()))?;
     let text = String::from_utf8_lossy(bytes);
     text.parse().map_err(|error| format!("{}: {error}", path.display()))
@@ -231,25 +161,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn features_and_the_order_of_lines_stay() {
-        let newer = "[dependencies]\nrand = \"2\"\nserde = { version = \"1\", features = [\"derive\"] }\nbytes.workspace = true\n";
-        let own = newer.replace("\"derive\"", "\"derive\", \"rc\"").replace("rand", "log = \"1\"\nrand");
-        assert_eq!(merged(newer, &own, &|_| true), Ok(own));
-        let older = "[dependencies]\nrand = { version = \"1\", features = [\"a\"] }\nbytes = { workspace = true, features = [\"b\"] }";
-        let both = merged(newer, older, &|_| true).expect("both are TOML");
-        assert!(
-            both.contains(r#"rand = { version = "2", features = ["a"] }"#)
-                && both.contains(r#"bytes.features = ["b"]"#),
-            "{both}"
-        );
-    }
-
-    #[test]
     fn an_error_names_its_file() {
         for (metadata, error) in [("metadata", "metadata"), ("metadata.raftlab", "raftlab")] {
             let manifest = format!("[workspace]\n{metadata} = 1");
             let mut files = Files::from([("Cargo.toml".into(), manifest.into_bytes())]);
-            assert_eq!(for_students(&mut files), Err(format!("Cargo.toml: {error} is no table")));
+            assert_eq!(for_students(&mut files, &[]), Err(format!("Cargo.toml: {error} is no table")));
         }
     }
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::ASSERTIONS;
 use super::bug::Bug;
 use super::edit::Edit;
-use crate::starter::{Files, collect, write_over};
+use starter::{Files, collect, write_over};
 
 /// The parts of the workspace that a copy has: only those that the build needs.
 const COPIED: [&str; 7] = ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"];
@@ -21,9 +21,9 @@ const PROGRAM: &str = "lab";
 /// How many lines of a compiler error are shown.
 const ERROR_LINES_SHOWN: usize = 20;
 
-/// A file with a lock on it, so that two commands do not change one copy.
+/// The copy of a workspace in which changed programs are built. It is locked, so that only one command changes it.
 #[derive(Debug)]
-pub struct Workshop {
+pub struct ScratchCopy {
     workspace: PathBuf,
     _lock: File,
 }
@@ -31,14 +31,14 @@ pub struct Workshop {
 /// Whether the solution's own assertions stay in the copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Assertions {
-    /// They are removed: a student's Raft has none.
-    Out,
-    /// They stay, and may find a bug before a watcher does.
+    /// The assertions are removed: a student's Raft has none.
+    Removed,
+    /// The assertions stay, and may find a bug before a watcher does.
     Kept,
 }
 
-impl Workshop {
-    /// Opens the workshop of a workspace.
+impl ScratchCopy {
+    /// Opens the scratch copy of a workspace.
     ///
     /// # Errors
     ///
@@ -60,20 +60,20 @@ impl Workshop {
     /// Puts a bug into the copy and builds it. Returns the copy's `lab` program, which exists until the next build.
     pub fn build(&self, bug: &Bug, assertions: Assertions) -> Result<PathBuf, String> {
         let mut edits = bug.edits.clone();
-        if assertions == Assertions::Out {
+        if assertions == Assertions::Removed {
             let path = self.workspace.join(ASSERTIONS);
             let text = fs::read_to_string(path).map_err(|error| format!("{ASSERTIONS}: {error}"))?;
             edits.extend(Edit::parse(&text, 1).map_err(|error| format!("{ASSERTIONS}: {error}"))?);
         }
         let made = self.copy_with(&edits);
         made.map_err(|error| format!("{} does not fit, for the bank is made for the solution: {error}", bug.name))?;
-        self.compile().map_err(|said| format!("{} does not compile:\n{said}", bug.name))
+        self.compile().map_err(|output| format!("{} does not compile:\n{output}", bug.name))
     }
 
-    /// As [`build`](Self::build), with any change of the workspace's files.
+    /// Makes any change to the files of the copy, and builds it. Returns the copy's `lab` program.
     pub fn build_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<PathBuf, String> {
         self.copy_changed(change)?;
-        self.compile().map_err(|said| format!("the copy in {} does not compile:\n{said}", self.root().display()))
+        self.compile().map_err(|output| format!("the copy in {} does not compile:\n{output}", self.root().display()))
     }
 
     fn copy_with(&self, edits: &[Edit]) -> Result<(), String> {
@@ -105,9 +105,9 @@ impl Workshop {
             .arg(self.workspace.join("target/bank/target"))
             .output()
             .map_err(|error| format!("cargo cannot be started: {error}"))?;
-        let said = String::from_utf8_lossy(&built.stderr);
+        let output = String::from_utf8_lossy(&built.stderr);
         if !built.status.success() {
-            let lines: Vec<&str> = said.lines().skip_while(|line| !line.starts_with("error")).collect();
+            let lines: Vec<&str> = output.lines().skip_while(|line| !line.starts_with("error")).collect();
             return Err(lines[..lines.len().min(ERROR_LINES_SHOWN)].join("\n"));
         }
         program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo has built no program".to_owned())
@@ -155,11 +155,11 @@ mod tests {
     #[test]
     fn a_copy_differs_by_the_edits_and_comes_back() {
         let root = workspace("copies");
-        let workshop = Workshop::open(&root).unwrap();
+        let copy = ScratchCopy::open(&root).unwrap();
         let copied = |path: &str| fs::read_to_string(root.join("target/bank/tree").join(path)).unwrap();
         let touched = |path: &str| fs::metadata(root.join("target/bank/tree").join(path)).unwrap().modified().unwrap();
         let edits = Edit::parse("in raft/src/lib.rs\nreplace  this\nwith     that", 1).unwrap();
-        workshop.copy_with(&edits).unwrap();
+        copy.copy_with(&edits).unwrap();
         assert_eq!(
             (copied("raft/src/lib.rs"), copied("Cargo.toml")),
             ("that is raft".into(), "this is Cargo.toml".into())
@@ -168,18 +168,18 @@ mod tests {
         let before = touched("Cargo.toml");
         fs::write(root.join("raft/src/new.rs"), "new").unwrap();
         fs::remove_file(root.join("labsim/src/lib.rs")).unwrap();
-        workshop.copy_with(&[]).unwrap();
+        copy.copy_with(&[]).unwrap();
         assert_eq!((copied("raft/src/lib.rs"), copied("raft/src/new.rs")), ("this is raft".into(), "new".into()));
         assert!(!root.join("target/bank/tree/labsim/src/lib.rs").exists(), "what is gone is gone");
         assert_eq!(touched("Cargo.toml"), before, "what is right is left alone");
         assert_eq!(fs::read_to_string(root.join("raft/src/lib.rs")).unwrap(), "this is raft", "the workspace stays");
 
         let missing = Edit::parse("in raft/src/old.rs\nreplace  a\nwith  b", 1).unwrap();
-        assert!(workshop.copy_with(&missing).unwrap_err().contains("raft/src/old.rs is not there"));
-        assert!(Workshop::open(&root).unwrap_err().contains("another `cargo lab bugs`"));
-        drop(workshop);
+        assert!(copy.copy_with(&missing).unwrap_err().contains("raft/src/old.rs is not there"));
+        assert!(ScratchCopy::open(&root).unwrap_err().contains("another `cargo lab bugs`"));
+        drop(copy);
         // A process that another test starts has all open files for a moment.
-        let mut tries = std::iter::repeat_with(|| Workshop::open(&root)).take(10_000);
+        let mut tries = std::iter::repeat_with(|| ScratchCopy::open(&root)).take(10_000);
         assert!(tries.any(|opened| opened.is_ok()), "the lock is free again");
         fs::remove_dir_all(root).unwrap();
     }

@@ -11,7 +11,9 @@ use tests::cli::{print, processors, progress_bar, workspace};
 use tests::run::{Job, parse_seed};
 use tests::suites::{LabTest, Registry};
 
-use course::bank::{self, Assertions, Bug, HEADING, Harm, Row, Shrunk, Workshop, block_line, block_seeds, hunt};
+use course::bank::{
+    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, Shrunk, block_line, block_seeds, run_block,
+};
 
 /// Put known bugs into a copy of the solution, and see what finds them.
 #[derive(Args)]
@@ -28,7 +30,7 @@ pub(crate) struct Bugs {
     /// Keep the solution's own assertions, which a student's Raft does not have
     #[arg(long)]
     assertions: bool,
-    /// Also make each failed run smaller, as a report does, and replay it a hundred times
+    /// Also shrink each failed run, as a report does, and replay it a hundred times
     #[arg(long)]
     shrink: bool,
     /// Also grade each whole block, and give a bug without a safety violation 500 further runs of the adversary
@@ -47,7 +49,7 @@ impl Bugs {
         let root = workspace()?;
         let bank = bank::load(&root)?;
         let bugs = self.choose(&bank)?;
-        let rows = self.carry_out(registry, &root, &bugs)?;
+        let rows = self.measure_all(registry, &root, &bugs)?;
         let missed: Vec<&str> = rows.iter().filter(|row| !row.is_found()).map(|row| row.bug.name.as_str()).collect();
         if !self.json {
             print(&format!("{} of {} bugs are found\n", rows.len() - missed.len(), rows.len()));
@@ -71,24 +73,24 @@ impl Bugs {
     }
 
     fn choose<'a>(&self, bank: &'a [Bug]) -> Result<Vec<&'a Bug>, String> {
-        if let Some(word) = self.words.iter().find(|word| !bank.iter().any(|bug| bug.is_meant_by(word))) {
+        if let Some(word) = self.words.iter().find(|word| !bank.iter().any(|bug| bug.matches(word))) {
             let names: Vec<&str> = bank.iter().map(|bug| bug.name.as_str()).collect();
             return Err(format!("no bug is called `{word}`; there are {}", names.join(", ")));
         }
-        let is_wanted = |bug: &&Bug| self.words.is_empty() || self.words.iter().any(|word| bug.is_meant_by(word));
+        let is_wanted = |bug: &&Bug| self.words.is_empty() || self.words.iter().any(|word| bug.matches(word));
         Ok(bank.iter().filter(is_wanted).collect())
     }
 
-    /// The rows. If a bug could not be tried, it has none, and the reason is printed at once.
-    fn carry_out<'a>(&self, registry: &Registry, root: &Path, bugs: &[&'a Bug]) -> Result<Vec<Row<'a>>, String> {
-        let workshop = Workshop::open(root)?;
+    /// Measures a row for each bug. A bug that cannot be tried has no row, and the reason is printed at once.
+    fn measure_all<'a>(&self, registry: &Registry, root: &Path, bugs: &[&'a Bug]) -> Result<Vec<Row<'a>>, String> {
+        let copy = ScratchCopy::open(root)?;
         let bar = progress_bar(bugs.len() as u64 * u64::from(self.blocks));
         if !self.json {
             print(&format!("{HEADING}\n"));
         }
         let mut rows = Vec::new();
         for bug in bugs {
-            let row = match self.measure(registry, &workshop, bug, &bar) {
+            let row = match self.measure(registry, &copy, bug, &bar) {
                 Ok(row) => row,
                 Err(error) => {
                     bar.suspend(|| eprintln!("error: {error}"));
@@ -109,7 +111,7 @@ impl Bugs {
     fn measure<'a>(
         &self,
         registry: &Registry,
-        workshop: &Workshop,
+        copy: &ScratchCopy,
         bug: &'a Bug,
         bar: &ProgressBar,
     ) -> Result<Row<'a>, String> {
@@ -126,16 +128,17 @@ impl Bugs {
             ));
         }
         bar.set_message(format!("{}: builds", bug.name));
-        let assertions = if self.assertions { Assertions::Kept } else { Assertions::Out };
-        let program = workshop.build(bug, assertions)?;
+        let assertions = if self.assertions { Assertions::Kept } else { Assertions::Removed };
+        let program = copy.build(bug, assertions)?;
         bar.set_message(bug.name.clone());
         let workers = self.jobs.map_or_else(processors, usize::from);
         let mut blocks = Vec::new();
         for first_seed in (0..self.blocks).filter_map(first_seed) {
-            let mut block = hunt(&program, &tests, first_seed, workers)?;
-            let find = block.find.as_ref().filter(|_| self.shrink);
-            block.shrunk =
-                find.and_then(|find| Shrunk::of(&program, Job { test: registry.find(find.test)?, seed: find.seed }));
+            let mut block = run_block(&program, &tests, first_seed, workers)?;
+            let detection = block.detection.as_ref().filter(|_| self.shrink);
+            block.shrunk = detection.and_then(|detection| {
+                Shrunk::of(&program, Job { test: registry.find(detection.test)?, seed: detection.seed })
+            });
             block.harm = self.harm.then(|| Harm::of(&program, &tests, first_seed, workers)).transpose()?;
             if self.json {
                 bar.suspend(|| print(&format!("{}\n", block_line(bug, &block))));

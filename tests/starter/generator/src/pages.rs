@@ -1,35 +1,39 @@
 //! The pages of a workspace, limited to the parts that its student writes.
 //!
 //! A part has a page of its own (`raft/docs/2c.md`), and a row in the table of its crate's first page.
-//!
-//! `making.rs` knows which parts there are.
 
-/// The beginning of Raft's first page if Raft is given.
-const GIVEN_RAFT: &str = "# Raft
+use course_config::Part;
 
-Labs 2A to 2D are solved here, and your service is built on them. [Its interface](docs/interface.md) says what it has for you, and
-what it [promises](docs/interface.md#what-you-may-rely-on-and-what-is-asked), which is written for those who write it. To read the
-solution, begin with `src/lib.rs`.
-";
-/// The sections of that page for everybody.
+/// The sections of a crate's README that are of use where the crate is given solved.
 const SECTIONS_FOR_ALL: [&str; 2] = ["How to read a report", "Where to read on"];
 
-/// The first page of Raft without the sections that only its writers need.
-pub(crate) fn of_given_raft(page: &str) -> String {
+/// The README of a crate that is given solved, without the sections that only its writers need.
+pub(crate) fn of_solved_crate(page: &str, parts: &[&Part]) -> String {
+    let introduction = format!(
+        "{}
+
+This crate is given, with {} solved, and your parts are built on it. [Its interface](docs/interface.md) says what it has
+for you, and what it [promises](docs/interface.md#what-you-may-rely-on-and-what-is-asked). To read the solution, begin with `src/lib.rs`.
+",
+        page.lines().next().unwrap_or_default(),
+        in_words(parts)
+    );
     let is_for_all = |section: &&str| section.lines().next().is_some_and(|heading| SECTIONS_FOR_ALL.contains(&heading));
     let sections = page.split("\n## ").skip(1).filter(is_for_all);
-    [GIVEN_RAFT].into_iter().chain(sections).collect::<Vec<_>>().join("\n## ")
+    [introduction.as_str()].into_iter().chain(sections).collect::<Vec<_>>().join("\n## ")
 }
 
-/// The page of the service if no part of it is in the course.
-pub(crate) const NO_SERVICE: &str = "# A key-value service
+/// The README of a crate that the student neither writes nor needs.
+pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
+    let (title, labs) = (page.lines().next().unwrap_or_default(), in_words(parts));
+    format!(
+        "{title}\n\nThis crate is for {labs}, and is not in your course. Leave it as it is: the tests are built with it.\n"
+    )
+}
 
-Labs 3A and 3B are not in your course. Leave this folder as it is: the tests are built with it.
-";
-
-/// The page without the row of that part: `| [2C](docs/2c.md) | ..`.
+/// The page without the row of this part: `| [2C](docs/2c.md) | ..`.
 pub(crate) fn without_row_of(page: &str, part: &str) -> String {
-    let row = format!("| [{}](docs/{part}.md) |", part.to_uppercase());
+    let row = format!("| [{}](", part.to_uppercase());
     page.lines().filter(|line| !line.starts_with(&row)).map(|line| format!("{line}\n")).collect()
 }
 
@@ -42,14 +46,16 @@ pub(crate) fn without_source(page: &str) -> String {
     page.lines().map(line).collect()
 }
 
-/// `163`, as gdb prints it, or `-> 145 `, as lldb does.
+/// True for a line number as gdb prints it, `163`, or as lldb does, `-> 145 `.
 fn is_line_number(text: &str) -> bool {
     let number = text.trim_start_matches("->").trim();
     !number.is_empty() && number.chars().all(|char| char.is_ascii_digit())
 }
 
 /// Fills in the first page: what the student builds, and where to begin.
-pub(crate) fn fill(page: &str, raft: &[&str], service: &[&str]) -> String {
+pub(crate) fn fill(page: &str, parts: &[&Part]) -> String {
+    let (raft, service): (Vec<&Part>, Vec<&Part>) = parts.iter().partition(|part| part.package == "raft");
+    let (raft, service) = (&raft[..], &service[..]);
     let [build, read, write] = match (raft, service) {
         ([], _) => {
             ["a key-value service on Raft, which is given", "[kvraft/README.md](kvraft/README.md)", "`kvraft/src`"]
@@ -63,7 +69,7 @@ pub(crate) fn fill(page: &str, raft: &[&str], service: &[&str]) -> String {
             "`raft/src` and `kvraft/src`",
         ],
     };
-    let is_whose = |parts: &[&str], others: &str| match parts {
+    let owner = |parts: &[&Part], others: &str| match parts {
         [] => others.to_owned(),
         _ => format!("yours: {}", in_words(parts)),
     };
@@ -73,9 +79,9 @@ pub(crate) fn fill(page: &str, raft: &[&str], service: &[&str]) -> String {
         ("{build}", build),
         ("{read}", read),
         ("{write}", write),
-        ("{raft}", &is_whose(raft, "given, solved")),
-        ("{service}", &is_whose(service, "not in your course; the tests are built with it")),
-        ("{first}", raft.first().or(service.first()).unwrap_or(&"2a")),
+        ("{raft}", &owner(raft, "given, solved")),
+        ("{service}", &owner(service, "not in your course; the tests are built with it")),
+        ("{first}", &parts[0].name),
         ("{word}", word),
         ("{test}", test),
         ("{crate}", package),
@@ -84,8 +90,8 @@ pub(crate) fn fill(page: &str, raft: &[&str], service: &[&str]) -> String {
 }
 
 /// Parts in a sentence: `lab 2A`, `labs 2A and 2B`, `labs 2A to 2D`.
-fn in_words(parts: &[&str]) -> String {
-    let names: Vec<String> = parts.iter().map(|part| part.to_uppercase()).collect();
+fn in_words(parts: &[&Part]) -> String {
+    let names: Vec<String> = parts.iter().map(|part| part.name.to_uppercase()).collect();
     match &names[..] {
         [] => "nothing".to_owned(),
         [one] => format!("lab {one}"),
@@ -107,8 +113,10 @@ mod tests {
 
     #[test]
     fn a_given_raft_has_no_task() {
-        let page = of_given_raft("# Raft\n\na\n\n## A first run\n\nb\n\n## How to read a report\n\nc\n\n### d\n");
-        assert_eq!(page, format!("{GIVEN_RAFT}\n## How to read a report\n\nc\n\n### d\n"));
+        let page =
+            of_solved_crate("# Raft\n\na\n\n## A first run\n\nb\n\n## How to read a report\n\nc\n\n### d\n", &[]);
+        assert!(page.starts_with("# Raft\n\nThis crate is given"), "{page}");
+        assert!(page.ends_with("`src/lib.rs`.\n\n## How to read a report\n\nc\n\n### d\n"), "{page}");
     }
 
     #[test]
@@ -119,7 +127,8 @@ mod tests {
 
     #[test]
     fn parts_are_said_in_words() {
-        let words = [&["2a"][..], &["2a", "2b"], &["2a", "2b", "2c"]].map(in_words);
+        let course = course_config::Course::default();
+        let words = [1, 2, 3].map(|count| in_words(&Vec::from_iter(&course.parts[..count])));
         assert_eq!(words, ["lab 2A", "labs 2A and 2B", "labs 2A to 2C"]);
     }
 }

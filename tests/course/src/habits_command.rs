@@ -7,7 +7,7 @@ use clap::Args;
 use tests::check::Kind;
 use tests::cli::{print, processors, workspace};
 
-use course::bank::Workshop;
+use course::bank::ScratchCopy;
 use course::habits::{self, Case, Grader, PROGRAMS};
 
 /// Put harmless habits into programs like those of students, and see what they cost.
@@ -38,11 +38,11 @@ impl Habits {
             cases.retain(|case| self.words.is_empty() || self.words.iter().any(|word| case.name.contains(word)));
         }
 
-        let workshop = Workshop::open(&root)?;
+        let copy = ScratchCopy::open(&root)?;
         let (mut tried, mut held) = (0, 0);
         for (program, cases) in programs.iter().filter(|(_, cases)| !cases.is_empty()) {
-            let lab = workshop.build_changed(|files| program.stand_in(files, &habits))?;
-            let grader = Grader { lab, root: workshop.root(), workers: self.jobs.map_or_else(processors, usize::from) };
+            let lab = copy.build_changed(|files| program.stand_in(files, &habits))?;
+            let grader = Grader { lab, root: copy.root(), workers: self.jobs.map_or_else(processors, usize::from) };
             for case in cases {
                 tried += 1;
                 held += usize::from(self.try_case(case, &grader)?);

@@ -1,0 +1,257 @@
+//! The contents of `tests/course.toml`.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::path::Path;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+/// The path of the course's file, from the root of a workspace.
+pub const COURSE_FILE: &str = "tests/course.toml";
+/// The version of the file's format. It rises when an older program would misread a newer file.
+const VERSION: u32 = 1;
+/// The keys at the top level of the file.
+const KEYS: [&str; 5] = ["version", "points", "seeds", "part", "starter"];
+
+/// A course. A table that its file lacks has the values of `defaults.toml`.
+#[derive(Clone, PartialEq, Debug, Deserialize)]
+#[non_exhaustive]
+pub struct Course {
+    /// What findings cost.
+    #[serde(default, rename = "points")]
+    pub weights: Weights,
+    /// How many seeds a graded run has.
+    #[serde(default = "default_seeds")]
+    pub seeds: Seeds,
+    /// The parts, in the order in which they are solved.
+    #[serde(default = "default_parts", rename = "part")]
+    pub parts: Vec<Part>,
+    /// The files that students are given.
+    #[serde(default = "default_starter")]
+    pub starter: StarterFiles,
+}
+
+/// What findings cost, in per cent of the points of a part.
+#[derive(Clone, Copy, PartialEq, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Weights {
+    /// The cost of the warnings of one rule.
+    pub warning_percent: f64,
+    /// The most that all warnings cost together.
+    pub warnings_max_percent: f64,
+    /// The most that a part with a safety violation earns.
+    pub safety_cap_percent: f64,
+}
+
+/// How many seeds a graded run gives each test.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Seeds {
+    /// The number for an ordinary test.
+    pub default: NonZeroU32,
+    /// The number for a test that draws its setup and its faults from the seed.
+    pub adversary: NonZeroU32,
+    /// The tests that have a number of their own.
+    #[serde(default)]
+    pub tests: BTreeMap<String, NonZeroU32>,
+}
+
+/// A part of a course.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Part {
+    /// The part's name, which ends the names of its tests: `2a`.
+    pub name: String,
+    /// The part's subject.
+    pub title: String,
+    /// The folder of the crate in which students write the part.
+    #[serde(rename = "crate")]
+    pub package: String,
+    /// The path of the part's handout.
+    pub page: String,
+    /// The earlier parts that this part builds on.
+    #[serde(default)]
+    pub needs: Vec<String>,
+    /// The tests of a bonus run only when they are named, or once the student has begun it.
+    #[serde(default)]
+    pub bonus: bool,
+    /// A student has begun the bonus if the code in one source file has all of these words.
+    #[serde(default)]
+    pub begun_with: Vec<String>,
+    /// The points of each test, by its name.
+    pub tests: BTreeMap<String, u16>,
+}
+
+/// The files of the repository that a starter is made from.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct StarterFiles {
+    /// The files and folders that are copied.
+    pub copied: Vec<String>,
+    /// The files and folders among them that students do not get.
+    pub left_out: Vec<String>,
+    /// The folders of the crates whose own tests are turned off in a starter.
+    #[serde(default)]
+    pub untested: Vec<String>,
+    /// The crates whose solution may be given to a course that begins after them.
+    pub given_solved: Vec<String>,
+}
+
+impl Default for Weights {
+    fn default() -> Self {
+        Self { warning_percent: 2.0, warnings_max_percent: 10.0, safety_cap_percent: 50.0 }
+    }
+}
+
+impl Default for Course {
+    fn default() -> Self {
+        crate::from_toml(include_bytes!("defaults.toml")).expect("the defaults are a course")
+    }
+}
+
+fn default_seeds() -> Seeds {
+    Course::default().seeds
+}
+
+fn default_parts() -> Vec<Part> {
+    Course::default().parts
+}
+
+fn default_starter() -> StarterFiles {
+    Course::default().starter
+}
+
+impl Course {
+    /// Reads the course of the workspace at `root`.
+    ///
+    /// # Errors
+    ///
+    /// If the file cannot be read or has a mistake. The text names the file and the mistake.
+    pub fn read(root: &Path) -> Result<Self, String> {
+        crate::read(&root.join(COURSE_FILE), Self::parse)
+    }
+
+    /// Parses the contents of the course's file, which are None if it is missing.
+    ///
+    /// # Errors
+    ///
+    /// If the contents have a mistake.
+    pub fn parse(bytes: Option<&[u8]>) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct Header {
+            version: Option<u32>,
+        }
+        let Some(bytes) = bytes else { return Ok(Self::default()) };
+        let Header { version } = crate::from_toml(bytes)?;
+        if let Some(version) = version.filter(|version| *version != VERSION) {
+            return Err(format!("it has version {version}, and these tests read version {VERSION}; update them"));
+        }
+        // A file without a version may have foreign tables beside `[points]`.
+        let keys: BTreeMap<String, IgnoredAny> = crate::from_toml(bytes)?;
+        let is_strict = version.is_some() || !keys.contains_key("points");
+        if let Some(key) = keys.keys().find(|key| is_strict && !KEYS.contains(&key.as_str())) {
+            return Err(format!("unknown key `{key}`, expected one of {}", KEYS.join(", ")));
+        }
+        let course: Self = crate::from_toml(bytes)?;
+        course.check().map(|()| course)
+    }
+
+    /// The part with this name.
+    pub fn part(&self, name: &str) -> Option<&Part> {
+        self.parts.iter().find(|part| part.name == name)
+    }
+
+    /// The parts with these names, in the order of the course.
+    ///
+    /// # Errors
+    ///
+    /// If there is no name, or a name is unknown.
+    pub fn select(&self, names: &[impl AsRef<str>]) -> Result<Vec<&Part>, String> {
+        let names: Vec<String> = names.iter().map(|name| name.as_ref().to_lowercase()).collect();
+        let all = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str())).join(", ");
+        match names.iter().find(|name| self.part(name).is_none()) {
+            Some(name) => Err(format!("{COURSE_FILE} has no part `{name}`; there are {all}")),
+            None if names.is_empty() => Err(format!("name at least one part; there are {all}")),
+            None => Ok(self.parts.iter().filter(|part| names.contains(&part.name)).collect()),
+        }
+    }
+
+    /// Finds the mistakes that the types do not rule out.
+    fn check(&self) -> Result<(), String> {
+        let weights = [
+            ("warning_percent", self.weights.warning_percent),
+            ("warnings_max_percent", self.weights.warnings_max_percent),
+            ("safety_cap_percent", self.weights.safety_cap_percent),
+        ];
+        if let Some((key, _)) = weights.iter().find(|(_, percent)| !(0.0..=100.0).contains(percent)) {
+            return Err(format!("`{key}` has to be a number from 0 to 100"));
+        }
+        if self.parts.is_empty() {
+            return Err("a course needs at least one `[[part]]`".to_owned());
+        }
+        for (position, Part { name, needs, .. }) in self.parts.iter().enumerate() {
+            let is_earlier = |name: &String| self.parts[..position].iter().any(|earlier| earlier.name == *name);
+            if is_earlier(name) {
+                return Err(format!("two parts are called `{name}`"));
+            }
+            if let Some(needed) = needs.iter().find(|needed| !is_earlier(needed)) {
+                return Err(format!("part {name} needs `{needed}`, which is not a part above it"));
+            }
+        }
+        match self.seeds.tests.keys().find(|test| !self.parts.iter().any(|part| part.tests.contains_key(*test))) {
+            Some(test) => Err(format!("`[seeds]` names the test `{test}`, which no part lists")),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PART: &str = "[[part]]\nname = \"2a\"\ntitle = \"t\"\ncrate = \"raft\"\npage = \"p\"\ntests = { a_2a = 4 }\n";
+
+    fn parse(text: &str) -> Result<Course, String> {
+        Course::parse(Some(text.as_bytes()))
+    }
+
+    #[test]
+    fn missing_tables_have_the_defaults() {
+        assert_eq!(Course::read(Path::new("no/such/workspace")), Ok(Course::default()));
+        let weights = Weights { warning_percent: 0.5, safety_cap_percent: 0.0, ..Weights::default() };
+        let text = "\u{feff}[points]\r\nwarning_percent = 0.5\r\nsafety_cap_percent = 0\r\n[other]\r\nkey = 1";
+        assert_eq!(parse(text), Ok(Course { weights, ..Course::default() }));
+        assert_eq!(parse(PART).unwrap().parts[0].tests["a_2a"], 4);
+    }
+
+    #[test]
+    fn a_mistake_is_refused_with_the_reason() {
+        for (text, reason) in [
+            ("[points", "line 1"),
+            ("[point]", "unknown key `point`"),
+            ("version = 1\n[points]\n[seed]", "unknown key `seed`"),
+            ("version = 2\npart = 1", "it has version 2"),
+            ("[points]\nwarning = 2", "unknown field `warning`"),
+            ("[points]\nwarning_percent = \"2\"", "line 2"),
+            ("[points]\nwarning_percent = -1", "from 0 to 100"),
+            ("[points]\nwarning_percent = nan", "from 0 to 100"),
+            ("[seeds]\ndefault = 0\nadversary = 1", "nonzero"),
+            ("[seeds]\ndefault = 1\nadversary = 1\ntests = { b_2a = 1 }", "`b_2a`, which no part lists"),
+            ("part = []", "at least one"),
+            (&PART.replace('4', "1.5"), "line 6"),
+            (&PART.replace('4', "-1"), "line 6"),
+            (&PART.repeat(2), "two parts are called `2a`"),
+            (&format!("{PART}needs = [\"2a\"]"), "not a part above it"),
+            ("[\0p\0]\0", "save it as UTF-8"),
+        ] {
+            let error = parse(text).unwrap_err();
+            assert!(error.contains(reason), "{text}: {error}");
+        }
+        assert!(Course::parse(Some(b"\xff\xfe#\0")).unwrap_err().contains("save it as UTF-8"));
+    }
+}

@@ -1,0 +1,34 @@
+//! A course as data: `tests/course.toml`, and `[workspace.metadata.raftlab]` in a workspace's `Cargo.toml`.
+//!
+//! The first file describes the whole course, and the second says which parts and which handout one workspace has.
+//! The tests and the starter both read them through this crate.
+//!
+//! Boundary: reads and checks the two files. Knows no test.
+
+#![warn(missing_docs, unreachable_pub)]
+
+mod course;
+mod workspace;
+
+pub use self::course::{COURSE_FILE, Course, Part, Seeds, StarterFiles, Weights};
+pub use self::workspace::{Metadata, workspace_around};
+
+/// Reads a file of a workspace, and parses its contents, which are None if it is missing. An error names the file.
+fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T, String>) -> Result<T, String> {
+    let parsed = match std::fs::read(path) {
+        Ok(bytes) => parse(Some(&bytes)),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => parse(None),
+        Err(error) => Err(error.to_string()),
+    };
+    parsed.map_err(|error| {
+        format!("{}: {}\ncorrect that file; `git diff` shows what was changed in it", path.display(), error.trim_end())
+    })
+}
+
+/// Parses TOML in UTF-8. An error shows the line.
+fn from_toml<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    // UTF-16 without a byte order mark is valid UTF-8, with a zero after each letter.
+    let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
+    let text = text.ok_or("its encoding is not UTF-8 (it may be UTF-16); save it as UTF-8")?;
+    toml_edit::de::from_str(text).map_err(|error| error.to_string())
+}

@@ -1,0 +1,67 @@
+//! Where a workspace is, and what its `Cargo.toml` says about the course.
+
+use std::path::{Path, PathBuf};
+
+use serde::Deserialize;
+
+/// The root of the nearest workspace of the labs that contains `folder`.
+pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
+    let is_root = |root: &&Path| root.join("raft/Cargo.toml").is_file() && root.join("tests/Cargo.toml").is_file();
+    folder.ancestors().find(is_root).map(Path::to_owned)
+}
+
+/// The table `[workspace.metadata.raftlab]` of a workspace's `Cargo.toml`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Metadata {
+    /// The number of the handout that the student was given. None stands for the first handout.
+    pub handout: Option<i64>,
+    /// The parts that the student writes. None stands for all parts of the course.
+    pub parts: Option<Vec<String>>,
+}
+
+impl Metadata {
+    /// Reads the table of the workspace at `root`. A missing table is an empty table.
+    ///
+    /// # Errors
+    ///
+    /// If the manifest cannot be read, or the table has a mistake.
+    pub fn read(root: &Path) -> Result<Self, String> {
+        crate::read(&root.join("Cargo.toml"), |bytes| Self::parse(bytes.unwrap_or_default()))
+    }
+
+    fn parse(manifest: &[u8]) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct Manifest {
+            workspace: Option<Workspace>,
+        }
+        #[derive(Deserialize)]
+        struct Workspace {
+            metadata: Option<Tools>,
+        }
+        #[derive(Deserialize)]
+        struct Tools {
+            raftlab: Option<Metadata>,
+        }
+        let manifest: Manifest = crate::from_toml(manifest)?;
+        Ok(manifest.workspace.and_then(|workspace| workspace.metadata?.raftlab).unwrap_or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_handout_and_the_parts_are_read_from_the_manifest() {
+        let parse = |text: &str| Metadata::parse(text.as_bytes());
+        let both = parse("[workspace.metadata]\nraftlab = { handout = 2, parts = [\"2a\"] }\nother = 1");
+        assert_eq!(both, Ok(Metadata { handout: Some(2), parts: Some(vec!["2a".to_owned()]) }));
+        assert_eq!(parse("[workspace]\nmembers = []"), Ok(Metadata::default()));
+        for wrong in ["handout = \"3\"", "parts = \"2a\"", "part = [\"2a\"]"] {
+            let error = parse(&format!("[workspace.metadata.raftlab]\n{wrong}")).unwrap_err();
+            assert!(error.contains("line 2") && error.contains("expected"), "{error}");
+        }
+    }
+}

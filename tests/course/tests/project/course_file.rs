@@ -1,0 +1,87 @@
+//! `tests/course.toml` as an instructor meets it: one edit changes what `cargo lab` lists, runs and counts.
+
+use std::fs;
+use std::process::Command;
+
+use course_config::{COURSE_FILE, Course};
+use serde_json::Value;
+
+use super::command::{own_workspace, stderr, stdout};
+use super::root;
+
+const COURSE: &str = r#"
+version = 1
+seeds = { default = 2, adversary = 1, tests = { reelection_2a = 3 } }
+[[part]]
+name = "2a"
+title = "voting"
+crate = "raft"
+page = "raft/docs/2a.md"
+tests = { reelection_2a = 77, adversary_2a = 1 }
+[[part]]
+name = "2e"
+title = "joining"
+crate = "raft"
+page = "raft/docs/2e.md"
+bonus = true
+begun_with = ["raft_config", "Configuration"]
+tests = { add_servers_2e = 5 }
+"#;
+
+fn write(file: &str, text: impl AsRef<[u8]>) {
+    fs::write(own_workspace().join(file), text).expect("the file can be written");
+}
+
+/// The exit code of `lab` in this test's workspace, and all that it prints.
+fn lab(words: &str) -> (Option<i32>, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
+    command.env_remove("CARGO_TARGET_DIR").args(words.split(' ')).current_dir(own_workspace());
+    let output = command.output().expect("the lab command starts");
+    (output.status.code(), stderr(&output) + &stdout(&output))
+}
+
+#[test]
+fn the_file_decides_parts_points_and_seeds() {
+    write(COURSE_FILE, COURSE);
+    write("Cargo.toml", "");
+    let (_, list) = lab("list");
+    assert!(list.contains("2a  voting (78 points)") && list.contains("2e  joining (5 points)"), "{list}");
+    assert!(!list.contains("_2b"), "{list}");
+    let (code, runs) = lab("run initial_election reelection adversary_2a add_servers --json");
+    let summary: Value = serde_json::from_str(runs.lines().last().unwrap_or_default()).expect(&runs);
+    assert_eq!(
+        (code, &summary["runs"], &summary["points"]),
+        (Some(0), &(2 + 3 + 1 + 2).into(), &83.0.into()),
+        "{runs}"
+    );
+
+    write("Cargo.toml", "[workspace.metadata.raftlab]\nparts = [\"2a\"]");
+    assert!(!lab("list").1.contains("_2e"));
+}
+
+#[test]
+fn a_mistake_in_the_file_stops_a_command() {
+    let utf16: Vec<u8> = "\u{feff}version = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for (text, advice) in [
+        (COURSE.replace("adversary_2a", "adversery_2a").into_bytes(), "correct the name to one of initial_election_2a"),
+        (COURSE.replace("77", "\"77\"").into_bytes(), "line 9"),
+        (utf16, "save it as UTF-8"),
+    ] {
+        write(COURSE_FILE, text);
+        for words in ["run reelection", "list"] {
+            let (code, text) = lab(words);
+            assert!(code == Some(2) && text.contains(COURSE_FILE) && text.contains(advice), "{words}: {text}");
+        }
+    }
+}
+
+/// A test that the course does not list would silently earn nothing.
+#[test]
+fn the_course_lists_every_test() {
+    grading::suites::check_course().unwrap_or_else(|error| panic!("{error}"));
+    let course = Course::read(root()).expect("it was checked");
+    for test in tests::suites::all() {
+        let points = course.part(test.part.name).and_then(|part| part.tests.get(test.name));
+        assert_eq!(points.map(|points| u32::from(*points)), Some(test.points), "list {} in {COURSE_FILE}", test.name);
+    }
+}

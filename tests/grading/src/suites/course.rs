@@ -1,0 +1,141 @@
+//! Joins the tests that are compiled in with the workspace's course, which gives them their points and chooses the parts.
+//!
+//! The course is read once for each process. If it has a mistake, the registry has the default course, and
+//! [`check_course`] returns the mistake, which a command has to report before it grades anything.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use course_config::{COURSE_FILE, Course, Metadata, workspace_around};
+
+use super::{LabTest, Part, bonus, compiled_tests};
+
+/// The course as this workspace has it.
+pub(super) struct Workspace {
+    pub(super) course: Course,
+    /// The number of the student's handout. It is None outside of a workspace too.
+    pub(super) handout: Option<i64>,
+    pub(super) parts: Vec<Part>,
+    /// The tests of `parts`, with their points.
+    pub(super) tests: Vec<LabTest>,
+    root: PathBuf,
+    mistake: Option<String>,
+}
+
+/// The workspace around the working folder, or else the workspace in which this program was built.
+pub(super) fn workspace() -> &'static Workspace {
+    static WORKSPACE: LazyLock<Workspace> = LazyLock::new(|| {
+        let around = workspace_around(&std::env::current_dir().unwrap_or_default());
+        let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|mistake| {
+            let course = Course::default();
+            Workspace { mistake: Some(mistake), ..Workspace::with_parts(&course, course.parts.iter()) }
+        });
+        Workspace { handout: around.and(workspace.handout), ..workspace }
+    });
+    &WORKSPACE
+}
+
+/// Checks the workspace's `tests/course.toml`, and the parts that its `Cargo.toml` names.
+///
+/// # Errors
+///
+/// If either file has a mistake. The text names the file, the mistake and the next step.
+pub fn check_course() -> Result<(), String> {
+    workspace().mistake.clone().map_or(Ok(()), Err)
+}
+
+/// A digest of the points of all tests and of the weights. Cards with different digests count differently.
+pub fn points_digest() -> String {
+    let (course, mut hasher) = (&workspace().course, DefaultHasher::new());
+    course.parts.iter().for_each(|part| part.tests.hash(&mut hasher));
+    format!("{:?}", course.weights).hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+/// True if the part with this name is a bonus that the student has not begun.
+pub(super) fn is_untouched_bonus(name: &str) -> bool {
+    static UNTOUCHED: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        let Workspace { course, root, .. } = workspace();
+        let is_begun =
+            |part: &course_config::Part| bonus::uses(&root.join(&part.package).join("src"), &part.begun_with);
+        course.parts.iter().filter(|part| part.bonus && !is_begun(part)).map(|part| part.name.as_str()).collect()
+    });
+    UNTOUCHED.contains(&name)
+}
+
+impl Workspace {
+    fn read(root: &Path) -> Result<Self, String> {
+        Self::new(root, Course::read(root)?, &Metadata::read(root)?)
+    }
+
+    fn new(root: &Path, course: Course, metadata: &Metadata) -> Result<Self, String> {
+        let in_file = |file: &str, mistake: String| format!("{}: {mistake}", root.join(file).display());
+        course.parts.iter().try_for_each(check_names).map_err(|mistake| in_file(COURSE_FILE, mistake))?;
+        let chosen = metadata.parts.as_ref().map_or(Ok(course.parts.iter().collect()), |names| course.select(names));
+        let chosen = chosen.map_err(|mistake| in_file("Cargo.toml", format!("correct `parts`: {mistake}")))?;
+        Ok(Self { handout: metadata.handout, root: root.to_owned(), ..Self::with_parts(&course, chosen.into_iter()) })
+    }
+
+    fn with_parts<'a>(course: &Course, chosen: impl Iterator<Item = &'a course_config::Part>) -> Self {
+        let (mut parts, mut tests) = (Vec::new(), Vec::new());
+        for listed in chosen {
+            let part = Part { name: listed.name.clone().leak(), title: listed.title.clone().leak() };
+            parts.push(part);
+            tests.extend(compiled_tests().filter(|test| test.part.name == part.name).map(|test| {
+                let points = listed.tests.get(test.name).map_or(test.points, |points| u32::from(*points));
+                LabTest { part, points, ..*test }
+            }));
+        }
+        Self { course: course.clone(), handout: None, parts, tests, root: PathBuf::new(), mistake: None }
+    }
+}
+
+/// Refuses a part or a test that the course lists and that is not compiled in.
+fn check_names(part: &course_config::Part) -> Result<(), String> {
+    let name = &part.name;
+    let known: Vec<&str> = compiled_tests().filter(|test| test.part.name == name).map(|test| test.name).collect();
+    match part.tests.keys().find(|test| !known.contains(&test.as_str())) {
+        _ if known.is_empty() => {
+            Err(format!("there is no part `{name}`; correct the name, or write its tests in tests/grading/src/suites"))
+        }
+        Some(test) => Err(format!("part {name} has no test `{test}`; correct the name to one of {}", known.join(", "))),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn workspace_with(parts: &[&str], change: impl FnOnce(&mut Course)) -> Result<Workspace, String> {
+        let (mut course, mut metadata) = (Course::default(), Metadata::default());
+        change(&mut course);
+        metadata.parts = Some(parts.iter().map(|part| (*part).to_owned()).collect());
+        Workspace::new(Path::new(""), course, &metadata)
+    }
+
+    #[test]
+    fn the_course_gives_the_points_and_the_manifest_chooses_the_parts() {
+        let workspace = workspace_with(&["2B", "2a"], |course| {
+            course.parts[0].tests = [("reelection_2a".to_owned(), 77)].into();
+            course.parts[1].title = "logs".to_owned();
+        });
+        let Workspace { parts, tests, .. } = workspace.unwrap();
+        assert_eq!(parts, [super::super::PART_2A, Part { name: "2b", title: "logs" }]);
+        assert!(tests.iter().all(|test| parts.contains(&test.part)));
+        assert_eq!(Vec::from_iter(tests[..2].iter().map(|test| test.points)), [0, 77]);
+    }
+
+    #[test]
+    fn unknown_names_are_refused() {
+        let mistake = |parts, change: fn(&mut Course)| workspace_with(parts, change).err().expect("it is refused");
+        assert!(
+            mistake(&["2f"], |_| ()).starts_with("Cargo.toml: correct `parts`: tests/course.toml has no part `2f`")
+        );
+        assert!(mistake(&["2a"], |course| course.parts[1].name = "9z".to_owned()).contains("there is no part `9z`"));
+        let misplaced = mistake(&["2a"], |course| _ = course.parts[0].tests.insert("basic_3a".to_owned(), 1));
+        assert!(misplaced.starts_with("tests/course.toml: part 2a has no test `basic_3a`"), "{misplaced}");
+    }
+}

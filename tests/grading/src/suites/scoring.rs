@@ -1,0 +1,52 @@
+//! Which demands hold in a workspace: the demands of the handout that its student was given.
+//!
+//! A new demand would take points from a program that was right when it was written. So the workspace's `Cargo.toml`
+//! names its handout, and newer demands cost nothing there:
+//!
+//! ```toml
+//! [workspace.metadata.raftlab]
+//! handout = 3
+//! ```
+//!
+//! | handout | what costs points besides failed runs |
+//! |---|---|
+//! | 1, or none | nothing |
+//! | 2 | thrift: each figure above its usual limit costs a tenth of its test |
+//! | 3 | warnings, thrift among them, and safety violations, by the weights in `tests/course.toml` |
+
+use course_config::Weights;
+
+use super::course::{check_course, workspace};
+
+/// What costs points besides failed runs.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub enum Scoring {
+    /// Only failed runs cost points: handout 1.
+    FailuresOnly,
+    /// Each figure above its usual limit costs a tenth of its test: handout 2.
+    Thrift,
+    /// Warnings and safety violations cost points: handout 3.
+    ByHarm(Weights),
+}
+
+impl Scoring {
+    /// The scoring of the workspace around the working folder.
+    ///
+    /// # Errors
+    ///
+    /// If the workspace's `Cargo.toml` or `tests/course.toml` has a mistake. The text names the file and the mistake.
+    pub fn of_workspace() -> Result<Self, String> {
+        check_course()?;
+        Ok(match workspace().handout {
+            Some(3..) => Self::ByHarm(workspace().course.weights),
+            Some(2) => Self::Thrift,
+            _ => Self::FailuresOnly,
+        })
+    }
+}
+
+/// True if waste costs points in the workspace around the working folder.
+pub fn demands_thrift() -> bool {
+    Scoring::of_workspace() != Ok(Scoring::FailuresOnly)
+}

@@ -1,0 +1,18 @@
+// Generated from tests/course.toml. `lab starter DIR --update` writes this file anew in a starter, and
+// `UPDATE_COPIES=1 cargo test -p course --test project copies` does in the repository with the solution.
+
+//! The parts of this workspace, as a constant.
+
+use grading::suites::Part;
+
+/// The parts of this workspace, in the order in which they are solved.
+#[rustfmt::skip]
+pub const PARTS: &[Part] = &[
+    Part { name: "2a", title: "leader election" },
+    Part { name: "2b", title: "log agreement" },
+    Part { name: "2c", title: "persistence" },
+    Part { name: "2d", title: "log compaction" },
+    Part { name: "2e", title: "membership changes" },
+    Part { name: "3a", title: "key-value service" },
+    Part { name: "3b", title: "key-value service with snapshots" },
+];

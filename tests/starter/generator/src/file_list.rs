@@ -1,0 +1,68 @@
+//! The list of what a starter was given. An update removes only what this list names and a new starter lacks.
+//!
+//! The first line has the version of the format. Each other line is the path of a file. After the path of a manifest
+//! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Component, Path, PathBuf};
+
+use crate::{Files, manifest, merge};
+
+/// The path of the list in a starter.
+pub(crate) const FILE_LIST: &str = "tests/handed-out.txt";
+const HEADER: &str = "# The files that `lab starter` has written, for `--update`. Version 1";
+/// Everything that was handed out before starters had a list. This file is frozen.
+const FORMER: &str = include_str!("former.txt");
+
+/// The files that were handed out, each with its keys if it is a manifest.
+pub(crate) struct FileList(pub(crate) BTreeMap<PathBuf, BTreeSet<String>>);
+
+impl FileList {
+    /// The text of the list of these files.
+    pub(crate) fn text_of(files: &Files) -> Result<String, String> {
+        let mut text = format!("{HEADER}\n");
+        for path in files.keys() {
+            let keys = if path.ends_with("Cargo.toml") {
+                merge::keys(manifest::read(files, path)?.as_table())
+            } else {
+                vec![]
+            };
+            text += &format!("{}\n", [vec![path.display().to_string()], keys].concat().join("\t"));
+        }
+        Ok(text)
+    }
+
+    /// The list of the workspace in `folder`. None if the workspace has no list.
+    pub(crate) fn read(folder: &Path) -> Result<Option<Self>, String> {
+        let path = folder.join(FILE_LIST);
+        let list = match fs::read_to_string(&path) {
+            Ok(text) => Self::parse(&text).map(Some),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error.to_string()),
+        };
+        list.map_err(|error| format!("{}: {error}; restore the file with git, or use a newer `lab`", path.display()))
+    }
+
+    /// The list that stands in for a workspace without a list.
+    pub(crate) fn former() -> Self {
+        Self::parse(FORMER).expect("former.txt is a list")
+    }
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let mut lines = text.trim_start_matches('\u{feff}').lines();
+        if lines.next() != Some(HEADER) {
+            return Err("its first line is not that of version 1".to_owned());
+        }
+        let entry = |line: &str| {
+            let mut words = line.split('\t');
+            let path = PathBuf::from(words.next().unwrap_or_default());
+            if !path.components().all(|component| matches!(component, Component::Normal(_))) {
+                return Err(format!("{} is not a path inside the workspace", path.display()));
+            }
+            Ok((path, words.map(str::to_owned).collect()))
+        };
+        lines.map(entry).collect::<Result<_, _>>().map(Self)
+    }
+}

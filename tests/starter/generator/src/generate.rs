@@ -1,0 +1,165 @@
+//! The files that a student begins with.
+//!
+//! A student's crates begin with the files of their `skeleton` folders. These are crates of the repository too, so
+//! the given code is known to compile. Most other files are copied.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use course_config::{COURSE_FILE, Course, Part};
+
+use crate::file_list::{FILE_LIST, FileList};
+use crate::sources::{Files, Sources, TEMPLATES};
+use crate::{manifest, pages, rust_files};
+
+/// A page that shows the solution of Raft in a debugger.
+const DEBUGGER: &str = "labsim/docs/debugger.md";
+
+/// A student's workspace that is not written yet.
+#[derive(Clone, Debug)]
+pub struct Starter {
+    files: Files,
+    parts: Vec<Part>,
+}
+
+impl Starter {
+    /// A workspace for the parts with these names. A crate that they need, and in which none of them is written, is
+    /// given solved.
+    ///
+    /// # Errors
+    ///
+    /// If a part is unknown or lacks a part that it needs, or if the sources are not those of a repository with the
+    /// solution.
+    pub fn new(sources: &Sources, names: &[impl AsRef<str>]) -> Result<Self, String> {
+        refuse_marks(&sources.files)?;
+        let course = sources.course()?;
+        let parts = course.select(names)?;
+        let solved = solved_crates(&course, &parts)?;
+        let mut starter = Self { files: sources.files.clone(), parts: parts.iter().copied().cloned().collect() };
+        for package in BTreeSet::from_iter(course.parts.iter().map(|part| part.package.as_str())) {
+            starter.place_skeleton(package, solved.contains(package))?;
+            starter.fit_pages(&course, package, solved.contains(package))?;
+        }
+        course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
+        if !solved.contains("raft") {
+            starter.edit(DEBUGGER, pages::without_source)?;
+        }
+        let templates = starter.take(TEMPLATES);
+        starter.files.extend(templates.into_iter().chain(rust_files(&parts)));
+        starter.edit("README.md", |text| pages::fill(text, &parts))?;
+        manifest::for_students(&mut starter.files, &parts)?;
+        let list = FileList::text_of(&starter.files)?;
+        starter.files.insert(FILE_LIST.into(), list.into_bytes());
+        Ok(starter)
+    }
+
+    /// The files of the workspace.
+    pub fn files(&self) -> &Files {
+        &self.files
+    }
+
+    /// The parts that the student writes, in their order.
+    pub fn parts(&self) -> &[Part] {
+        &self.parts
+    }
+
+    /// Puts a crate's skeleton in the place of its solution, unless the crate is given solved.
+    fn place_skeleton(&mut self, package: &str, is_solved: bool) -> Result<(), String> {
+        let skeleton = self.take(&format!("{package}/skeleton/src"));
+        drop(self.take(&format!("{package}/skeleton")));
+        if skeleton.is_empty() {
+            return Err(format!("{package}/skeleton/src is not there; add it, or correct `crate` in {COURSE_FILE}"));
+        }
+        if !is_solved {
+            let folder = format!("{package}/src");
+            drop(self.take(&folder));
+            self.files.extend(skeleton.into_iter().map(|(path, bytes)| (Path::new(&folder).join(path), bytes)));
+        }
+        Ok(())
+    }
+
+    /// Removes the pages of a crate's parts that the student does not write, and what its README says about them.
+    fn fit_pages(&mut self, course: &Course, package: &str, is_solved: bool) -> Result<(), String> {
+        let readme = format!("{package}/README.md");
+        let of_crate = course.parts.iter().filter(|part| part.package == package);
+        let (written, others): (Vec<&Part>, Vec<&Part>) = of_crate.partition(|part| self.parts.contains(part));
+        if let Some(Part { name, page, .. }) =
+            written.iter().find(|part| !self.files.contains_key(Path::new(&part.page)))
+        {
+            return Err(format!("{page} is not there; add it, or correct `page` of part {name} in {COURSE_FILE}"));
+        }
+        for part in &others {
+            drop(self.take(&part.page));
+            self.edit(&readme, |text| pages::without_row_of(text, &part.name))?;
+        }
+        if is_solved {
+            self.edit(&readme, |text| pages::of_solved_crate(text, &others))?;
+        } else if written.is_empty() {
+            self.edit(&readme, |text| pages::of_unused_crate(text, &others))?;
+            // The crate's examples and tests would fail on its skeleton.
+            self.turn_off_tests(package)?;
+        }
+        Ok(())
+    }
+
+    /// Keeps `cargo test` from running a crate's own tests.
+    fn turn_off_tests(&mut self, package: &str) -> Result<(), String> {
+        drop(self.take(&format!("{package}/tests")));
+        self.edit(&format!("{package}/Cargo.toml"), manifest::without_library_tests)
+    }
+
+    /// Removes all files of a folder, and returns them by their paths from there.
+    fn take(&mut self, folder: &str) -> Files {
+        let (taken, kept): (Files, Files) =
+            std::mem::take(&mut self.files).into_iter().partition(|(path, _)| path.starts_with(folder));
+        self.files = kept;
+        let inside = |path: PathBuf| path.strip_prefix(folder).expect("it is in there").to_owned();
+        taken.into_iter().map(|(path, bytes)| (inside(path), bytes)).collect()
+    }
+
+    fn edit(&mut self, path: &str, change: impl FnOnce(&str) -> String) -> Result<(), String> {
+        let bytes = self.files.get_mut(Path::new(path)).ok_or_else(|| format!("{path} is not there"))?;
+        let text = std::str::from_utf8(bytes).map_err(|_| format!("{path} is no text in UTF-8"))?;
+        *bytes = change(text).into_bytes();
+        Ok(())
+    }
+}
+
+/// Refuses marks such as `// BEGIN 2A`: an instructor who adds them expects the text between them to be taken out.
+fn refuse_marks(files: &Files) -> Result<(), String> {
+    let is_mark = |line: &str| {
+        let comment = ["// BEGIN ", "# BEGIN ", "<!-- BEGIN "].iter().find_map(|mark| line.trim().strip_prefix(mark));
+        let name = comment.map(|comment| comment.strip_suffix(" -->").unwrap_or(comment)).unwrap_or_default();
+        !name.is_empty() && name.chars().all(|char| char.is_ascii_uppercase() || char.is_ascii_digit())
+    };
+    let marked = files.iter().find_map(|(path, bytes)| {
+        let text = std::str::from_utf8(bytes).ok()?;
+        Some((path, (1..).zip(text.lines()).find(|(_, line)| is_mark(line))?))
+    });
+    let Some((path, (number, line))) = marked else { return Ok(()) };
+    Err(format!(
+        "{}, line {number}: `{}`: there are no marks in a solution any more; what students begin with is in \
+         raft/skeleton and kvraft/skeleton: take the marks out, and change the files there",
+        path.display(),
+        line.trim()
+    ))
+}
+
+/// The crates that are given solved to a student of these parts: the parts need them, and none is written in them.
+fn solved_crates<'a>(course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<&'a str>, String> {
+    let (mut solved, mut due) = (BTreeSet::new(), parts.to_vec());
+    while let Some(part) = due.pop() {
+        for needed in part.needs.iter().filter_map(|name| course.part(name)).filter(|part| !parts.contains(part)) {
+            let lack = format!("part {} needs part {}: name that part too", part.name, needed.name);
+            if parts.iter().any(|part| part.package == needed.package) {
+                return Err(lack);
+            }
+            if !course.starter.given_solved.contains(&needed.package) {
+                return Err(format!("{lack}, since `given_solved` in {COURSE_FILE} lacks {}", needed.package));
+            }
+            solved.insert(needed.package.as_str());
+            due.push(needed);
+        }
+    }
+    Ok(solved)
+}

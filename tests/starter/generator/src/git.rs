@@ -1,0 +1,71 @@
+//! Calls of git.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Runs git in `folder`, and returns its output or its complaint. Git looks at no other folder: inside a git hook,
+/// variables point to the hook's repository, and git would change that repository.
+pub(crate) fn git(folder: &Path, arguments: &[&str]) -> std::io::Result<Result<String, String>> {
+    /// The variables in the list of `git rev-parse --local-env-vars` that give the place of a repository.
+    const PLACES: [&str; 8] = [
+        "GIT_DIR",
+        "GIT_WORK_TREE",
+        "GIT_INDEX_FILE",
+        "GIT_COMMON_DIR",
+        "GIT_OBJECT_DIRECTORY",
+        "GIT_ALTERNATE_OBJECT_DIRECTORIES",
+        "GIT_PREFIX",
+        "GIT_SHALLOW_FILE",
+    ];
+    let mut git = Command::new("git");
+    PLACES.iter().for_each(|place| _ = git.env_remove(place));
+    let output = git.arg("-C").arg(folder).args(arguments).output()?;
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    Ok(if output.status.success() { Ok(stdout) } else { Err(stderr.trim_end().to_owned()) })
+}
+
+/// The files that git tracks in a workspace. None if the workspace is in no repository.
+pub(crate) fn tracked(workspace: &Path) -> Result<Option<BTreeSet<PathBuf>>, String> {
+    if !workspace.ancestors().any(|folder| folder.join(".git").exists()) {
+        return Ok(None);
+    }
+    // Any owner of the folder will do: git only reads it.
+    let trouble = match git(workspace, &["-c", "safe.directory=*", "ls-files", "-z"]) {
+        Ok(Ok(names)) => {
+            let tracked: BTreeSet<PathBuf> = names.split_terminator('\0').map(PathBuf::from).collect();
+            // A copy inside another repository is not a repository of its own.
+            return Ok(tracked.contains(Path::new("Cargo.toml")).then_some(tracked));
+        }
+        Ok(Err(trouble)) => trouble,
+        Err(error) => format!("it cannot be started: {error}"),
+    };
+    Err(format!("git does not say which files are the course's, and which only lie there: {trouble}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    /// A workspace whose repository git cannot read is not handed out with all of its files.
+    #[test]
+    fn a_damaged_repository_is_an_error() {
+        let folder = std::env::temp_dir().join(format!("raftlab-tracked-{}", std::process::id()));
+        let _ = fs::remove_dir_all(&folder);
+        fs::create_dir_all(&folder).expect("there is room");
+        let run = |arguments: &[&str]| drop(git(&folder, arguments).expect("git starts").expect("it agrees"));
+        assert_eq!(tracked(&folder), Ok(None));
+        run(&["init", "--quiet"]);
+        for name in ["Cargo.toml", "private.rs"] {
+            fs::write(folder.join(name), "").expect("it can be written");
+        }
+        run(&["add", "Cargo.toml"]);
+        assert_eq!(tracked(&folder), Ok(Some(BTreeSet::from([PathBuf::from("Cargo.toml")]))));
+        fs::write(folder.join(".git/HEAD"), "nowhere").expect("it can be written");
+        let error = tracked(&folder).expect_err("git refuses");
+        assert!(error.contains("git does not say which files are the course's"), "{error}");
+        fs::remove_dir_all(&folder).expect("it can go");
+    }
+}

@@ -1,0 +1,28 @@
+//! Makes and updates a starter: a student's workspace, which has everything except the solution.
+//!
+//! `cargo lab starter` reads the [`Sources`] from the repository. The installed `lab` (`tests/starter`) carries them,
+//! for machines without a clone. `tests/course.toml` says which files they are.
+//!
+//! Boundary: files in, files out. Builds nothing, and neither parses nor edits Rust.
+
+#![warn(missing_docs, unreachable_pub)]
+
+mod command;
+mod file_list;
+mod generate;
+mod git;
+mod manifest;
+mod merge;
+mod pages;
+mod rust_files;
+mod sources;
+mod update;
+mod write;
+
+pub use course_config::workspace_around;
+
+pub use self::command::StarterArguments;
+pub use self::generate::Starter;
+pub use self::rust_files::rust_files;
+pub use self::sources::{Files, Sources, collect};
+pub use self::write::write_over;

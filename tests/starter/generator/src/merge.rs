@@ -1,0 +1,131 @@
+//! Merges a new manifest with what a student has added to the old manifest.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
+
+use crate::manifest::{keep_targets, listed, name_of};
+
+/// The keys of a manifest, such as `lib.test` and `dependencies.serde`. A target is named like `bench.workloads`.
+pub(crate) fn keys(manifest: &Table) -> Vec<String> {
+    let mut keys = Vec::new();
+    retain(&mut manifest.clone(), "", &mut |key| {
+        keys.push(key);
+        true
+    });
+    keys
+}
+
+/// Keeps the entries of a table whose [`keys`] are accepted, and removes the tables that are empty then.
+fn retain(table: &mut Table, prefix: &str, keep: &mut dyn FnMut(String) -> bool) {
+    table.retain(|name, item| match item {
+        Item::Table(table) if !prefix.ends_with("dependencies.") => {
+            let was_empty = table.is_empty();
+            retain(table, &format!("{prefix}{name}."), keep);
+            was_empty || !table.is_empty()
+        }
+        Item::ArrayOfTables(targets) => {
+            targets.retain(|target| keep(format!("{prefix}{name}.{}", name_of(target))));
+            !targets.is_empty()
+        }
+        _ => keep(format!("{prefix}{name}")),
+    });
+}
+
+/// A newer `Cargo.toml` or `Cargo.lock` with everything that somebody has added to the older file. `is_ours` says whether
+/// a key of the older file was handed out, and `has` whether a file or folder is there, seen from the manifest.
+pub(crate) fn merged(
+    newer: &str,
+    older: &str,
+    is_ours: &dyn Fn(&str) -> bool,
+    has: &dyn Fn(&Path) -> bool,
+) -> Result<String, String> {
+    let parsed = |text: &str| text.parse::<DocumentMut>().map_err(|error| error.to_string());
+    let (mut merged, older) = (parsed(newer)?, parsed(older)?);
+    let (current, mut added) = (keys(&merged), older.clone());
+    retain(&mut added, "", &mut |key| current.contains(&key) || !is_ours(&key));
+    add(&mut merged, &added, has);
+    keep_targets(&mut merged, has);
+    // The packages of a lock have an order. Cargo drops those that nothing needs.
+    if let Some(packages) = merged.get_mut("package").and_then(Item::as_array_of_tables_mut) {
+        let mut sorted: Vec<Table> = packages.iter().cloned().collect();
+        sorted.sort_by_key(name_of);
+        *packages = listed(sorted);
+    }
+    // The student keeps the demands of the handout that was given.
+    let path = ["workspace", "metadata", "raftlab"];
+    if path.iter().try_fold(merged.as_item(), |item, key| item.get(key)).is_some() {
+        let raftlab = &mut merged["workspace"]["metadata"]["raftlab"];
+        // An empty item removes the key.
+        let handout = path.iter().chain(&["handout"]).try_fold(older.as_item(), |item, key| item.get(key));
+        raftlab["handout"] = handout.cloned().unwrap_or_default();
+    }
+    // The order of the lines in a table is no reason to replace a file.
+    let (merged, older) = (merged.to_string(), older.to_string());
+    Ok(if lines_by_table(&merged) == lines_by_table(&older) { older } else { merged })
+}
+
+fn lines_by_table(text: &str) -> Vec<BTreeSet<&str>> {
+    text.split("\n[").map(|table| table.lines().collect()).collect()
+}
+
+/// Adds to a table what only `other` has.
+fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
+    for (name, item) in other {
+        let (key, _) = other.get_key_value(name).expect("it was listed just now");
+        match (to.get_mut(name), item) {
+            (Some(to), _) if item.get("features").is_some_and(Item::is_array) => add_features(to, item),
+            (None, _) => _ = to.insert_formatted(key, item.clone()),
+            (Some(Item::Table(to)), Item::Table(other)) => add(to, other, has),
+            (Some(Item::ArrayOfTables(to)), Item::ArrayOfTables(other)) => {
+                let known: BTreeSet<String> = to.iter().map(name_of).collect();
+                other.iter().filter(|table| !known.contains(&name_of(table))).for_each(|table| to.push(table.clone()));
+            }
+            (Some(Item::Value(Value::Array(to))), Item::Value(Value::Array(other))) => add_members(to, other, has),
+            // The newer value holds.
+            (Some(_), _) => {}
+        }
+    }
+}
+
+/// Adds to a dependency the features that it had.
+fn add_features(to: &mut Item, other: &Item) {
+    if let Some(version) = to.as_str() {
+        *to = value(InlineTable::from_iter([("version", version)]));
+    }
+    let features = to.as_table_like_mut().map(|to| to.entry("features").or_insert(value(Array::new())));
+    let Some(features) = features.and_then(Item::as_array_mut) else { return };
+    for feature in other["features"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        if features.iter().all(|known| known.as_str() != Some(feature)) {
+            features.push(feature);
+        }
+    }
+}
+
+/// Adds the packages of the older list that are still there.
+fn add_members(to: &mut Array, other: &Array, has: &dyn Fn(&Path) -> bool) {
+    let known: Vec<String> = to.iter().filter_map(Value::as_str).map(str::to_owned).collect();
+    let is_new = |word: &&str| !known.iter().any(|known| known == word);
+    let there = |word: &&str| has(&Path::new(word).join("Cargo.toml"));
+    other.iter().filter_map(Value::as_str).filter(is_new).filter(there).for_each(|word| to.push(word));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn features_and_the_order_of_lines_stay() {
+        let newer = "[dependencies]\nrand = \"2\"\nserde = { version = \"1\", features = [\"derive\"] }\nbytes.workspace = true\n";
+        let own = newer.replace("\"derive\"", "\"derive\", \"rc\"").replace("rand", "log = \"1\"\nrand");
+        assert_eq!(merged(newer, &own, &|_| false, &|_| true), Ok(own));
+        let older = "[dependencies]\nrand = { version = \"1\", features = [\"a\"] }\nbytes = { workspace = true, features = [\"b\"] }";
+        let both = merged(newer, older, &|_| false, &|_| true).expect("both are TOML");
+        assert!(
+            both.contains(r#"rand = { version = "2", features = ["a"] }"#)
+                && both.contains(r#"bytes.features = ["b"]"#),
+            "{both}"
+        );
+    }
+}

@@ -1,0 +1,97 @@
+//! The files that students' workspaces are made from.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use course_config::{COURSE_FILE, Course};
+
+use crate::git::tracked;
+
+/// Contents by path, from the root of a workspace.
+pub type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+/// The folder of the files that go to the root of a student's workspace.
+pub(crate) const TEMPLATES: &str = "tests/starter/templates";
+
+/// Everything that a student's workspace may be made from.
+#[derive(Clone, Debug, Default)]
+pub struct Sources {
+    /// The files, with the solution.
+    pub files: Files,
+    /// Files of the repository that are not among them because git does not track them. None if the files are in no
+    /// repository: then all of them are handed out.
+    pub untracked: Option<Vec<PathBuf>>,
+}
+
+impl Sources {
+    /// The files of the repository at `root`.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read, the course has a mistake, or git does not list the files that it tracks.
+    pub fn read(root: &Path) -> Result<Self, String> {
+        let course = Course::read(root)?;
+        if !course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
+            return Err("there is no solution here to take out; this workspace may be a starter itself".to_owned());
+        }
+        let (copied, left_out) = (&course.starter.copied, &course.starter.left_out);
+        // A misspelled name would hand out the folder that it was meant for.
+        if let Some(name) = left_out.iter().find(|name| !root.join(name).exists())
+            && course.starter != Course::default().starter
+        {
+            return Err(format!(
+                "{COURSE_FILE}: `left_out` names {name}, which is not there; correct or remove the name"
+            ));
+        }
+        let mut files = collect(root, copied.iter().map(String::as_str))?;
+        files.retain(|path, _| path.starts_with(TEMPLATES) || !left_out.iter().any(|name| path.starts_with(name)));
+        // An editor may have left a copy of the solution beside it.
+        let untracked = tracked(root)?.map(|tracked| {
+            let untracked = files.keys().filter(|path| !tracked.contains(*path)).cloned().collect();
+            files.retain(|path, _| tracked.contains(path));
+            untracked
+        });
+        Ok(Self { files, untracked })
+    }
+
+    /// The course that these files describe.
+    ///
+    /// # Errors
+    ///
+    /// If the course's file has a mistake.
+    pub fn course(&self) -> Result<Course, String> {
+        let bytes = self.files.get(Path::new(COURSE_FILE));
+        Course::parse(bytes.map(Vec::as_slice)).map_err(|error| format!("{COURSE_FILE}: {error}"))
+    }
+
+    /// Removes the solutions that no starter is given, so that the files can be published.
+    pub fn remove_secret_solutions(&mut self, course: &Course) {
+        for part in course.parts.iter().filter(|part| !course.starter.given_solved.contains(&part.package)) {
+            self.files.retain(|path, _| !path.starts_with(Path::new(&part.package).join("src")));
+        }
+    }
+}
+
+/// The files with these names in `root`, and all files in the folders of these names.
+pub fn collect<'a>(root: &Path, names: impl IntoIterator<Item = &'a str>) -> Result<Files, String> {
+    let mut files = Files::new();
+    names.into_iter().try_for_each(|name| add(root, Path::new(name), &mut files))?;
+    Ok(files)
+}
+
+fn add(root: &Path, path: &Path, files: &mut Files) -> Result<(), String> {
+    let whole = root.join(path);
+    let failed = |error: std::io::Error| format!("{}: {error}", whole.display());
+    if !whole.is_dir() {
+        files.insert(path.to_owned(), fs::read(&whole).map_err(failed)?);
+        return Ok(());
+    }
+    for entry in fs::read_dir(&whole).map_err(failed)? {
+        let name = entry.map_err(failed)?.file_name();
+        if name != "target" && name != ".git" {
+            add(root, &path.join(name), files)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,161 @@
+//! Today's tests, simulator and pages for a workspace in which a student has worked.
+//!
+//! The student's files stay: the sources of the parts' crates, the settings of an editor, and all files that were not
+//! handed out. Manifests keep what was added to them. Everything else is replaced; git has the earlier state, or nothing
+//! is changed.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use course_config::{Course, Metadata};
+
+use crate::file_list::{FILE_LIST, FileList};
+use crate::git::git;
+use crate::{Files, Sources, Starter, manifest, merge, write_over};
+
+/// The files that say which parts a workspace has, if its `Cargo.toml` does not. This list is frozen.
+const FORMER_PARTS_FILES: [&str; 2] = ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs"];
+
+/// The differences between a student's workspace and today's.
+#[derive(Debug)]
+pub(crate) struct Update {
+    folder: PathBuf,
+    /// Files that are new, or that replace older ones.
+    pub(crate) written: Files,
+    /// Files that are not needed any more.
+    pub(crate) removed: Vec<PathBuf>,
+}
+
+impl Update {
+    /// Compares the workspace in `folder` with a new starter for the same parts.
+    ///
+    /// # Errors
+    ///
+    /// If it is no student's workspace, or if git does not have all files that would be replaced or removed.
+    pub(crate) fn new(sources: &Sources, folder: &Path) -> Result<Self, String> {
+        let course = sources.course()?;
+        let starter = Starter::new(sources, &parts_of(folder, &course)?)?;
+        let list = FileList::read(folder)?;
+        let is_listed_exactly = list.is_some();
+        let FileList(handed_out) = list.unwrap_or_else(FileList::former);
+        let crates = || course.parts.iter().map(|part| Path::new(&part.package));
+        let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).chain([".vscode".into()]).collect();
+        let is_students =
+            |path: &Path| own_folders.iter().any(|own| path.starts_with(own) && folder.join(own).exists());
+
+        let is_dropped = |path: &&PathBuf| !starter.files().contains_key(*path) && folder.join(path).is_file();
+        let removed: Vec<PathBuf> =
+            handed_out.keys().filter(is_dropped).filter(|path| !is_students(path)).cloned().collect();
+        let stays = |path: &Path| {
+            let is_kept = folder.join(path).exists() && !removed.iter().any(|removed| removed == path);
+            is_kept || starter.files().contains_key(path)
+        };
+        let mut written = Files::new();
+        for (path, newer) in starter.files().iter().filter(|(path, _)| !is_students(path)) {
+            let in_file = |error: &str| format!("{}: {error}", folder.join(path).display());
+            let Ok(older) = fs::read(folder.join(path)) else {
+                written.insert(path.clone(), newer.clone());
+                continue;
+            };
+            let keys = handed_out.get(path);
+            if is_listed_exactly && keys.is_none() && older != *newer && path != Path::new(FILE_LIST) {
+                return Err(in_file("this file is yours, and the update has one of that name; rename yours first"));
+            }
+            // The student's code may use any dependency that its crates, the crate `tests` or the workspace once had.
+            let package = path.parent().unwrap_or(Path::new(""));
+            let serves_student = crates().chain(["", "tests", "tests/labs"].map(Path::new)).any(|own| own == package);
+            let is_ours = |key: &str| {
+                keys.is_some_and(|keys| keys.contains(key)) && !(serves_student && key.contains("dependencies."))
+            };
+            let has = |file: &Path| stays(&manifest::within(package, file));
+            let now = joined(path, newer, &older, &is_ours, &has).map_err(|error| in_file(&error))?;
+            if now != older {
+                written.insert(path.clone(), now);
+            }
+        }
+        let update = Self { folder: folder.to_owned(), written, removed };
+        let lost = update.not_in_git();
+        match &lost[..] {
+            [] => Ok(update),
+            [first, others @ ..] => {
+                let more = if others.is_empty() { String::new() } else { format!(" and {} more files", others.len()) };
+                Err(format!(
+                    "{}{more} would be replaced, and git does not have them as they are now; nothing was changed. \
+                     Commit first: git add --all && git commit -m \"before the update\"",
+                    first.display()
+                ))
+            }
+        }
+    }
+
+    /// Files that would be lost: they are changed by this update, and git cannot restore them.
+    fn not_in_git(&self) -> Vec<PathBuf> {
+        let replaced = self.written.keys().filter(|path| self.folder.join(path).exists()).chain(&self.removed);
+        let listed = |arguments: &[&str]| {
+            // Without changes of the case of letters or quotes, and relative to this folder.
+            let names = git(&self.folder, arguments).ok()?.ok()?;
+            Some(names.split_terminator('\0').map(PathBuf::from).collect::<BTreeSet<_>>())
+        };
+        let committed = listed(&["ls-tree", "-r", "-z", "--name-only", "HEAD", "."]).unwrap_or_default();
+        let changed = listed(&["diff", "-z", "--name-only", "--relative", "HEAD", "--", "."]).unwrap_or_default();
+        replaced.filter(|path| !committed.contains(*path) || changed.contains(*path)).cloned().collect()
+    }
+
+    /// Writes the differences.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be written or removed. The same command goes on from there.
+    pub(crate) fn apply(&self) -> Result<(), String> {
+        // The old list stays until nothing that it names is left to remove.
+        let (list, others): (Files, Files) =
+            self.written.clone().into_iter().partition(|(path, _)| path == Path::new(FILE_LIST));
+        write_over(&others, &self.folder)?;
+        for path in self.removed.iter().map(|path| self.folder.join(path)) {
+            fs::remove_file(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+            // Folders that are empty now go as well.
+            let _ = path.ancestors().skip(1).take_while(|above| *above != self.folder).try_for_each(fs::remove_dir);
+        }
+        write_over(&list, &self.folder)
+    }
+}
+
+/// The new contents of a file that is there already. The two functions are those of [`merge::merged`].
+fn joined(
+    path: &Path,
+    newer: &[u8],
+    older: &[u8],
+    is_ours: &dyn Fn(&str) -> bool,
+    has: &dyn Fn(&Path) -> bool,
+) -> Result<Vec<u8>, String> {
+    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|_| "it is no text in UTF-8".to_owned());
+    Ok(match path.file_name().and_then(OsStr::to_str) {
+        Some("Cargo.toml" | "Cargo.lock") => merge::merged(&text(newer)?, &text(older)?, is_ours, has)?.into_bytes(),
+        Some(".gitignore") => {
+            let (newer, older) = (text(newer)?, text(older)?);
+            let added = older.lines().filter(|line| !newer.lines().any(|known| known == *line));
+            (newer.clone() + &added.map(|line| format!("{line}\n")).collect::<String>()).into_bytes()
+        }
+        _ => newer.to_vec(),
+    })
+}
+
+/// The names of the parts that the workspace has.
+fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
+    let shown = folder.display();
+    if folder.join("raft/skeleton").exists() || folder.join("tests/bugs").exists() {
+        return Err(format!("{shown} has the solution; `git pull` brings it up to date"));
+    }
+    if let Some(parts) = Metadata::read(folder)?.parts {
+        return Ok(parts);
+    }
+    let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
+    let text =
+        text.ok_or_else(|| format!("{shown} is no workspace of the labs: it has no {}", FORMER_PARTS_FILES[0]))?;
+    // Without such a line the workspace has all parts, as it has for its tests.
+    let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
+    let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));
+    Ok(course.parts.iter().map(|part| part.name.clone()).filter(is_named).collect())
+}
