@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
-use course::bank::{self, Assertions, Workshop};
+use course::bank::{self, Assertions, ScratchCopy};
 use tests::harness::{Lab, Setup};
 use tests::suites::{LabTest, PART_2A};
 
@@ -30,9 +30,9 @@ impl Student {
     }
 
     fn with_bug() -> Self {
-        static BUILT: LazyLock<(PathBuf, Workshop)> = LazyLock::new(|| {
-            let (workshop, bank) = (Workshop::open(root()).unwrap(), bank::load(root()).unwrap());
-            (workshop.build(bank.iter().find(|bug| bug.is_meant_by("07")).unwrap(), Assertions::Out).unwrap(), workshop)
+        static BUILT: LazyLock<(PathBuf, ScratchCopy)> = LazyLock::new(|| {
+            let (copy, bank) = (ScratchCopy::open(root()).unwrap(), bank::load(root()).unwrap());
+            (copy.build(bank.iter().find(|bug| bug.is_meant_by("07")).unwrap(), Assertions::Out).unwrap(), copy)
         });
         Self::new().with(&BUILT.0, &root().join("target/bank/tree"))
     }
