@@ -32,7 +32,7 @@ impl Student {
     fn with_bug() -> Self {
         static BUILT: LazyLock<(PathBuf, ScratchCopy)> = LazyLock::new(|| {
             let (copy, bank) = (ScratchCopy::open(root()).unwrap(), bank::load(root()).unwrap());
-            (copy.build(bank.iter().find(|bug| bug.is_meant_by("07")).unwrap(), Assertions::Out).unwrap(), copy)
+            (copy.build(bank.iter().find(|bug| bug.matches("07")).unwrap(), Assertions::Removed).unwrap(), copy)
         });
         Self::new().with(&BUILT.0, &root().join("target/bank/tree"))
     }

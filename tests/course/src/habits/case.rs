@@ -15,7 +15,7 @@ use ::tests::check::Class;
 
 use super::{Expectation, Grade, Grader, Habit, Program, Report};
 
-/// A finding that few seeds have not shown is looked for by the adversaries under this many seeds, as in a graded run.
+/// If few seeds have not shown a required finding, the adversaries look for it under up to this many seeds.
 const SEEDS_MAX: u64 = 40;
 /// How many of these seeds are tried at a time.
 const SEEDS_AT_ONCE: usize = 4;
@@ -67,8 +67,8 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Grades the case under this number of seeds, or under those of a graded run. While a required finding has not shown, the
-    /// adversaries try further seeds, which add findings and leave the points alone.
+    /// Grades the case under this number of seeds, or under the seeds of a graded run. While a required finding has not
+    /// shown, the adversaries try further seeds, which add findings and leave the points alone.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
         let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();

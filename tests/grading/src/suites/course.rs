@@ -1,4 +1,4 @@
-//! Joins the tests that are compiled in with the workspace's course, which gives them their points and chooses the parts.
+//! Joins the compiled tests with the workspace's course, which gives them their points and chooses the parts.
 //!
 //! The course is read once for each process. If it has a mistake, the registry has the default course, and
 //! [`check_course`] returns the mistake, which a command has to report before it grades anything.

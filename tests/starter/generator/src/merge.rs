@@ -33,8 +33,10 @@ fn retain(table: &mut Table, prefix: &str, keep: &mut dyn FnMut(String) -> bool)
     });
 }
 
-/// A newer `Cargo.toml` or `Cargo.lock` with everything that somebody has added to the older file. `is_ours` says whether
-/// a key of the older file was handed out, and `has` whether a file or folder is there, seen from the manifest.
+/// A newer `Cargo.toml` or `Cargo.lock` with everything that somebody has added to the older file.
+///
+/// `is_ours` says whether a key of the older file was handed out. `has` says whether a file or folder is there, seen
+/// from the manifest.
 pub(crate) fn merged(
     newer: &str,
     older: &str,

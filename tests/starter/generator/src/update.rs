@@ -1,8 +1,8 @@
 //! Today's tests, simulator and pages for a workspace in which a student has worked.
 //!
 //! The student's files stay: the sources of the parts' crates, the settings of an editor, and all files that were not
-//! handed out. Manifests keep what was added to them. Everything else is replaced; git has the earlier state, or nothing
-//! is changed.
+//! handed out. Manifests keep what was added to them. Everything else is replaced; git has the earlier state, or
+//! nothing is changed.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -122,7 +122,7 @@ impl Update {
     }
 }
 
-/// The new contents of a file that is there already. The two functions are those of [`merge::merged`].
+/// The new contents of a file that is there already. `is_ours` and `has` are passed to [`merge::merged`].
 fn joined(
     path: &Path,
     newer: &[u8],
