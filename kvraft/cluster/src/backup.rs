@@ -11,10 +11,10 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use kvraft::Clerk;
 
-use crate::archive::{self, Files};
+use crate::backup_format::{self, Files};
+use crate::discovery::{self, ANSWER_TIME, Survey};
 use crate::identity::Identity;
-use crate::survey::{self, ANSWER_TIME, Survey};
-use crate::{contact, replay, say};
+use crate::{client_connection, offline_raft, say};
 
 const POLL: Duration = Duration::from_millis(200);
 
@@ -28,12 +28,12 @@ pub(crate) struct Backup {
 }
 
 impl Backup {
-    /// Each step is tried again for as long as `patience`.
+    /// Makes the backup. Each step is retried for as long as `patience`.
     pub(crate) fn run(self, patience: Duration) -> Result<()> {
         let shown = self.file.display();
         ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");
         let identity = Identity::read(&self.dir)?;
-        contact::pin(&identity.cluster());
+        client_connection::pin(&identity.cluster());
         retry(patience, || reach(&identity)).context("no backup was made")?;
         let needed = retry(patience, || committed(&identity)).context(
             "no backup was made, since the cluster cannot confirm one. If it is lost, `restore` takes a server's folder",
@@ -50,18 +50,18 @@ impl Backup {
     fn copy(&self, identity: &Identity, needed: (u64, u64)) -> Result<Arc<Files>> {
         let files = Arc::new(identity.read_data(&self.dir)?);
         ensure!(
-            replay::inspect(&files, &identity.first)?.last >= Some(needed),
+            offline_raft::inspect(&files, &identity.first)?.last >= Some(needed),
             "{} lacks writes that the cluster has acknowledged; try again, or use the folder of another server",
             self.dir.display()
         );
         Ok(files)
     }
 
-    /// The file gets its name when it is complete and durable. Only its owner can read it.
+    /// Writes the backup file, which gets its name only when it is complete and durable. Only its owner can read it.
     fn save(&self, files: &Files) -> Result<()> {
         let folder = parent(&self.file)?;
         let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(&folder)?;
-        archive::write(files, &mut file)?;
+        backup_format::write(files, &mut file)?;
         file.as_file().sync_all()?;
         file.persist_noclobber(&self.file)?;
         sync_folder(&folder)
@@ -71,14 +71,15 @@ impl Backup {
 /// Fails unless the server of the folder answers this client.
 fn reach(identity: &Identity) -> Result<()> {
     let Identity { id, address, .. } = identity;
-    match survey::probe(&[identity.named_address()]).pop() {
+    match discovery::probe(&[identity.named_address()]).pop() {
         Some(Ok(_)) => Ok(()),
         Some(Err(Some(why))) => bail!("cannot call S{id} at {address}: {why}"),
         _ => bail!("S{id} does not answer at {address}; start it, or give the folder of a server that runs"),
     }
 }
 
-/// The current term and its leader's commit index, which cover every acknowledged write; None without a view.
+/// Returns the current term and its leader's commit index, which cover every acknowledged write. Returns None if the
+/// Raft publishes no view.
 fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     let own = [identity.named_address()];
     // A new leader has no entry of its term until a client calls.
@@ -92,7 +93,8 @@ fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     Ok(leader.log.map(|log| (leader.term, log.committed)))
 }
 
-/// Tries at least twice: one try with a large store may take longer than `patience`.
+/// Repeats `attempt` until it succeeds or `patience` is over. It tries at least twice, since one try with a large store
+/// may take longer than `patience`.
 fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
     let (deadline, mut result) = (Instant::now() + patience, attempt());
     while result.is_err() {
@@ -105,7 +107,7 @@ fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
     result
 }
 
-/// The folder that has `path`.
+/// Returns the folder that contains `path`.
 pub(crate) fn parent(path: &Path) -> Result<PathBuf> {
     Ok(std::path::absolute(path)?.parent().context("it is the root of the file system")?.to_owned())
 }

@@ -1,4 +1,4 @@
-//! `certs` and `--tls`: a folder of certificates, how it is made and how it is read.
+//! The command `certs`, which makes a folder of certificates, and the flag `--tls`, which reads that folder.
 //!
 //! | file | is |
 //! |---|---|
@@ -37,7 +37,7 @@ impl Certs {
     }
 }
 
-/// How a process connects that needs the rights of `role`.
+/// Returns the connection settings for a process that needs the rights of `role`.
 pub(crate) fn host(tls: Option<&Path>, role: Role) -> Result<Host> {
     tls.map_or_else(|| Ok(Host::default()), |dir| folder::read(dir, role))
 }
@@ -140,7 +140,7 @@ mod folder {
         files.keys().try_for_each(|path| say(format!("made {}", path.display())))
     }
 
-    /// Makes a file that does not exist. Only its owner can read a key.
+    /// Creates a file, which must not exist yet. Only its owner can read a key file.
     fn create(path: &Path, text: &str) -> std::io::Result<()> {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         let mut options = File::options();

@@ -11,22 +11,22 @@ use labrpc::ClientEnd;
 use labrpc::tcp::Trouble;
 use parking_lot::Mutex;
 
+use crate::discovery::{self, NoReplyError, Survey};
 use crate::history::{Call, History};
 use crate::load::Load;
 use crate::member::Member;
-use crate::survey::{self, Silent, Survey};
-use crate::value::Value;
+use crate::value_argument::Value;
 use crate::{say, status};
 
 /// The most bytes of a key and a value in one call. A larger entry would hold up heartbeats.
 pub(crate) const BYTES_MAX: usize = 4 << 20;
-/// The members are not looked up again sooner than this.
+/// The least time between two lookups of the members.
 const FRESH: Duration = Duration::from_millis(500);
 
 #[derive(Args)]
 pub(crate) struct Options {
     /// Servers of the cluster; for a client one is enough [default: those of `up`]
-    #[arg(long, global = true, value_name = "A,B,C", value_delimiter = ',', value_parser = survey::address)]
+    #[arg(long, global = true, value_name = "A,B,C", value_delimiter = ',', value_parser = discovery::address)]
     pub(crate) cluster: Vec<String>,
     /// A client gives a call up after this long
     #[arg(long, global = true, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
@@ -78,25 +78,25 @@ pub(crate) enum Request {
 
 pub(crate) struct Client {
     shared: Arc<Shared>,
-    /// With its number in the history. After a call without an answer it is another client.
+    /// The clerk, with its client number in the history. After a call without a reply, a new clerk gets a new number.
     clerk: Option<(u64, Clerk)>,
 }
 
 struct Shared {
     timeout: Duration,
     history: History,
-    known: Mutex<Known>,
+    known: Mutex<ClusterAddresses>,
 }
 
-/// Where the cluster is. The clients of one process share their connections.
+/// The addresses of the cluster and the ends that lead to them, which all clients of one process share.
 #[derive(Default)]
-struct Known {
+struct ClusterAddresses {
     given: Vec<String>,
     ends: Vec<ClientEnd>,
     since: Option<Instant>,
 }
 
-impl Known {
+impl ClusterAddresses {
     fn addresses(&self) -> Vec<String> {
         let members = self.ends.iter().map(|end| labrpc::tcp::split(&end.address()).1.to_owned());
         self.given.iter().cloned().chain(members.filter(|member| !self.given.contains(member))).collect()
@@ -105,22 +105,24 @@ impl Known {
 
 impl Client {
     pub(crate) fn new(options: Options) -> Result<Self> {
-        let (history, known) =
-            (History::open(options.history.as_deref())?, Known { given: options.cluster, ..Known::default() });
+        let (history, known) = (
+            History::open(options.history.as_deref())?,
+            ClusterAddresses { given: options.cluster, ..ClusterAddresses::default() },
+        );
         Ok(Self {
             shared: Arc::new(Shared { timeout: options.timeout, history, known: Mutex::new(known) }),
             clerk: None,
         })
     }
 
-    /// Another client of the same cluster, with the same history.
+    /// Creates another client of the same cluster, with the same history.
     pub(crate) fn sibling(&self) -> Self {
         Self { shared: Arc::clone(&self.shared), clerk: None }
     }
 
-    /// The cluster has other servers now.
+    /// Points the client at a new list of servers.
     pub(crate) fn move_to(&mut self, given: Vec<String>) {
-        *self.shared.known.lock() = Known { given, ..Known::default() };
+        *self.shared.known.lock() = ClusterAddresses { given, ..ClusterAddresses::default() };
         self.clerk = None;
     }
 
@@ -132,7 +134,7 @@ impl Client {
         self.shared.history.is_on()
     }
 
-    /// Fails only if no server has ever answered.
+    /// Returns an end for each member. Fails only if no server has ever replied.
     pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
         let mut known = self.shared.known.lock();
         let begun = Instant::now();
@@ -149,7 +151,7 @@ impl Client {
                 }
                 Ok(survey) => known.ends = survey.ends(),
                 Err(error)
-                    if known.ends.is_empty() && error.is::<Silent>() && begun.elapsed() < self.shared.timeout =>
+                    if known.ends.is_empty() && error.is::<NoReplyError>() && begun.elapsed() < self.shared.timeout =>
                 {
                     continue;
                 }
@@ -200,7 +202,7 @@ impl Client {
         }
     }
 
-    /// What a server that has refused this client has said.
+    /// Returns the reason that a server has given for refusing this client.
     fn refusal(&self) -> Option<String> {
         self.shared.known.lock().ends.iter().find_map(|end| match end.trouble()? {
             Trouble::Refused(why) => Some(format!("; {} refuses: {why}", labrpc::tcp::split(&end.address()).1)),

@@ -1,11 +1,12 @@
-//! What tells one cluster from another: the addresses that it began with, and the folders of its first servers.
+//! The identity of a cluster: the addresses that it began with, and the folders of its first servers.
 //!
 //! Each folder has a random token. A server knows the tokens of the servers that it has met, and of the servers that
 //! those have met. Two processes are of the same cluster unless they know different tokens of one first server.
 //!
 //! The servers need not agree on any further number. A first leader needs the votes of a majority of the first servers,
-//! so whoever has taken an entry knows the tokens of such a majority. Two majorities have a server in common. So if two
-//! clusters have begun on the same addresses with other folders, any two of their servers with entries disagree.
+//! so a server that has accepted an entry knows the tokens of such a majority. Two majorities have a server in common.
+//! So if two clusters have begun on the same addresses with other folders, any two of their servers with entries
+//! disagree.
 //!
 //! The tokens of servers that joined later decide nothing here. Such a server has its token in its name, so no other
 //! folder can answer for it, and it gets a new number if it joins again.
@@ -30,13 +31,13 @@ impl ClusterId {
         2 * self.first_tokens().count() > self.first.len()
     }
 
-    /// The first servers of which the two know different folders.
+    /// Returns the first servers for which the two ids have different tokens.
     pub(crate) fn disputed(&self, other: &Self) -> Vec<u32> {
         let differs = |(id, token): &(&u32, &u32)| other.tokens.get(id).is_some_and(|known| known != *token);
         self.first_tokens().filter(differs).map(|(id, _)| *id).collect()
     }
 
-    /// Why the two are not the same cluster; None if they may be.
+    /// Explains why the two ids are not of the same cluster. Returns None if they may be.
     pub(crate) fn difference(&self, other: &Self) -> Option<String> {
         if self.first != other.first {
             let (own, other) = (self.first.join(","), other.first.join(","));
@@ -65,16 +66,16 @@ impl ClusterId {
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Introduction {
-    /// None for a client that has not found its cluster yet.
+    /// The sender's cluster, or None for a client that has not found its cluster yet.
     pub(crate) cluster: Option<ClusterId>,
-    /// None for a client.
+    /// The sender's server number, or None for a client.
     pub(crate) server: Option<u32>,
     /// The term that the server leads.
     pub(crate) leads: Option<u64>,
 }
 
 impl Introduction {
-    /// A program without a gate says nothing, which is what a client without a cluster says.
+    /// Decodes an introduction. Empty bytes, from a program without a gate, stand for a client without a cluster.
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, String> {
         if bytes.is_empty() {
             return Ok(Self::default());

@@ -25,7 +25,7 @@ use crate::metrics::Metrics;
 const CONNECTIONS_MAX: usize = 32;
 /// The most bytes in the head of a request.
 const HEAD_BYTES_MAX: usize = 16 << 10;
-/// The longest life of a connection. Prometheus gives a scrape up after the same time.
+/// The longest time for which a connection stays open. Prometheus gives a scrape up after the same time.
 const LIFETIME_MAX: Duration = Duration::from_secs(10);
 /// The pause after the system has refused a connection, mostly for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);

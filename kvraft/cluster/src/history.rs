@@ -1,4 +1,4 @@
-//! Calls of clients, and the file in which `cargo lab history --model kv` finds them.
+//! Records the calls of clients in a file that `cargo lab history --model kv` can check.
 //!
 //! The file has Jepsen's form, in lines of JSON. Its order is the order of time: each line is appended by one system
 //! call, before a call begins and after it has ended. So several processes of one machine can share a file.
@@ -47,7 +47,8 @@ impl History {
         self.0.is_some()
     }
 
-    /// Makes a call of the client with that number, and returns the value of a get. The outer error is the file's.
+    /// Makes a call of the client with that number, and returns the value of a get. The outer error means that the
+    /// history could not be written.
     pub(crate) fn call(
         &self,
         client: u64,

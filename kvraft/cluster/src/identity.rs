@@ -1,4 +1,4 @@
-//! Which server a folder belongs to, and which servers it knows.
+//! The identity file of a server's folder: which server the folder belongs to, and which servers it knows.
 //!
 //! A server that has lost its data must not come back under its number: it has forgotten its votes and entries, and the
 //! others count on them. So the id of its disk is its token, and servers remember each other's.
@@ -13,28 +13,28 @@ use labsim::disk::{Disk, OpenError};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::archive::Files;
+use crate::backup_format::Files;
 use crate::cluster_id::ClusterId;
 
 const FOLDER: &str = "identity";
 const FILE: &str = "identity";
-/// The format of this file, and of those of raft and kvraft beside it.
+/// The version of the folder's format: of the identity file, and of the files of raft and kvraft beside it.
 const VERSION: u64 = 1;
 /// How long a change of the file waits for another change, which a full disk may hold up without end.
 const WRITER_TIME: Duration = Duration::from_secs(1);
 
-/// What to do with a server whose data is lost.
+/// The advice that is printed for a server whose data is lost.
 pub(crate) const REPLACE: &str = "Replace this server: `member remove` it, start a new one in another folder with `serve \
     --join`, and `member add` that (kvraft/cluster/README.md)";
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Identity {
     pub(crate) id: u32,
-    /// `host:port`, as the others reach it.
+    /// The server's `host:port`, as the other servers reach it.
     pub(crate) address: String,
     /// The addresses of the first configuration.
     pub(crate) first: Vec<String>,
-    /// The token of each server that it knows of, and its own.
+    /// The token of each server that this server knows of, including its own token.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
@@ -87,29 +87,29 @@ impl Identity {
         token.map_or(cluster, |token| format!("S{id} {token:08x}"))
     }
 
-    /// Its address in a configuration.
+    /// Returns the server's address as a configuration has it, with its name.
     pub(crate) fn named_address(&self) -> String {
         format!("{}@{}", self.name_of(self.id), self.address)
     }
 }
 
-/// An identity on its disk.
-pub(crate) struct Stored {
-    /// Whoever changes the identity holds this lock until the change is synced.
+/// A server's identity, together with the disk that stores it.
+pub(crate) struct StoredIdentity {
+    /// The disk. A thread that changes the identity holds this lock until the change is synced.
     disk: Mutex<Disk>,
-    /// It has only what is synced.
+    /// The identity as it was last synced.
     identity: Mutex<Identity>,
     revision: AtomicU64,
 }
 
-/// Why a server has not taken in what another server knows.
-pub(crate) enum Unlearned {
-    /// The other server contradicts this knowledge.
+/// Why a server could not save the tokens that another server knows.
+pub(crate) enum LearnError {
+    /// The other server contradicts this cluster id.
     Differs(ClusterId),
     DiskIsBusy,
 }
 
-/// [`Disk::open`], with the next step in its error.
+/// Opens the disk in a folder. An error says what the operator should do next.
 pub(crate) fn open_disk(folder: &Path) -> Result<Disk> {
     Disk::open(folder).map_err(|error| match error {
         OpenError::Damaged { .. } => anyhow!("{error}. {REPLACE}"),
@@ -117,8 +117,8 @@ pub(crate) fn open_disk(folder: &Path) -> Result<Disk> {
     })
 }
 
-impl Stored {
-    /// That of a server's folder, if it has one.
+impl StoredIdentity {
+    /// Opens the identity in a server's folder. Returns None if the folder has none.
     pub(crate) fn open(folder: &Path) -> Result<Option<Self>> {
         if !folder.join(FOLDER).join("journal").exists() {
             return Ok(None);
@@ -147,23 +147,23 @@ impl Stored {
         self.identity.lock().clone()
     }
 
-    /// It rises after each change of what [`get`](Self::get) returns.
+    /// Returns a number that rises after each change of the identity.
     pub(crate) fn revision(&self) -> u64 {
         self.revision.load(Ordering::SeqCst)
     }
 
     /// Takes in the tokens that another server knows. They are durable when this returns.
-    pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), Unlearned> {
+    pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), LearnError> {
         let merged = || {
             let mut own = self.get().cluster();
             if own.difference(other).is_some() {
-                return Err(Unlearned::Differs(own));
+                return Err(LearnError::Differs(own));
             }
             Ok(own.learn(other).then_some(own.tokens))
         };
         // Mostly nothing is new, and then a full disk does not matter.
         if merged()?.is_some() {
-            let disk = self.disk.try_lock_for(WRITER_TIME).ok_or(Unlearned::DiskIsBusy)?;
+            let disk = self.disk.try_lock_for(WRITER_TIME).ok_or(LearnError::DiskIsBusy)?;
             merged()?.into_iter().for_each(|tokens| self.set_tokens(&disk, tokens));
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! `load`: many clients at once, each with one call at a time.
+//! The command `load`, which measures a cluster with many clients, each making one call at a time.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +12,7 @@ use crate::client::{BYTES_MAX, Client, seconds};
 use crate::history::Call;
 use crate::say;
 
-/// It is odd, so it gives each number another one: keys do not come in their sorted order.
+/// A multiplier that scatters the keys, so that they do not come in sorted order. It is odd, so no two keys collide.
 const SCATTER: u32 = 0x9E37_79B1;
 
 #[derive(Args)]
@@ -23,7 +23,7 @@ pub(crate) struct Load {
     /// End after this long
     #[arg(long, default_value = "10", value_parser = seconds, conflicts_with = "calls")]
     seconds: Duration,
-    /// End after so many calls instead
+    /// End after this many calls instead
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     calls: Option<u64>,
     /// How many keys the calls go through, one after the other
@@ -51,7 +51,7 @@ pub(crate) struct Load {
 
 #[derive(Default)]
 struct Tally {
-    /// How many calls took so many hundredths of a millisecond.
+    /// A histogram: the number of calls for each latency, in hundredths of a millisecond.
     times: BTreeMap<u64, u64>,
     failed: u64,
 }

@@ -2,44 +2,44 @@
 //!
 //! | file | is |
 //! |---|---|
-//! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs`, `capacity.rs`, `exposure.rs` | one server |
+//! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs`, `connection_limits.rs`, `listen_warning.rs` | one server |
 //! | `exporter.rs`, `shutdown.rs`, `removal.rs` | its page of metrics, and how it ends |
-//! | `backup.rs`, `restore.rs`, `archive.rs`, `replay.rs` | backups |
-//! | `cluster_id.rs`, `gate.rs`, `contact.rs`, `certs.rs` | who talks to whom |
-//! | `survey.rs`, `status.rs` | how servers are found, and what they say of themselves |
-//! | `client.rs`, `history.rs`, `load.rs`, `value.rs` | clients |
-//! | `member.rs`, `trial.rs` | changes of members, and whether this workspace's Raft can make them |
+//! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_raft.rs` | backups |
+//! | `cluster_id.rs`, `admission.rs`, `client_connection.rs`, `certs.rs` | who talks to whom |
+//! | `discovery.rs`, `status.rs` | how servers are found, and what they say of themselves |
+//! | `client.rs`, `history.rs`, `load.rs`, `value_argument.rs` | clients |
+//! | `member.rs`, `capabilities.rs` | changes of members, and whether this workspace's Raft can make them |
 //! | `up.rs`, `shell.rs` | a cluster on this machine |
 //!
 //! Boundary: uses of raft and kvraft only the interface of the handouts, so a student's crates work here too.
 
-mod archive;
+mod admission;
 mod backup;
-mod capacity;
+mod backup_format;
+mod capabilities;
 mod certs;
 mod client;
+mod client_connection;
 mod cluster_id;
-mod contact;
+mod connection_limits;
+mod discovery;
 mod exporter;
-mod exposure;
-mod gate;
 mod history;
 mod identity;
+mod listen_warning;
 mod load;
 mod member;
 mod metrics;
+mod offline_raft;
 mod removal;
-mod replay;
 mod restore;
 mod serve;
 mod shell;
 mod shutdown;
 mod status;
-mod survey;
-mod trial;
 mod tuning;
 mod up;
-mod value;
+mod value_argument;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -50,7 +50,7 @@ use labrpc::tcp::Role;
 
 use crate::client::{Client, Options, Request};
 
-/// The exit code after a panic, as that of `cargo lab`.
+/// The exit code after a panic, which `cargo lab` uses too.
 const PANIC: i32 = 13;
 
 /// Runs the Raft and the key-value service of this workspace as processes. Begin with `up`.
@@ -95,7 +95,10 @@ fn main() -> ExitCode {
 
 fn run(Arguments { command, options }: Arguments) -> Result<()> {
     let is_operator = matches!(command, Command::Up(_) | Command::Serve(_) | Command::Request(Request::Member(_)));
-    contact::open(certs::host(options.tls.as_deref(), if is_operator { Role::Server } else { Role::Client })?);
+    client_connection::open(certs::host(
+        options.tls.as_deref(),
+        if is_operator { Role::Server } else { Role::Client },
+    )?);
     match command {
         Command::Up(up) => up.run(options),
         Command::Serve(serve) => serve.run(&options.cluster, options.tls.is_some()),
@@ -114,7 +117,7 @@ fn say(line: impl std::fmt::Display) -> Result<()> {
     }
 }
 
-/// Starts a thread, whose name its notes show.
+/// Starts a thread with a name, which appears in its notes.
 fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<()> {
     std::thread::Builder::new().name(name.to_owned()).spawn(body)?;
     Ok(())

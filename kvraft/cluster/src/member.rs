@@ -9,20 +9,20 @@ use clap::Subcommand;
 use kvraft::Clerk;
 use raft_config::{Configuration, Latest, Servers};
 
+use crate::discovery::{self, ANSWER_TIME, Survey};
 use crate::identity::Identity;
 use crate::status::Status;
-use crate::survey::{self, ANSWER_TIME, Survey};
-use crate::{contact, gate, say, trial};
+use crate::{admission, capabilities, client_connection, say};
 
 const POLL: Duration = Duration::from_millis(100);
-/// How long something may stand in a change's way. A server may take any time to catch up.
+/// How long a change may be blocked before the command fails. A server that is catching up may take any time.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
 pub(crate) enum Member {
     /// Add a server that was started with `serve --join`; in the shell of `up`, without an address, start one
     Add {
-        #[arg(value_parser = survey::address)]
+        #[arg(value_parser = discovery::address)]
         address: Option<String>,
     },
     /// Remove a server, whether it runs or not
@@ -33,7 +33,7 @@ pub(crate) enum Member {
     },
 }
 
-/// `S1`, or `1`.
+/// Parses the name of a server, such as `S1` or `1`.
 pub(crate) fn server(text: &str) -> Result<u32, String> {
     text.strip_prefix(['S', 's'])
         .unwrap_or(text)
@@ -41,12 +41,12 @@ pub(crate) fn server(text: &str) -> Result<u32, String> {
         .map_err(|_| "name a server as `status` does, such as S1".to_owned())
 }
 
-/// A server, and the address that it is to have among the members; None if it is to be no member.
+/// A change of members: a server, with its address if it is added, or None if it is removed.
 struct Change(u32, Option<String>);
 
 impl Member {
     pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
-        trial::changes_members()?;
+        capabilities::changes_members()?;
         let survey = Survey::all(cluster)?;
         let change = match self {
             Self::Add { address } => {
@@ -81,7 +81,7 @@ impl Member {
 /// The server at an address, if it can be added to that cluster.
 fn find(address: &str, cluster: &Survey) -> Result<Identity> {
     let start = format!("start one with `serve --join {address}` in a new folder");
-    let added = match survey::probe(&[address.to_owned()]).pop() {
+    let added = match discovery::probe(&[address.to_owned()]).pop() {
         Some(Ok(status)) => status.identity,
         Some(Err(Some(why))) => bail!("cannot call {address}: {why}"),
         _ => bail!("no server answers at {address}; {start}"),
@@ -96,7 +96,7 @@ fn find(address: &str, cluster: &Survey) -> Result<Identity> {
 }
 
 impl Change {
-    /// Returns the members afterwards.
+    /// Carries the change out, and returns the new members.
     fn make(&self, cluster: &[String]) -> Result<Servers> {
         let (begun, mut moved, mut has_told) = (Instant::now(), Instant::now(), false);
         loop {
@@ -115,7 +115,8 @@ impl Change {
         }
     }
 
-    /// Does what is due. None while the change is under way; an error says what stands in its way.
+    /// Takes the next step of the change. Returns None while the change is under way, and an error if something blocks
+    /// it.
     fn advance(&self, survey: &Survey) -> Result<Option<Servers>> {
         let (Self(id, address), leader) = (self, survey.leader().context("there is no leader")?);
         let Latest { index, configuration } = &leader.members;
@@ -133,7 +134,7 @@ impl Change {
             let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
             ensure!(other.is_none(), "{configuration} is under way; wait for it, or remove the server that it adds");
             let change = Configuration::CatchingUp { old: old.clone(), new };
-            let is_taken = contact::end(leader.identity.named_address()).call(gate::CHANGE, &change);
+            let is_taken = client_connection::end(leader.identity.named_address()).call(admission::CHANGE, &change);
             ensure!(is_taken == Ok(true), "S{} does not take it", leader.identity.id);
             return Ok(None);
         }

@@ -20,7 +20,7 @@ use crate::status::{Figures, Log};
 const TIMED_MAX: usize = 10_000;
 
 pub(crate) struct Metrics {
-    seen: Mutex<Seen>,
+    seen: Mutex<ObservedState>,
     commit_seconds: Histogram,
     sync_seconds: Histogram,
     raft: OnceLock<Arc<Raft>>,
@@ -28,10 +28,10 @@ pub(crate) struct Metrics {
 }
 
 #[derive(Default)]
-struct Seen {
+struct ObservedState {
     figures: Figures,
     members: Option<Latest>,
-    /// The last term in which it was a candidate.
+    /// The last term in which this server was a candidate.
     campaigned: u64,
     /// A leader's entries that are not committed, and when they were appended.
     appended: VecDeque<(u64, Instant)>,
@@ -45,7 +45,7 @@ fn histogram(name: &str, help: &str) -> Histogram {
 }
 
 impl Metrics {
-    /// Begins to listen.
+    /// Starts to collect metrics from what Raft and the disk publish.
     pub(crate) fn collect() -> Arc<Self> {
         let metrics = Arc::new(Self {
             seen: Mutex::default(),
@@ -61,7 +61,7 @@ impl Metrics {
         metrics
     }
 
-    /// A Raft that has published no configuration has the `first`.
+    /// Tells the metrics which Raft runs here. `first` is its configuration until it publishes another.
     pub(crate) fn watch(&self, raft: Arc<Raft>, first: Latest) {
         self.seen.lock().members.get_or_insert(first);
         self.raft.get_or_init(|| raft);
@@ -72,7 +72,7 @@ impl Metrics {
     }
 
     fn see(&self, view: &View) {
-        let Seen { figures, campaigned, appended, .. } = &mut *self.seen.lock();
+        let ObservedState { figures, campaigned, appended, .. } = &mut *self.seen.lock();
         let (log, last) = (figures.log.get_or_insert_default(), view.last.index);
         figures.is_candidate = matches!(view.role, RoleName::Candidate);
         if !matches!(view.role, RoleName::Follower) && view.term > *campaigned {

@@ -16,17 +16,17 @@ use labsim::watch::subscribe_outside;
 use parking_lot::Mutex;
 use raft_config::Latest;
 
+use crate::discovery::{ANSWER_TIME, Survey};
 use crate::shutdown::Shutdown;
 use crate::spawn;
 use crate::status::Status;
-use crate::survey::{ANSWER_TIME, Survey};
 
 /// The file in the folder of a removed server. It has the message for later starts, when no member may be left to ask.
 const FILE: &str = "removed";
 /// How often a server that commits nothing asks the members.
 const POLL: Duration = Duration::from_secs(1);
 
-/// What the server of this folder has said when it was removed; None if it was not.
+/// Returns the message that the server of this folder left when it was removed, or None if it was not removed.
 pub(crate) fn recorded(folder: &Path) -> Option<String> {
     std::fs::read_to_string(folder.join(FILE)).ok().filter(|message| !message.is_empty())
 }
@@ -43,7 +43,7 @@ pub(crate) struct Removal {
     membership: Arc<Mutex<Membership>>,
 }
 
-/// What the server's own log has said about it in this life.
+/// What the server's own log has shown about its membership since this process started.
 #[derive(Clone, Copy, Default)]
 struct Membership {
     /// The highest index of a configuration that has this server.
@@ -53,7 +53,7 @@ struct Membership {
 }
 
 impl Removal {
-    /// Begins to listen. Call it before Raft reads its log.
+    /// Starts to watch the configurations that Raft publishes. Call it before Raft reads its log.
     pub(crate) fn listen(id: u32) -> Self {
         let membership = Arc::new(Mutex::new(Membership::default()));
         let noted = Arc::clone(&membership);
@@ -68,7 +68,7 @@ impl Removal {
         Self { id, membership }
     }
 
-    /// Watches on a thread of its own. `status` returns this server's status.
+    /// Starts a thread that ends the server once it is removed. `status` returns this server's status.
     pub(crate) fn watch(
         self,
         folder: PathBuf,
@@ -109,7 +109,7 @@ impl Removal {
         }
     }
 
-    /// Asks the members once.
+    /// Asks the members once, and returns the committed configuration that has removed this server, if there is one.
     fn find(&self, own: Status) -> Option<Latest> {
         if !self.membership.lock().is_certain {
             return None;

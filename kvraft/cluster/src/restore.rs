@@ -13,10 +13,10 @@ use clap::Args;
 use labsim::disk::Disk;
 use raft_config::{Configuration, Servers};
 
-use crate::archive::{self, Files};
 use crate::backup::{parent, sync_folder};
-use crate::identity::{Identity, Stored};
-use crate::{replay, say, trial};
+use crate::backup_format::{self, Files};
+use crate::identity::{Identity, StoredIdentity};
+use crate::{capabilities, offline_raft, say};
 
 #[derive(Args)]
 #[command(after_help = "--cluster has the addresses of the new servers:  restore FILE --cluster A,B,C --dir NEW")]
@@ -55,12 +55,12 @@ impl Restore {
 
     fn read(&self) -> Result<Arc<Files>> {
         if !self.source.is_dir() {
-            return archive::read(&fs::read(&self.source)?).map(Arc::new);
+            return backup_format::read(&fs::read(&self.source)?).map(Arc::new);
         }
         let identity = Identity::read(&self.source)?;
         let files = Arc::new(identity.read_data(&self.source)?);
         // Without a view, only the files can tell.
-        let last = replay::inspect(&files, &identity.first)?.last;
+        let last = offline_raft::inspect(&files, &identity.first)?.last;
         ensure!(
             last.map_or(!files.is_empty(), |(_, index)| index > 0),
             "this server has never taken an entry; use the folder of a server that was a member"
@@ -77,7 +77,7 @@ fn make_servers(files: Arc<Files>, addresses: &[String], folder: &Path) -> Resul
     for ((disk, place), identity) in disks.into_iter().zip(places).zip(&servers) {
         files.iter().for_each(|(name, bytes)| disk.replace_staged(name, disk.stage(&[bytes])));
         disk.sync();
-        Stored::create(&place, identity.clone(), disk.id())?;
+        StoredIdentity::create(&place, identity.clone(), disk.id())?;
         drop(disk);
         fs::rename(place, folder.join(format!("S{}", identity.id)))?;
     }
@@ -90,17 +90,17 @@ fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(A
     let members = |servers: &[Identity]| Servers::from_iter(servers.iter().map(|new| (new.id, new.named_address())));
     let servers = Identity::of_new_cluster(addresses, 0, disk_ids);
     let first = Vec::from_iter(members(&servers).into_values());
-    let stored = replay::inspect(&files, &first)?.configurations;
+    let stored = offline_raft::inspect(&files, &first)?.configurations;
     if stored.iter().all(|latest| latest.configuration == Configuration::Stable(members(&servers))) {
         return Ok((files, servers));
     }
 
-    trial::changes_members()
+    capabilities::changes_members()
         .context("the data names the old servers, and only a change of members can replace them")?;
     let used = stored.iter().flat_map(|latest| latest.configuration.members().map(|(id, _)| id + 1));
     let servers = Identity::of_new_cluster(addresses, used.fold(addresses.len() as u32, u32::max), disk_ids);
-    let files = Arc::new(replay::replace_members(&files, &first, members(&servers))?);
-    let latest = replay::inspect(&files, &first)?.configurations.pop().map(|latest| latest.configuration);
+    let files = Arc::new(offline_raft::replace_members(&files, &first, members(&servers))?);
+    let latest = offline_raft::inspect(&files, &first)?.configurations.pop().map(|latest| latest.configuration);
     ensure!(
         latest == Some(Configuration::Stable(members(&servers))),
         "this workspace's Raft has not saved the new members"

@@ -1,4 +1,4 @@
-//! `serve`: one server, until it is stopped or removed. Any way to end it is safe.
+//! The command `serve`, which runs one server until it is stopped or removed. It is safe to end it in any way.
 //!
 //! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Reserve` and `cluster.Change`.
 
@@ -16,15 +16,15 @@ use labsim::note;
 use raft::ServerId;
 use raft_config::{Configuration, Latest};
 
-use crate::gate::{CHANGE, RESERVE, ServerGate};
-use crate::identity::{Identity, REPLACE, Stored, open_disk};
+use crate::admission::{CHANGE, RESERVE, ServerGate};
+use crate::discovery::{self, Survey};
+use crate::identity::{Identity, REPLACE, StoredIdentity, open_disk};
 use crate::metrics::Metrics;
 use crate::removal::{self, Removal};
 use crate::shutdown::Shutdown;
 use crate::status::Status;
-use crate::survey::{self, Survey};
 use crate::tuning::Tuning;
-use crate::{capacity, contact, exporter, exposure, trial};
+use crate::{capabilities, client_connection, connection_limits, exporter, listen_warning};
 
 /// How often the server looks whether it leads, and whether it has to end.
 const POLL: Duration = Duration::from_millis(100);
@@ -41,13 +41,13 @@ pub(crate) struct Serve {
     #[arg(long, value_name = "N", conflicts_with = "join")]
     id: Option<u32>,
     /// Its own address, if it is to be added to the running --cluster
-    #[arg(long, value_name = "ADDRESS", value_parser = survey::address)]
+    #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     join: Option<String>,
     /// Listen here, if the others reach its address through a proxy or NAT
-    #[arg(long, value_name = "ADDRESS", value_parser = survey::address)]
+    #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     listen: Option<String>,
     /// Serve a page for Prometheus here, at /metrics
-    #[arg(long, value_name = "ADDRESS", value_parser = survey::address)]
+    #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     metrics: Option<String>,
     /// End when standard input is closed: with the process that started it, however that ends
     #[arg(long)]
@@ -59,14 +59,14 @@ pub(crate) struct Serve {
 impl Serve {
     pub(crate) fn run(self, cluster: &[String], has_tls: bool) -> Result<()> {
         self.tuning.check()?;
-        let limits = capacity::limits();
+        let limits = connection_limits::limits();
         let shutdown = Shutdown::listen(self.attached)?;
         if let Some(message) = removal::recorded(&self.dir) {
             note!("stop", "{message}");
             return Ok(());
         }
         let (metrics, folder) = (Metrics::collect(), self.dir.display());
-        let stored = Stored::open(&self.dir)?;
+        let stored = StoredIdentity::open(&self.dir)?;
         let is_orphan = stored.is_none() && self.dir.join("journal").exists() && !open_disk(&self.dir)?.is_empty();
         ensure!(!is_orphan, "{folder} has data, and has lost its identity/journal. {REPLACE}");
         let mut identity = match &stored {
@@ -84,20 +84,20 @@ impl Serve {
         if stored.is_none() && self.join.is_some() {
             identity.id = reserve(identity.id, disk.id(), cluster)?;
         }
-        let stored = Arc::new(stored.map_or_else(|| Stored::create(&self.dir, identity, disk.id()), Ok)?);
+        let stored = Arc::new(stored.map_or_else(|| StoredIdentity::create(&self.dir, identity, disk.id()), Ok)?);
         let identity = stored.get();
         ensure!(identity.tokens[&identity.id] == disk.id(), "{folder} has the journal of another server. {REPLACE}");
 
         let gate = Arc::new(ServerGate::new(Arc::clone(&stored), self.tuning.election()));
         // Emptied servers that start together must hear of their former folders before they can meet each other.
         if !identity.cluster().is_formed() {
-            for Status { identity: other, .. } in survey::probe(&identity.first).into_iter().flatten() {
+            for Status { identity: other, .. } in discovery::probe(&identity.first).into_iter().flatten() {
                 gate.hear_of(other.id, &other.cluster());
             }
             gate.check().map_err(Error::msg)?;
         }
-        contact::pin(&identity.cluster());
-        let host = contact::bare_host().with_gate(Arc::clone(&gate) as _);
+        client_connection::pin(&identity.cluster());
+        let host = client_connection::bare_host().with_gate(Arc::clone(&gate) as _);
         let named = |(id, address)| host.end(format!("{}@{address}", identity.name_of(id)));
         let ends: Vec<_> = (0..).zip(&identity.first).map(named).collect();
         let first = Latest { index: 0, configuration: Configuration::first(&ends) };
@@ -113,7 +113,7 @@ impl Serve {
         shutdown.set_running(host.end(reachable(bound).to_string()), Arc::clone(&metrics));
         let members = metrics.members().configuration;
         let others = members.members().filter(|(id, _)| *id != identity.id).map(|(_, named)| tcp::split(named).1);
-        if let Some(warning) = exposure::warning(bound, has_tls, &Vec::from_iter(others)) {
+        if let Some(warning) = listen_warning::warning(bound, has_tls, &Vec::from_iter(others)) {
             note!("start", "warning: {warning}");
         }
         note!("start", "S{} listens on {bound}, with its data in {folder}", identity.id);
@@ -121,13 +121,13 @@ impl Serve {
         removal.watch(self.dir.clone(), shutdown, move || status(&described, &measured, &asked))?;
         loop {
             gate.check().map_err(Error::msg)?;
-            contact::pin(&stored.get().cluster());
+            client_connection::pin(&stored.get().cluster());
             gate.set_status(server.raft().status());
             std::thread::sleep(POLL);
         }
     }
 
-    /// The flags of a restart may be left out, and must not say anything else.
+    /// Checks the flags of a restart against the stored identity. They may be left out, but must not contradict it.
     fn check(&self, identity: Identity, cluster: &[String]) -> Result<Identity> {
         let (Identity { id, address, first, .. }, folder) = (&identity, self.dir.display());
         let is_same = match &self.join {
@@ -145,7 +145,7 @@ impl Serve {
 
     fn new_identity(&self, cluster: &[String]) -> Result<Identity> {
         if let Some(address) = self.join.clone() {
-            trial::changes_members()?;
+            capabilities::changes_members()?;
             let survey = Survey::all(cluster)?;
             let (id, first) = (survey.next_id()?, survey.answers[0].identity.first.clone());
             let tokens = survey.answers.iter().flat_map(|status| status.identity.tokens.clone()).collect();
@@ -169,13 +169,18 @@ fn reachable(mut bound: SocketAddr) -> SocketAddr {
     bound
 }
 
-fn status(stored: &Stored, metrics: &Metrics, gate: &ServerGate) -> Status {
+fn status(stored: &StoredIdentity, metrics: &Metrics, gate: &ServerGate) -> Status {
     let mut status = Status { identity: stored.get(), members: metrics.members(), figures: metrics.figures() };
     status.figures.follows = gate.follows(status.figures.term);
     status
 }
 
-fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>, gate: &Arc<ServerGate>) -> Service {
+fn service(
+    server: &Arc<KvServer>,
+    stored: &Arc<StoredIdentity>,
+    metrics: &Arc<Metrics>,
+    gate: &Arc<ServerGate>,
+) -> Service {
     let (raft, metrics, gate) = (Arc::clone(server.raft()), Arc::clone(metrics), Arc::clone(gate));
     let (described, numbers) = (Arc::clone(stored), Arc::clone(stored));
     server
@@ -185,18 +190,19 @@ fn service(server: &Arc<KvServer>, stored: &Arc<Stored>, metrics: &Arc<Metrics>,
         })
         .method(RESERVE, move |(least, token): (u32, u32)| numbers.reserve(least, token))
         .method(CHANGE, move |change: Configuration| {
-            trial::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
+            capabilities::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
         })
 }
 
-/// The first number from `least` on that is still free: servers that join at once ask the same member.
+/// Asks a member for the first free server number from `least` on. Servers that join at the same time ask the same
+/// member.
 fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;
     let mut members = survey.configuration().members();
     let (id, address) = members
         .find(|(id, _)| survey.of(*id).is_some_and(|status| !status.figures.is_disk_full))
         .context("no member answers")?;
-    let reserved = contact::end(address).call(RESERVE, &(least, token));
+    let reserved = client_connection::end(address).call(RESERVE, &(least, token));
     ensure!(reserved != Err(CallError::Refused), "S{id} runs an earlier release; upgrade the members first");
     reserved.ok().flatten().context("a member has stopped; try again")
 }

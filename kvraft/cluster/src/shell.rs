@@ -8,8 +8,8 @@ use clap::Parser;
 
 use crate::client::{Client, Request};
 use crate::member::{self, Member};
-use crate::up::Local;
-use crate::{complain, say, trial};
+use crate::up::LocalCluster;
+use crate::{capabilities, complain, say};
 
 const QUOTE_BYTES_MAX: usize = 64 << 10;
 
@@ -39,7 +39,7 @@ enum Line {
 }
 
 /// Reads commands to the end of the input. A script fails if one of its commands has.
-pub(crate) fn run(local: &mut Local, client: &mut Client) -> Result<()> {
+pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     let (is_typed, mut failed) = (stdin().is_terminal(), 0);
     if is_typed {
         say("try: put x 1, get x, status, stop S0, kill S0, member add, member remove S0, help, quit")?;
@@ -71,7 +71,7 @@ pub(crate) fn run(local: &mut Local, client: &mut Client) -> Result<()> {
     Ok(())
 }
 
-/// None if there is nothing more to do.
+/// Parses one line of input. Returns None if the line needs no further action.
 fn parse(line: &[u8]) -> Result<Option<Line>> {
     let line = std::str::from_utf8(line)
         .ok()
@@ -89,7 +89,7 @@ fn parse(line: &[u8]) -> Result<Option<Line>> {
     }
 }
 
-fn obey(line: &[u8], local: &mut Local, client: &mut Client) -> Result<ControlFlow<()>> {
+fn obey(line: &[u8], local: &mut LocalCluster, client: &mut Client) -> Result<ControlFlow<()>> {
     match parse(line)? {
         None => {}
         Some(Line::Quit) => return Ok(ControlFlow::Break(())),
@@ -111,10 +111,10 @@ fn obey(line: &[u8], local: &mut Local, client: &mut Client) -> Result<ControlFl
     Ok(ControlFlow::Continue(()))
 }
 
-fn change(member: Member, local: &mut Local) -> Result<()> {
+fn change(member: Member, local: &mut LocalCluster) -> Result<()> {
     match member {
         Member::Add { address: None } => {
-            trial::changes_members()?;
+            capabilities::changes_members()?;
             Member::Add { address: Some(local.start_new()?) }.run(&local.addresses())
         }
         Member::Add { .. } => member.run(&local.addresses()),

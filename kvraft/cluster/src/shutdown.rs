@@ -17,17 +17,17 @@ use crate::spawn;
 
 /// The longest wait for another server to take the leadership.
 const TRANSFER_TIME: Duration = Duration::from_secs(3);
-/// The longest wait for the answers to open requests.
+/// The longest wait for the replies to open requests.
 const DRAIN_TIME: Duration = Duration::from_secs(1);
-/// The time in which the last answers leave the process.
+/// The time that the last replies get to leave the process.
 const FLUSH_TIME: Duration = Duration::from_millis(20);
 
-/// Ends the process. Until the server [runs](Self::set_running), it does so at once.
+/// Ends the process cleanly on request. Before [`set_running`](Self::set_running), the process ends at once.
 #[derive(Clone, Default)]
-pub(crate) struct Shutdown(Arc<OnceLock<Running>>);
+pub(crate) struct Shutdown(Arc<OnceLock<RunningServer>>);
 
-struct Running {
-    /// Leads to this server's own Raft.
+struct RunningServer {
+    /// An end that leads to this server's own Raft.
     raft: ClientEnd,
     metrics: Arc<Metrics>,
 }
@@ -54,14 +54,14 @@ impl Shutdown {
         Ok(shutdown)
     }
 
-    /// The server answers calls now, and `raft` leads to it.
+    /// Records that the server now serves calls, and that `raft` leads to it.
     pub(crate) fn set_running(&self, raft: ClientEnd, metrics: Arc<Metrics>) {
-        self.0.get_or_init(|| Running { raft, metrics });
+        self.0.get_or_init(|| RunningServer { raft, metrics });
     }
 
     /// Asks Raft to give the leadership away, if it has it. A Raft that does not offer this RPC refuses at once.
     fn hand_over(&self) {
-        let Some(Running { raft, .. }) = self.0.get() else { return };
+        let Some(RunningServer { raft, .. }) = self.0.get() else { return };
         let (reply_tx, reply_rx) = mpsc::channel();
         raft.call_then("transfer", TRANSFER_LEADERSHIP, (), move |(), reply| _ = reply_tx.send(reply));
         match reply_rx.recv_timeout(TRANSFER_TIME) {
@@ -70,9 +70,9 @@ impl Shutdown {
         }
     }
 
-    /// Lets the open requests be answered, and exits.
+    /// Waits for the replies to open requests, and exits.
     pub(crate) fn exit(&self) -> ! {
-        if let Some(Running { metrics, .. }) = self.0.get() {
+        if let Some(RunningServer { metrics, .. }) = self.0.get() {
             let deadline = Instant::now() + DRAIN_TIME;
             while metrics.open_requests() > 0 && Instant::now() < deadline {
                 std::thread::sleep(Duration::from_millis(1));
@@ -104,7 +104,7 @@ pub(crate) fn on_signal(first: impl FnOnce(&str) + Send + 'static) -> Result<()>
     })
 }
 
-/// Other systems end a process without asking it.
+/// Does nothing: systems other than Unix end a process without a signal.
 #[cfg(not(unix))]
 pub(crate) fn on_signal(_first: impl FnOnce(&str) + Send + 'static) -> Result<()> {
     Ok(())

@@ -1,6 +1,6 @@
-//! What a server says of itself, and how `status` shows it.
+//! The status that a server reports, and the command `status`, which prints it.
 //!
-//! It travels as JSON, so that a later release can add to it.
+//! A status travels as JSON, so that a later release can add to it.
 
 use std::fmt;
 
@@ -10,9 +10,9 @@ use raft_config::{Latest, Servers};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::discovery::Survey;
 use crate::identity::Identity;
 use crate::say;
-use crate::survey::Survey;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Status {
@@ -21,7 +21,7 @@ pub(crate) struct Status {
     pub(crate) figures: Figures,
 }
 
-/// Counts and means are those since the process began.
+/// The measurements in a server's status. Counts and means cover the time since the process began.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Figures {
@@ -29,9 +29,9 @@ pub(crate) struct Figures {
     pub(crate) term: u64,
     pub(crate) is_leader: bool,
     pub(crate) is_candidate: bool,
-    /// The leader whose calls it gets.
+    /// The leader from which this server gets calls.
     pub(crate) follows: Option<u32>,
-    /// None if the Raft does not publish it.
+    /// The indexes of the server's log, or None if its Raft does not publish them.
     pub(crate) log: Option<Log>,
     /// For each follower of a leader, how many entries it has not confirmed.
     pub(crate) lag: Vec<(u32, u64)>,
@@ -47,7 +47,7 @@ pub(crate) struct Figures {
     pub(crate) is_snapshot_waiting: bool,
 }
 
-/// Indexes.
+/// The indexes that describe a server's log.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Log {
     pub(crate) snapshot: u64,
@@ -124,7 +124,7 @@ fn is_deposed(survey: &Survey, term: u64) -> bool {
         || survey.configuration().voters().any(is_most)
 }
 
-/// Fails with the cause if this client can get no call through.
+/// Fails, with the cause, if the cluster cannot serve this client.
 fn judge(survey: &Survey) -> Result<()> {
     let configuration = survey.configuration();
     let leaders = survey.answers.iter().filter(|status| status.figures.is_leader);
@@ -153,7 +153,7 @@ fn judge(survey: &Survey) -> Result<()> {
     Ok(())
 }
 
-/// What to do about the members that do not count towards a majority.
+/// Returns advice about the members that do not count towards a majority.
 fn advice(survey: &Survey) -> String {
     let (mut refusing, mut full, mut silent) = (Vec::new(), Vec::new(), Vec::new());
     for (id, address) in survey.configuration().members() {

@@ -7,9 +7,10 @@ use clap::{Args, value_parser};
 use labsim::{environment, note};
 use raft_config::{Extensions, Limits, Timeouts};
 
-use crate::trial;
+use crate::capabilities;
 
-/// Each `put` from a command line opens a session. It is part of the replicated state, so it must never differ.
+/// The most client sessions that a server remembers. Each `put` from a command line opens a session. Sessions are
+/// replicated state, so this number must be the same on all servers.
 const SESSIONS_MAX: usize = 10_000;
 
 #[derive(Args, Clone, Copy)]
@@ -39,7 +40,7 @@ impl Tuning {
         Ok(())
     }
 
-    /// The same flags, for another process.
+    /// Returns these settings as flags for another process.
     pub(crate) fn flags(self) -> [String; 4] {
         let Self { election_ms, heartbeat_ms, window, snapshot_kib } = self;
         [
@@ -54,7 +55,7 @@ impl Tuning {
         Duration::from_millis(self.election_ms)
     }
 
-    /// Sets timeouts and limits for this process, and returns the rest.
+    /// Sets Raft's timeouts and limits for this process, and returns the settings of the key-value service.
     pub(crate) fn apply(self) -> kvraft::Settings {
         let heartbeat = Duration::from_millis(self.heartbeat_ms);
         environment::set(Timeouts { election: self.election()..2 * self.election(), heartbeat });
@@ -62,7 +63,7 @@ impl Tuning {
         limits.window = self.window.into();
         environment::set(limits);
         environment::set(Extensions::real_cluster());
-        if !trial::reads_timeouts() {
+        if !capabilities::reads_timeouts() {
             note!("start", "this Raft keeps its own timeouts; kvraft/cluster/README.md says how it can read the flags");
         }
         let max_raft_state = Some((self.snapshot_kib as usize).saturating_mul(1024));

@@ -1,4 +1,4 @@
-//! `up`: the servers of a cluster as children of this process, on 127.0.0.1.
+//! The command `up`, which runs the servers of a cluster as child processes, on 127.0.0.1.
 //!
 //! The folder has one folder and one log for each server. The servers end with this process, and their data stays.
 //!
@@ -17,8 +17,8 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, value_parser};
 
 use crate::client::{Client, Options};
-use crate::identity::Stored;
-use crate::survey::{self, PORT, PORTS, Survey};
+use crate::discovery::{self, PORT, PORTS, Survey};
+use crate::identity::StoredIdentity;
 use crate::tuning::Tuning;
 use crate::{complain, removal, say, shell, shutdown};
 
@@ -53,14 +53,14 @@ struct Plan {
     servers: u16,
 }
 
-/// The servers of this machine.
-pub(crate) struct Local {
+/// The cluster that `up` runs on this machine.
+pub(crate) struct LocalCluster {
     up: Up,
     plan: Plan,
     /// The folder of certificates that the servers get.
     tls: Option<PathBuf>,
     servers: BTreeMap<u32, Server>,
-    /// The plan's file, locked.
+    /// The locked plan file, which keeps a second `up` out of the folder.
     _lock: File,
 }
 
@@ -84,7 +84,7 @@ impl Up {
         let tls = options.tls.as_ref().map(std::path::absolute).transpose()?;
         let mut client = Client::new(options)?;
         let (plan, lock) = self.plan().with_context(|| format!("cannot use {}", self.dir.display()))?;
-        let mut local = Local { up: self, plan, tls, servers: BTreeMap::new(), _lock: lock };
+        let mut local = LocalCluster { up: self, plan, tls, servers: BTreeMap::new(), _lock: lock };
         // Process 1 of a container gets no signal that it does not handle. The shell may be waiting for a line, so it
         // ends at once, and its servers end cleanly when their standard input is closed.
         let (signal_tx, signal_rx) = mpsc::channel();
@@ -133,7 +133,7 @@ impl Up {
     }
 }
 
-impl Local {
+impl LocalCluster {
     fn path(&self, id: u32, extension: &str) -> PathBuf {
         self.up.dir.join(format!("S{id}")).with_extension(extension)
     }
@@ -146,7 +146,7 @@ impl Local {
         self.servers.keys().eq([&id])
     }
 
-    /// Starts the servers that are not removed. One that fails is reported, and can be replaced in the shell.
+    /// Starts the servers that are not removed. A server that fails is reported, and can be replaced in the shell.
     fn start_all(&mut self) -> Result<()> {
         let Plan { port, servers, .. } = self.plan;
         let mut ports: BTreeMap<u32, u16> = (0..).zip(port..port + servers).collect();
@@ -154,7 +154,7 @@ impl Local {
         for entry in fs::read_dir(&self.up.dir)? {
             let id = entry?.file_name().to_str().and_then(|name| name.strip_prefix('S')?.parse().ok());
             let Some(id) = id.filter(|id| *id >= u32::from(servers)) else { continue };
-            let stored = Stored::open(&self.path(id, "")).inspect_err(complain).ok().flatten();
+            let stored = StoredIdentity::open(&self.path(id, "")).inspect_err(complain).ok().flatten();
             ports.extend(stored.and_then(|stored| Some((id, stored.get().address.rsplit(':').next()?.parse().ok()?))));
         }
         // One with an empty folder comes last, so that the others can say if it had data once.
@@ -213,7 +213,7 @@ impl Local {
         let port = self.servers[&id].port;
         loop {
             let process = self.check(id)?;
-            let answer = survey::probe(&[address(port)]).pop().and_then(Result::ok);
+            let answer = discovery::probe(&[address(port)]).pop().and_then(Result::ok);
             // Another cluster may have that port.
             if let Some(process) = process.filter(|own| answer.is_some_and(|status| status.figures.process == *own)) {
                 return say(format!(
@@ -226,7 +226,7 @@ impl Local {
         }
     }
 
-    /// A server's process, if it runs. Fails once if that has ended by itself.
+    /// Returns the id of a server's process, if it runs. Fails once if the process has ended by itself.
     fn check(&mut self, id: u32) -> Result<Option<u32>> {
         let log = self.path(id, "log");
         let server = self
@@ -307,8 +307,8 @@ impl Local {
     }
 }
 
-impl Drop for Local {
-    /// All servers end at the same time.
+impl Drop for LocalCluster {
+    /// Stops all servers at the same time.
     fn drop(&mut self) {
         let processes = self.servers.values_mut().filter_map(|server| server.process.as_mut());
         processes.for_each(|process| drop(process.stdin.take()));

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::lone::Lone;
 use crate::machines::Machines;
+use crate::single_server::SingleServer;
 use crate::{eventually, has, ports, run};
 
 fn text(path: &Path) -> &str {
@@ -16,10 +16,10 @@ fn back_up(folder: &Path, file: &Path) -> Result<String, String> {
 }
 
 /// Restores `source` into `folder`, and starts each server as the command says.
-fn restore(source: &Path, folder: &Path, cluster: &str) -> Vec<Lone> {
+fn restore(source: &Path, folder: &Path, cluster: &str) -> Vec<SingleServer> {
     let said = run(&["restore", text(source), "--dir", text(folder), cluster], "").unwrap();
     let folders = said.lines().filter_map(|line| Some(line.split_once(": serve --dir ")?.1));
-    folders.map(|folder| Lone::start(Path::new(folder), &[])).collect()
+    folders.map(|folder| SingleServer::start(Path::new(folder), &[])).collect()
 }
 
 fn ask(words: &str, cluster: &str) -> String {
@@ -101,14 +101,14 @@ fn a_folder_with_a_foreign_journal_or_without_entries_is_refused() {
     let refusal = |source: &Path| run(&["restore", text(source), "--dir", text(&new), &cluster], "").unwrap_err();
     let backup_refusal =
         |source: &Path| run(&["backup", text(&file), "--dir", text(source), "--timeout=1"], "").unwrap_err();
-    let _server = Lone::start(&data, &["--id=0", &cluster]);
+    let _server = SingleServer::start(&data, &["--id=0", &cluster]);
     ask("put key own", &cluster);
 
-    drop(Lone::start(&joined, &["--join", &format!("127.0.0.1:{}", ports()), &cluster]));
+    drop(SingleServer::start(&joined, &["--join", &format!("127.0.0.1:{}", ports()), &cluster]));
     has(&refusal(&joined), "has never taken an entry");
     has(&backup_refusal(&joined), "S1 does not answer");
 
-    let foreign_server = Lone::start(&foreign, &["--id=0", &other]);
+    let foreign_server = SingleServer::start(&foreign, &["--id=0", &other]);
     (0..9).for_each(|_| _ = ask("put key foreign", &other));
     drop(foreign_server);
     fs::rename(foreign.join("journal"), data.join("journal")).unwrap();
@@ -121,7 +121,7 @@ fn a_folder_with_a_foreign_journal_or_without_entries_is_refused() {
 fn a_damaged_backup_is_refused() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), new_addresses(1));
     let [data, file, new] = ["data", "backup", "new"].map(|name| folder.path().join(name));
-    let _server = Lone::start(&data, &["--id=0", &cluster]);
+    let _server = SingleServer::start(&data, &["--id=0", &cluster]);
     ask("put key value", &cluster);
     back_up(&data, &file).unwrap();
     let whole = fs::read(&file).unwrap();

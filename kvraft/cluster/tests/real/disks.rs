@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use crate::lone::Lone;
+use crate::single_server::SingleServer;
 use crate::{eventually, has, ports, run};
 
 #[test]
 fn a_limit_on_the_size_of_files_is_a_full_disk() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
-    let mut server = Lone::spawn(folder.path(), "-f 1200", &["--id=0", &cluster]);
+    let mut server = SingleServer::spawn(folder.path(), "-f 1200", &["--id=0", &cluster]);
     server.wait_for("leads");
     let large = "x".repeat(1 << 21);
     has(&run(&["put", "key", "--file=-", "--timeout=1", &cluster], &large).unwrap_err(), "error");
@@ -23,14 +23,14 @@ fn a_snapshot_that_does_not_fit_is_tried_seldom_and_stops_no_put() {
     let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input).unwrap();
 
     // A restored folder has a large snapshot and a short journal, so a limit can let only the journal grow.
-    let mut server = Lone::start(&old, &["--id=0", &cluster, "--snapshot-kib=32"]);
+    let mut server = SingleServer::start(&old, &["--id=0", &cluster, "--snapshot-kib=32"]);
     ask(&["put", "large", "--file=-"], &"x".repeat(3 << 20));
     let has_snapshot = || labsim::disk::read_folder(&old).is_ok_and(|files| files.contains_key("snapshot"));
     eventually("a snapshot", || has_snapshot().then_some(()));
     server.end_by(&["TERM"]);
     ask(&["restore", old.to_str().unwrap(), "--dir", new.to_str().unwrap()], "");
     // The shell counts in blocks of 512 bytes.
-    let server = Lone::spawn(&new.join("S0"), "-f 4096", &["--snapshot-kib=32"]);
+    let server = SingleServer::spawn(&new.join("S0"), "-f 4096", &["--snapshot-kib=32"]);
     server.wait_for("listens on");
     ask(&["put", "more", "--file=-"], &"x".repeat(1 << 20));
     server.wait_for("a large file waits");

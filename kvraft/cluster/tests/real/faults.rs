@@ -68,7 +68,7 @@ fn clocks_apart(machines: &mut Machines, victim: usize) {
     cut(machines, |from, to| from == victim || to == victim);
 }
 
-/// First a minority, then all. The victim is killed in the middle of its write.
+/// Fills the victim's disk, and then all disks. The victim is killed in the middle of its write.
 fn full_disks(machines: &mut Machines, victim: usize) {
     machines.set_disk(victim, "full", true);
     pause();

@@ -10,8 +10,8 @@ use labrpc::tcp::{self, Gate, Host, Pass, Visitor};
 use labrpc::{CallError, ClientEnd, Service};
 use serde_json::{Value, json};
 
-use crate::lone::Lone;
 use crate::machines::Machines;
+use crate::single_server::SingleServer;
 use crate::{PROGRAM, eventually, has, ports, run};
 
 /// A caller that says of itself what a test wants it to say.
@@ -162,7 +162,8 @@ fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
 fn a_client_refuses_a_list_of_two_clusters() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let addresses = [port, port + 1].map(|port| format!("127.0.0.1:{port}"));
-    let _servers = addresses.each_ref().map(|own| Lone::start(&folder.path().join(own), &["--id=0", "--cluster", own]));
+    let _servers =
+        addresses.each_ref().map(|own| SingleServer::start(&folder.path().join(own), &["--id=0", "--cluster", own]));
     let get = |address: &str| run(&["get", "x", "--timeout=60", "--cluster", address], "").unwrap();
     addresses.iter().for_each(|address| _ = get(address));
     for _ in 0..5 {
@@ -175,7 +176,7 @@ fn a_client_refuses_a_list_of_two_clusters() {
 #[test]
 fn a_running_client_stays_with_its_cluster() {
     let (folder, address) = (tempfile::tempdir().unwrap(), format!("127.0.0.1:{}", ports()));
-    let start = |name: &str| Lone::start(&folder.path().join(name), &["--id=0", "--cluster", &address]);
+    let start = |name: &str| SingleServer::start(&folder.path().join(name), &["--id=0", "--cluster", &address]);
     let get = || run(&["get", "load/00000000", "--timeout=60", "--cluster", &address], "").unwrap();
     let first = start("first");
     let mut load = Command::new(PROGRAM);
@@ -212,7 +213,8 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     let list = format!("127.0.0.1:{port},127.0.0.1:{}", port + 1);
     let earlier = tcp::Server::bind(("127.0.0.1", port + 1)).unwrap();
     let serving = earlier.named(format!("S1 of {list}")).serve(Service::new());
-    Lone::start(folder.path(), &["--id=0", "--cluster", &list]).wait_for("a server of an earlier release, upgrade it");
+    SingleServer::start(folder.path(), &["--id=0", "--cluster", &list])
+        .wait_for("a server of an earlier release, upgrade it");
     serving.stop();
 }
 
@@ -222,17 +224,17 @@ fn the_emptied_founder_of_a_grown_cluster_ends() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let [first, second, third] = [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     let (cluster, data) = (format!("--cluster={first}"), folder.path().join("founder"));
-    let founder = Lone::start(&data, &["--id=0", &cluster]);
+    let founder = SingleServer::start(&data, &["--id=0", &cluster]);
     run(&["put", "x", "old", "--timeout=60", &cluster], "").unwrap();
     let _added = [&second, &third].map(|address| {
-        let server = Lone::start(&folder.path().join(address), &["--join", address, &cluster]);
+        let server = SingleServer::start(&folder.path().join(address), &["--join", address, &cluster]);
         run(&["member", "add", address, &cluster], "").unwrap();
         server
     });
     drop(founder);
     fs::remove_dir_all(&data).unwrap();
 
-    let mut emptied = Lone::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
+    let mut emptied = SingleServer::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
     emptied.wait_for("knows an S0 with another folder");
     assert_eq!(emptied.end_by(&[]), Some(1));
     assert_eq!(run(&["get", "x", "--timeout=60", "--cluster", &second], "").unwrap(), "old\n");

@@ -16,9 +16,9 @@ pub(crate) const MACHINES: usize = 4;
 pub(crate) struct Machines {
     pub(crate) folder: TempDir,
     pub(crate) port: u16,
-    /// From each machine to each.
+    /// The proxy for the connections from each machine to each machine.
     pub(crate) links: [[Proxy; MACHINES]; MACHINES],
-    /// How fast each one's clock runs from its next start, in percent.
+    /// How fast each machine's clock runs from its next start, in percent.
     pub(crate) rates: [u64; MACHINES],
     processes: [Option<Child>; MACHINES],
 }
@@ -69,7 +69,7 @@ impl Machines {
         self.try_start(machine, flags).unwrap();
     }
 
-    /// The same; returns what it has printed, as an error if it has ended instead.
+    /// Starts a server, and returns what it has printed. The text is an error if the server has ended instead.
     pub(crate) fn try_start(&mut self, machine: usize, flags: &[&str]) -> Result<String, String> {
         fs::create_dir_all(self.path(machine, "")).unwrap();
         let before = self.log(machine).len();
@@ -114,7 +114,7 @@ impl Machines {
         status.code()
     }
 
-    /// kill -9, for all of these at once.
+    /// Kills the servers of these machines at the same time, with SIGKILL.
     pub(crate) fn kill(&mut self, machines: &[usize]) {
         machines.iter().for_each(|machine| self.processes[*machine].as_mut().unwrap().kill().unwrap());
         for machine in machines {

@@ -1,24 +1,24 @@
 //! The program as real processes on 127.0.0.1: `cargo test -p cluster --test real`. It needs Linux and `cc`.
 //!
-//! A limit of time only ends a wait that would be endless.
+//! Time limits in these tests only end waits that would otherwise be endless.
 
 #![cfg(target_os = "linux")]
 
 mod backups;
-mod crowds;
+mod commands;
+mod connection_limits;
 mod disks;
-mod endings;
 mod faults;
 mod files;
 mod identities;
-mod lone;
 mod machines;
+mod metrics;
 mod proxy;
-mod reach;
-mod scrapes;
+mod reachability;
 mod sessions;
+mod shutdown;
+mod single_server;
 mod tls;
-mod uses;
 mod values;
 
 use std::io::Write;

@@ -21,7 +21,7 @@ mod built {
     use tempfile::TempDir;
 
     use crate::identities::{Claim, identity, turned_away};
-    use crate::lone::Lone;
+    use crate::single_server::SingleServer;
     use crate::{eventually, has, ports, run};
 
     /// A folder with the authority `ours`, and with `user`, which has a client's certificate that was added later.
@@ -75,7 +75,7 @@ mod built {
         let ((_folder, path), port) = (certificates(), ports());
         let (cluster, tls) =
             (format!("--cluster=127.0.0.1:{port},127.0.0.1:{}", port + 1), format!("--tls={}", path("ours")));
-        let start = |id| Lone::start(Path::new(&path(id)), &["--id", id, &cluster, &tls]);
+        let start = |id| SingleServer::start(Path::new(&path(id)), &["--id", id, &cluster, &tls]);
         let mut servers = ["0", "1"].map(start);
         run(&["put", "x", "1", "--timeout=60", &cluster, &tls], "").unwrap();
         let said = eventually("a leader", || run(&["status", &cluster, &tls], "").ok());
@@ -90,7 +90,8 @@ mod built {
         let ((_folder, path), address) = (certificates(), format!("127.0.0.1:{}", ports()));
         let serve =
             |tls: &str| run(&["serve", "--id=0", "--cluster", &address, "--dir", &path("no"), "--tls", &path(tls)], "");
-        let server = Lone::start(Path::new(&path("data")), &["--id=0", "--cluster", &address, "--tls", &path("ours")]);
+        let server =
+            SingleServer::start(Path::new(&path("data")), &["--id=0", "--cluster", &address, "--tls", &path("ours")]);
         let ask =
             |flags: &[&str]| run(&[&["put", "x", "1", "--timeout=60", "--cluster", &address], flags].concat(), "");
         ask(&["--tls", &path("user")]).unwrap();
@@ -118,7 +119,7 @@ mod built {
         has(&serve("expired").unwrap_err(), "the server's certificate has expired");
 
         drop(server);
-        let plain = Lone::start(Path::new(&path("data")), &[]);
+        let plain = SingleServer::start(Path::new(&path("data")), &[]);
         has(&ask(&["--tls", &path("user")]).unwrap_err(), "the caller uses TLS, and the server does not");
         plain.wait_for("the caller uses TLS, and the server does not");
     }
@@ -126,7 +127,8 @@ mod built {
     #[test]
     fn a_clients_certificate_sends_no_call_of_raft_and_changes_no_members() {
         let ((_folder, path), address) = (certificates(), format!("127.0.0.1:{}", ports()));
-        let _server = Lone::start(Path::new(&path("data")), &["--id=0", "--cluster", &address, "--tls", &path("ours")]);
+        let _server =
+            SingleServer::start(Path::new(&path("data")), &["--id=0", "--cluster", &address, "--tls", &path("ours")]);
         let [authority, own, key] = ["user/ca.pem", "user/client.pem", "user/client.key"].map(|name| text(&path(name)));
         let client = Tls::new(&authority, &own, &key).unwrap();
         assert!(client.check_for_server().is_err());

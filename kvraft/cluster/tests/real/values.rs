@@ -1,12 +1,12 @@
 //! Values from files and from standard input.
 
-use crate::lone::Lone;
+use crate::single_server::SingleServer;
 use crate::{has, ports, run};
 
 #[test]
 fn a_value_comes_from_a_file_or_from_standard_input_up_to_the_limit() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
-    let _server = Lone::start(&folder.path().join("data"), &["--id=0", &cluster]);
+    let _server = SingleServer::start(&folder.path().join("data"), &["--id=0", &cluster]);
     let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input);
     let path = folder.path().join("value");
     let file = path.to_str().unwrap();

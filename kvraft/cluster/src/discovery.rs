@@ -9,17 +9,17 @@ use labrpc::ClientEnd;
 use labrpc::tcp::{self, Trouble};
 use raft_config::{Configuration, Servers};
 
+use crate::client_connection;
 use crate::cluster_id::ClusterId;
-use crate::contact;
 use crate::status::Status;
 
-/// How long a question waits for a server that hangs.
+/// How long a status request waits for a server that hangs.
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
 /// How long a client that has found a leader waits for a named member. A member that hangs delays each command by this.
 const MEMBER_TIME: Duration = Duration::from_millis(300);
 /// The first port of `up`, unless it is given another.
 pub(crate) const PORT: u16 = 7400;
-/// How many ports `up` uses for servers. As many for their metrics follow.
+/// How many ports `up` uses for servers. The same number of ports for their metrics follows.
 pub(crate) const PORTS: u16 = 10;
 
 /// Checks the form of an address in a flag.
@@ -34,22 +34,22 @@ pub(crate) fn address(text: &str) -> Result<String, String> {
 
 /// The error if servers at these addresses neither answer nor refuse.
 #[derive(Debug)]
-pub(crate) struct Silent(String);
+pub(crate) struct NoReplyError(String);
 
-impl std::fmt::Display for Silent {
+impl std::fmt::Display for NoReplyError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "no answer from {}: stopped, busy or cut off; try again, or name more servers in --cluster", self.0)
     }
 }
 
-/// The answers of at least one server, all of the same cluster.
+/// The statuses of the servers of one cluster that have replied. There is at least one.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
     /// The addresses at which something runs that is no server of this cluster, or refuses this client; and why.
     refusals: BTreeMap<String, String>,
 }
 
-/// What an address has answered. The error has the reason if a process has refused, and None if nothing has answered.
+/// The reply from one address. The error has the reason if a process has refused, and None if nothing has replied.
 type Reply = Result<Status, Option<String>>;
 
 fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
@@ -67,22 +67,22 @@ fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
 /// Asks only these addresses, whatever clusters their servers are of. Returns the replies that come in time.
 pub(crate) fn probe(addresses: &[String]) -> Vec<Reply> {
     let (reply_tx, reply_rx) = mpsc::channel();
-    addresses.iter().for_each(|address| ask(contact::bare_host().end(address), &reply_tx));
+    addresses.iter().for_each(|address| ask(client_connection::bare_host().end(address), &reply_tx));
     addresses.iter().map_while(|_| reply_rx.recv_timeout(ANSWER_TIME).ok()).map(|(_, reply)| reply).collect()
 }
 
 impl Survey {
-    /// Asks all. Without addresses, it looks for a cluster of `up`.
+    /// Asks all servers of the cluster. Without addresses, it looks for a cluster that `up` has started.
     pub(crate) fn all(addresses: &[String]) -> Result<Self> {
         Self::until(addresses, |_| false)
     }
 
-    /// Asks until an answer is enough. The first survey of a process also waits for the other named servers, fails if
-    /// they are of different clusters, and else pins the process to their cluster.
+    /// Asks servers until a status satisfies `is_enough`. The first survey of a process also waits for the other named
+    /// servers, fails if they are of different clusters, and else pins the process to their cluster.
     pub(crate) fn until(addresses: &[String], is_enough: impl Fn(&Status) -> bool) -> Result<Self> {
         let local = || (PORT..PORT + PORTS).map(|port| format!("127.0.0.1:{port}")).collect();
         let named: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
-        let pinned = contact::pinned().filter(ClusterId::is_formed);
+        let pinned = client_connection::pinned().filter(ClusterId::is_formed);
         let (replies, is_complete) = collect(&named, pinned.is_none(), is_enough);
         let survey = Self::of_one_cluster(replies, &named, pinned)?;
         if survey.answers.is_empty() {
@@ -90,14 +90,14 @@ impl Survey {
                 bail!("cannot call {address}: {why}");
             }
             let at = if addresses.is_empty() { format!("127.0.0.1:{PORT}") } else { addresses.join(",") };
-            ensure!(is_complete, Silent(at));
+            ensure!(is_complete, NoReplyError(at));
             bail!("no server answers at {at}; start a cluster with `up`, or name yours with --cluster");
         }
-        survey.answers.iter().for_each(|status| contact::pin(&status.identity.cluster()));
+        survey.answers.iter().for_each(|status| client_connection::pin(&status.identity.cluster()));
         Ok(survey)
     }
 
-    /// Keeps the answers of the pinned cluster, or else of the cluster that was named.
+    /// Keeps the replies of the pinned cluster, or else of the cluster that was named.
     fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
         let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
         for (address, reply) in replies {
@@ -143,18 +143,18 @@ impl Survey {
         self.answers.iter().find(|status| status.identity.id == id)
     }
 
-    /// True if most of these answer, and can write.
+    /// True if a majority of these servers reply, and can write to their disks.
     pub(crate) fn has_majority_of(&self, servers: &Servers) -> bool {
         2 * servers.keys().filter(|id| self.of(**id).is_some_and(|status| !status.figures.is_disk_full)).count()
             > servers.len()
     }
 
-    /// That of the highest term.
+    /// Returns the status of the leader with the highest term.
     pub(crate) fn leader(&self) -> Option<&Status> {
         self.answers.iter().filter(|status| status.figures.is_leader).max_by_key(|status| status.figures.term)
     }
 
-    /// The leader's, or else the newest.
+    /// Returns the leader's configuration, or else the newest configuration that a server has.
     pub(crate) fn configuration(&self) -> &Configuration {
         let newest = self.answers.iter().max_by_key(|status| status.members.index);
         &self.leader().or(newest).expect("there is an answer").members.configuration
@@ -174,7 +174,7 @@ impl Survey {
     pub(crate) fn ends(&self) -> Vec<ClientEnd> {
         let mut members: Vec<_> = self.configuration().members().collect();
         members.sort_by_key(|(id, _)| self.leader().is_none_or(|leader| leader.identity.id != *id));
-        members.into_iter().map(|(_, address)| contact::end(address)).collect()
+        members.into_iter().map(|(_, address)| client_connection::end(address)).collect()
     }
 }
 
@@ -185,7 +185,9 @@ fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool
     // The members' addresses in the answer that was enough, and when it came.
     let mut enough: Option<(Vec<String>, Instant)> = None;
     loop {
-        due.drain(..).filter(|address| asked.insert(address.clone())).for_each(|due| ask(contact::end(due), &reply_tx));
+        due.drain(..)
+            .filter(|address| asked.insert(address.clone()))
+            .for_each(|due| ask(client_connection::end(due), &reply_tx));
         let patience = match &enough {
             _ if replies.len() == asked.len() => return (replies, true),
             None => ANSWER_TIME,

@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex};
 
 use crate::{PROGRAM, eventually};
 
-pub(crate) struct Lone {
+pub(crate) struct SingleServer {
     pub(crate) process: Child,
-    /// It comes through a pipe, for which no limit on files holds.
+    /// The server's log. It comes through a pipe, to which the limit on the size of files does not apply.
     log: Arc<Mutex<String>>,
 }
 
-impl Lone {
+impl SingleServer {
     /// Runs `serve` with these flags, after `ulimit` with this `limit`.
     pub(crate) fn spawn(folder: &Path, limit: &str, flags: &[&str]) -> Self {
         let mut serve = Command::new("sh");
@@ -39,7 +39,7 @@ impl Lone {
         server
     }
 
-    /// Waits until it has printed this.
+    /// Waits until the server has printed this text.
     pub(crate) fn wait_for(&self, part: &str) {
         eventually(part, || self.log.lock().unwrap().contains(part).then_some(()));
     }
@@ -54,7 +54,7 @@ impl Lone {
     }
 }
 
-impl Drop for Lone {
+impl Drop for SingleServer {
     fn drop(&mut self) {
         let _ = self.process.kill().and_then(|()| self.process.wait());
         if std::thread::panicking() {

@@ -1,9 +1,9 @@
-//! This process as a client: its certificate, and the one cluster that it is pinned to.
+//! The outgoing connections of this process as a client: its certificate, and the one cluster that it is pinned to.
 //!
 //! The first survey pins the process. From then on, each connection is checked on both sides when it opens, so a shell
 //! or a `load` never goes on with another cluster that has taken the same addresses.
 //!
-//! A server's calls to its peers pass `gate.rs` instead.
+//! A server's calls to its peers pass `admission.rs` instead.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -17,7 +17,7 @@ use crate::cluster_id::{ClusterId, Introduction};
 static CONTACT: OnceLock<Contact> = OnceLock::new();
 
 struct Contact {
-    /// It has the TLS of this process, and no gate.
+    /// A host with the TLS settings of this process, and without a gate.
     bare: Host,
     pinned: Host,
     pin: Arc<Pin>,
@@ -29,7 +29,7 @@ struct Pin {
     revision: AtomicU64,
 }
 
-/// Says how this process connects, before its first call.
+/// Sets how this process connects. Call it before the first RPC.
 pub(crate) fn open(bare: Host) {
     let pin = Arc::new(Pin::default());
     CONTACT.get_or_init(|| Contact { pinned: bare.clone().with_gate(Arc::clone(&pin) as _), bare, pin });
@@ -39,12 +39,12 @@ fn contact() -> &'static Contact {
     CONTACT.get().expect("`main` has opened it")
 }
 
-/// A client's end, which only a server of the pinned cluster answers.
+/// Returns a client's end, which accepts only a server of the pinned cluster.
 pub(crate) fn end(address: impl Into<String>) -> ClientEnd {
     contact().pinned.end(address)
 }
 
-/// The TLS of this process without its pin. A server of any cluster answers its ends.
+/// Returns a host that is not pinned, so that its ends accept a server of any cluster.
 pub(crate) fn bare_host() -> Host {
     contact().bare.clone()
 }

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 
 use labrpc::{CallError, tcp};
 
-use crate::lone::Lone;
+use crate::single_server::SingleServer;
 use crate::{eventually, has, ports, run};
 
 #[test]
@@ -14,7 +14,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
     let [own, peer, metrics] = [port, port + 1, port + 10].map(|port| format!("127.0.0.1:{port}"));
     let cluster = format!("--cluster={own},{peer}");
     let flags = ["--id=0", &cluster, "--snapshot-kib=32", "--metrics", &metrics];
-    let mut server = Lone::spawn(&folder.path().join("0"), "-n 128", &flags);
+    let mut server = SingleServer::spawn(&folder.path().join("0"), "-n 128", &flags);
     server.wait_for("listens on");
 
     let greeted = [&b"labrpc 1\n"[..], &[0; 17]].concat();
@@ -28,7 +28,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
     server.wait_for("clients have 64 connections");
 
     // Each commit needs both servers, and these values make snapshots in files of their own.
-    let _peer = Lone::start(&folder.path().join("1"), &["--id=1", &cluster]);
+    let _peer = SingleServer::start(&folder.path().join("1"), &["--id=1", &cluster]);
     run(&["load", "--clients=1", "--calls=10", "--value-bytes=100000", "--timeout=60", &cluster], "").unwrap();
     let (mut scraper, mut page) = (TcpStream::connect(&metrics).unwrap(), String::new());
     scraper.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").and_then(|()| scraper.read_to_string(&mut page)).unwrap();
@@ -39,7 +39,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
 #[test]
 fn a_server_raises_its_soft_limit_and_refuses_a_request_that_is_too_large() {
     let (folder, address) = (tempfile::tempdir().unwrap(), format!("127.0.0.1:{}", ports()));
-    let server = Lone::spawn(folder.path(), "-S -n 100", &["--id=0", "--cluster", &address]);
+    let server = SingleServer::spawn(folder.path(), "-S -n 100", &["--id=0", "--cluster", &address]);
     server.wait_for("listens on");
     let limits = std::fs::read_to_string(format!("/proc/{}/limits", server.process.id())).unwrap();
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();

@@ -2,12 +2,13 @@
 
 use labrpc::tcp;
 
-/// What a request may have beside its command.
+/// The bytes that a request may have in addition to its command.
 const FRAMING_BYTES: usize = 1024;
 const OPEN_BYTES: usize = 64 << 20;
 const UNREAD_BYTES: usize = 128 << 20;
 
-/// Clients get half of the file descriptors at most. The rest is for peers, files and the page of metrics.
+/// Returns the limits of a server. Clients get at most half of the file descriptors; the rest is for peers, files and
+/// the page of metrics.
 pub(crate) fn limits() -> tcp::Limits {
     let mut limits = tcp::Limits::default();
     let descriptors = raise_descriptors(2 * limits.clients as u64) as usize;

@@ -4,22 +4,22 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::lone::Lone;
 use crate::machines::Machines;
+use crate::single_server::SingleServer;
 use crate::{PROGRAM, eventually, has, ports, run};
 
 #[test]
 fn a_signal_ends_a_server_cleanly_at_any_moment_and_a_second_signal_at_once() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
-    assert_eq!(Lone::start(folder.path(), &["--id=0", &cluster]).end_by(&["INT"]), Some(0));
+    assert_eq!(SingleServer::start(folder.path(), &["--id=0", &cluster]).end_by(&["INT"]), Some(0));
 
     // No file may grow, so the server gets SIGXFSZ, and never finishes its start.
-    let mut starting = Lone::spawn(folder.path(), "-f 0", &[]);
+    let mut starting = SingleServer::spawn(folder.path(), "-f 0", &[]);
     starting.wait_for("File too large");
     assert_eq!(starting.end_by(&["TERM"]), Some(0));
 
     eventually("an end by the second signal", || {
-        let code = Lone::start(folder.path(), &[]).end_by(&["STOP", "TERM", "INT", "CONT"]);
+        let code = SingleServer::start(folder.path(), &[]).end_by(&["STOP", "TERM", "INT", "CONT"]);
         matches!(code, Some(130 | 143)).then_some(())
     });
 }
@@ -42,7 +42,7 @@ fn up_handles_sigterm_while_its_shell_waits() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let mut up = Command::new(PROGRAM);
     up.args(["up", "--servers=1", "--port", &port, "--dir"]).arg(folder.path().join("data"));
-    let mut up = Lone::watch(up.stdout(Stdio::null()));
+    let mut up = SingleServer::watch(up.stdout(Stdio::null()));
     let log = || std::fs::read_to_string(folder.path().join("data/S0.log")).unwrap_or_default();
     eventually("a leader", || log().contains("leads term").then_some(()));
     assert_eq!(up.end_by(&["TERM"]), Some(143));

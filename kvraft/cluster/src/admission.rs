@@ -1,4 +1,4 @@
-//! Whom a server talks to, and what each caller may call.
+//! The admission control of a server: which processes it talks to, and what each caller may call.
 //!
 //! Two servers compare what they know of the cluster when a connection opens, and each saves what it has learned. Only
 //! then do Raft's calls travel. A server that learns more later tells its peers before its next call to them. So no vote
@@ -20,7 +20,7 @@ use labsim::note;
 use parking_lot::Mutex;
 
 use crate::cluster_id::{ClusterId, Introduction};
-use crate::identity::{REPLACE, Stored, Unlearned};
+use crate::identity::{LearnError, REPLACE, StoredIdentity};
 
 /// The method that offers a configuration to a leader.
 pub(crate) const CHANGE: &str = "cluster.Change";
@@ -29,31 +29,31 @@ pub(crate) const RESERVE: &str = "cluster.Reserve";
 
 pub(crate) struct ServerGate {
     id: u32,
-    stored: Arc<Stored>,
+    stored: Arc<StoredIdentity>,
     raft_methods: OnceLock<Arc<[&'static str]>>,
     /// The term that this server leads, and how often that has changed.
     leads: Mutex<Option<u64>>,
     leads_changes: AtomicU64,
-    /// This server's Raft is past term 0.
+    /// True if this server's Raft is past term 0.
     has_term: AtomicBool,
-    heard: Arc<Mutex<Option<Heard>>>,
+    heard: Arc<Mutex<Option<LeaderContact>>>,
     /// A leader is followed for this long after its last call.
     election_timeout: Duration,
-    /// Why this server has to end.
+    /// The reason why this server has to exit, once there is one.
     verdict: OnceLock<String>,
 }
 
 /// The last call of a server that says that it leads.
-struct Heard {
+struct LeaderContact {
     leader: u32,
     term: u64,
     at: Instant,
-    /// It is gone when the leader's connection has ended.
+    /// A reference that dies when the leader's connection ends.
     connection: Weak<()>,
 }
 
 impl ServerGate {
-    pub(crate) fn new(stored: Arc<Stored>, election_timeout: Duration) -> Self {
+    pub(crate) fn new(stored: Arc<StoredIdentity>, election_timeout: Duration) -> Self {
         Self {
             id: stored.get().id,
             stored,
@@ -67,7 +67,7 @@ impl ServerGate {
         }
     }
 
-    /// Keeps the methods of this service for peers. Call it before the server listens.
+    /// Allows only peers to call the methods of this service. Call it before the server listens.
     pub(crate) fn protect(&self, raft: &Service) {
         self.raft_methods.get_or_init(|| raft.names().collect());
     }
@@ -81,20 +81,20 @@ impl ServerGate {
         }
     }
 
-    /// The leader of this term, if it still calls.
+    /// Returns the leader of this term, if that leader still calls this server.
     pub(crate) fn follows(&self, term: u64) -> Option<u32> {
-        let is_current = |heard: &&Heard| {
+        let is_current = |heard: &&LeaderContact| {
             heard.term == term && heard.at.elapsed() < self.election_timeout && heard.connection.strong_count() > 0
         };
         self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
     }
 
-    /// Fails once a server is known to have had another folder of this server.
+    /// Fails if a peer is known to remember another folder of this server.
     pub(crate) fn check(&self) -> Result<(), String> {
         self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
     }
 
-    /// Takes note if a peer knows another folder of this server.
+    /// Handles a peer that remembers another folder of this server.
     ///
     /// This server then ends, unless a majority of the first servers has accepted its folder and an election has
     /// begun. In that case there are two clusters, and only the operator knows which of them is meant: both go on, apart.
@@ -109,7 +109,7 @@ impl ServerGate {
         }
     }
 
-    /// Compares with a peer, and saves what is new.
+    /// Compares cluster ids with a peer, and saves the tokens that are new.
     fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;
@@ -117,12 +117,12 @@ impl ServerGate {
             return Err(format!("S{id} has an emptied folder, and ends"));
         }
         self.stored.learn(other).map_err(|error| match error {
-            Unlearned::DiskIsBusy => format!("S{id} cannot save what S{peer} knows: its disk is full or slow"),
-            Unlearned::Differs(own) if own.first == other.first && own.disputed(other).contains(&peer) => format!(
+            LearnError::DiskIsBusy => format!("S{id} cannot save what S{peer} knows: its disk is full or slow"),
+            LearnError::Differs(own) if own.first == other.first && own.disputed(other).contains(&peer) => format!(
                 "S{peer} runs with another folder than S{id} has known. If S{peer} has lost its data, replace it; if the \
                  cluster was begun anew, give S{id} a new folder too"
             ),
-            Unlearned::Differs(own) => {
+            LearnError::Differs(own) => {
                 format!("S{id} and S{peer} are of different clusters: {}", own.difference(other).unwrap_or_default())
             }
         })
@@ -134,8 +134,12 @@ impl ServerGate {
             if let Some(term) = leads {
                 let mut heard = heard.lock();
                 if heard.as_ref().is_none_or(|heard| heard.term <= term) {
-                    *heard =
-                        Some(Heard { leader: peer, term, at: Instant::now(), connection: Arc::downgrade(&connection) });
+                    *heard = Some(LeaderContact {
+                        leader: peer,
+                        term,
+                        at: Instant::now(),
+                        connection: Arc::downgrade(&connection),
+                    });
                 }
             }
             Ok(())

@@ -1,26 +1,10 @@
-//! Servers that cannot be reached, or can be reached too well: warnings, and what `status` says.
-
-#[path = "../../src/exposure.rs"]
-mod exposure;
+//! What `status` says about servers that cannot be reached, and about several leaders.
 
 use labrpc::{Service, tcp};
 use serde_json::{Value, json};
 
 use crate::machines::Machines;
 use crate::{eventually, has, run};
-
-#[test]
-fn a_server_warns_of_an_open_port_and_of_loopback_among_remote_members() {
-    let warning = |bound: &str, has_tls, members: &[&str]| exposure::warning(bound.parse().unwrap(), has_tls, members);
-    for open in ["0.0.0.0:7400", "[::]:7400", "192.0.2.1:7400"] {
-        has(&warning(open, false, &[]).unwrap(), "there is no --tls");
-        assert_eq!(warning(open, true, &["b:7400"]), None);
-    }
-    for local in ["127.0.1.1:7400", "[::1]:7400", "[::ffff:127.0.0.1]:7400"] {
-        assert_eq!(warning(local, false, &["localhost:1", "[::1]:2", "127.0.0.2:3"]), None);
-        has(&warning(local, true, &["localhost:1", "b:7400"]).unwrap(), "so b:7400 cannot call this server");
-    }
-}
 
 #[test]
 fn status_names_a_leader_that_takes_no_connections() {

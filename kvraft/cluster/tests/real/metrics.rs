@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use crate::lone::Lone;
+use crate::single_server::SingleServer;
 use crate::{has, ports, run};
 
 const GET: &[u8] = b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -13,7 +13,7 @@ const GET: &[u8] = b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
 fn no_reader_of_metrics_ends_a_server_or_locks_a_scraper_out() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let (cluster, metrics) = (format!("--cluster=127.0.0.1:{port}"), format!("127.0.0.1:{}", port + 1));
-    let mut server = Lone::start(folder.path(), &["--id=0", &cluster, "--metrics", &metrics]);
+    let mut server = SingleServer::start(folder.path(), &["--id=0", &cluster, "--metrics", &metrics]);
     let send = |bytes: &[u8]| {
         let mut stream = TcpStream::connect(&metrics).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(90))).unwrap();

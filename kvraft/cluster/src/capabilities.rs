@@ -1,4 +1,4 @@
-//! What this workspace's Raft and service can do, found out in a simulation of some milliseconds.
+//! Finds out which optional features this workspace's Raft and service have, by a simulation of a few milliseconds.
 //!
 //! A service that does not know configurations panics at the first one in its log, on every server and after every
 //! restart. So none is offered to real servers before simulated ones have survived it.
@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use raft::ServerId;
 use raft_config::{Configuration, Latest, Servers, Timeouts};
 
-/// Time for several elections.
+/// A virtual time that is long enough for several elections.
 const PAUSE: Duration = Duration::from_secs(5);
 const FIRST: usize = 3;
 
@@ -42,7 +42,7 @@ pub(crate) fn reads_timeouts() -> bool {
     outcome.result.unwrap_or(false)
 }
 
-/// Fails unless a cluster survives that all its servers are replaced.
+/// Fails unless a simulated cluster survives the replacement of all its servers.
 pub(crate) fn changes_members() -> Result<()> {
     let outcome = simulate(Config::seed(1).time_limit(10 * PAUSE), || {
         let (network, shown) = (Network::new(), Arc::new(Mutex::new(Vec::new())));

@@ -1,4 +1,4 @@
-//! The file of a backup: the files of one server's disk.
+//! The format of a backup file, which holds the files of one server's disk.
 //!
 //! ```text
 //! archive = "RAFTLAB BACKUP " version "\n"  list "\n"  contents..  crc:u32
@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use anyhow::{Context, Result, ensure};
 
 const MAGIC: &str = "RAFTLAB BACKUP ";
-/// The format that this release writes. It reads all up to this one.
+/// The version of the format that this release writes. It reads all versions up to this.
 const VERSION: u32 = 1;
 
 /// The files of a disk, by their names.

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+/// Returns a warning if the address `bound` is open to other machines without TLS, or cannot be reached by a member.
 /// `members` has the `host:port` of the other servers.
 pub(crate) fn warning(bound: SocketAddr, has_tls: bool, members: &[&str]) -> Option<String> {
     if !is_loopback(bound.ip()) {
@@ -26,4 +27,22 @@ fn is_loopback(ip: IpAddr) -> bool {
 fn is_local(address: &str) -> bool {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
     host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(is_loopback)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_server_warns_of_an_open_port_and_of_loopback_among_remote_members() {
+        let warning = |bound: &str, has_tls, members: &[&str]| super::warning(bound.parse().unwrap(), has_tls, members);
+        for open in ["0.0.0.0:7400", "[::]:7400", "192.0.2.1:7400"] {
+            assert!(warning(open, false, &[]).unwrap().contains("there is no --tls"));
+            assert_eq!(warning(open, true, &["b:7400"]), None);
+        }
+        for local in ["127.0.1.1:7400", "[::1]:7400", "[::ffff:127.0.0.1]:7400"] {
+            assert_eq!(warning(local, false, &["localhost:1", "[::1]:2", "127.0.0.2:3"]), None);
+            assert!(
+                warning(local, true, &["localhost:1", "b:7400"]).unwrap().contains("so b:7400 cannot call this server")
+            );
+        }
+    }
 }

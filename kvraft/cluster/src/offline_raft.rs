@@ -1,4 +1,4 @@
-//! Lets this workspace's Raft open the files of a disk, in a simulation.
+//! Inspects or changes the files of a server's disk, by running this workspace's Raft on them in a simulation.
 //!
 //! The files have the format of that Raft, which this program does not know. So only that Raft can say how far their log
 //! reaches and which members it names, and only that Raft can give the log other members.
@@ -15,11 +15,11 @@ use parking_lot::Mutex;
 use raft::{Raft, ServerId, View};
 use raft_config::{Configuration, Latest, Servers};
 
-use crate::archive::Files;
+use crate::backup_format::Files;
 
 /// The virtual time for an election, or for a step of a change of members.
 const PAUSE: Duration = Duration::from_secs(2);
-/// A change of members is given up after so many pauses.
+/// The number of pauses after which a change of members is given up.
 const PAUSES_MAX: usize = 60;
 
 /// What a Raft publishes about the files with which it starts.
@@ -32,7 +32,7 @@ pub(crate) struct Contents {
 }
 
 /// A simulated cluster in which every server starts with the same files.
-struct Copies {
+struct SimulatedCluster {
     network: Network,
     image: Image,
     /// The addresses of the first configuration.
@@ -40,7 +40,7 @@ struct Copies {
     published: Arc<Mutex<Contents>>,
 }
 
-/// Reads the files as those of a cluster whose first configuration has these addresses.
+/// Reads what the files contain. `first` has the addresses of their cluster's first configuration.
 pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> {
     run(files, first, |copies| copies.inspect())
 }
@@ -72,7 +72,7 @@ pub(crate) fn replace_members(files: &Arc<Files>, first: &[String], new: Servers
 fn run<T: Send + 'static>(
     files: &Arc<Files>,
     first: &[String],
-    body: impl FnOnce(Copies) -> T + Send + 'static,
+    body: impl FnOnce(SimulatedCluster) -> T + Send + 'static,
 ) -> Result<T> {
     // The limits that protect a test would refuse a large store.
     let day = Duration::from_secs(24 * 3600);
@@ -85,18 +85,18 @@ fn run<T: Send + 'static>(
         ..Config::lenient(1)
     };
     let (files, first) = (Arc::clone(files), first.to_vec());
-    simulate(config, move || body(Copies::new(&files, first))).result.map_err(|failure| {
+    simulate(config, move || body(SimulatedCluster::new(&files, first))).result.map_err(|failure| {
         let why = failure.message.lines().next().unwrap_or_default();
         anyhow!("this workspace's Raft fails on the data; use the build that wrote it (in a simulation: {why})")
     })
 }
 
-/// In a simulation, an address is the name of a node.
+/// Returns the simulated node that is named after this address.
 fn node(address: &str) -> Node {
     Node::named(address).unwrap_or_else(|| Node::new(address))
 }
 
-impl Copies {
+impl SimulatedCluster {
     fn new(files: &Files, first: Vec<String>) -> Self {
         let disk = Node::new("source").disk();
         files.iter().for_each(|(name, bytes)| disk.replace(name, bytes.clone()));
