@@ -24,7 +24,7 @@ labsim::interpose!();
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
-/// By name, in the order in which they are run.
+/// The bad programs with their names, in the order in which they are run.
 const PROGRAMS: [(&str, fn()); 20] = [
     ("panic", panics),
     ("deadlock", deadlock),
@@ -201,7 +201,7 @@ fn lock_order() {
     let _ = back.join();
 }
 
-/// Runs one of them, and prints the result.
+/// Runs one bad program, and prints its report.
 fn run(name: &str, program: fn()) {
     // Lower than usual, to be reached sooner.
     let limits = Config { busy_limit: 50_000, step_limit: 100_000, channel_limit: 1000, ..Config::seed(1) };

@@ -24,7 +24,7 @@ const ADDERS: u32 = 2;
 
 const USAGE: &str = "usage: lost_update [--seed N]    N: the seed to replay; default: the first that fails";
 
-/// Which way the threads add.
+/// A function with which the threads add 1 to the counter.
 type Add = fn(&Mutex<u32>);
 
 /// Adds 1 in two critical sections. Each is correct by itself.

@@ -22,7 +22,7 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, Preemption, simulate, thread};
 
 const LINES: usize = 5;
-/// From when the alarm is set, about the time of the third line.
+/// The time after which the alarm comes due, which is at about the third line of work.
 const ALARM: Duration = Duration::from_micros(7);
 const SEEDS: u64 = 1000;
 

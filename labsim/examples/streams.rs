@@ -43,7 +43,7 @@ fn from_streams(seed: u64, with_c: bool) -> String {
     outcome.result.expect("nothing here fails a run")
 }
 
-/// The same, if all messages shared one generator.
+/// How long a's messages would travel if all messages shared one generator.
 fn from_one_generator(seed: u64, with_c: bool) -> String {
     let mut all = Stream::new(seed, "all", 0, 0);
     let mut message = || {

@@ -41,7 +41,7 @@ fn crash(prepare: impl FnOnce(Node, Log) + Send + 'static) -> Outcome<Vec<String
     })
 }
 
-/// Does something as it is dropped.
+/// Calls its function when it is dropped.
 struct OnDrop<F: FnMut()>(F);
 
 impl<F: FnMut()> Drop for OnDrop<F> {

@@ -1,8 +1,9 @@
-//! A run is a seed, and the decisions that it keeps.
+//! Decisions: the faults and preemptions of a run, which shrinking can leave out one by one.
 //!
 //! A *decision* is something unusual that a run does and could leave out: a message is lost, a thread is preempted, a
-//! server crashes. Each has a [`Name`]. To *calm* it is to leave it out; all others keep their draws. A run of a plain
-//! seed keeps all of them. [`shrink`](crate::shrink) looks for the fewest that a failure needs.
+//! server crashes. Each has a [`Name`]. Leaving a decision out (the API says *calm*) does not change the draws of the
+//! others. The ordinary run of a seed keeps all its decisions. [`shrink`](crate::shrink) looks for the fewest that a
+//! failure needs.
 //!
 //! labsim names its own decisions. A test names what it does itself with [`keeps`]:
 //!
@@ -19,7 +20,7 @@
 //! assert_eq!(outcome.result.unwrap(), [2]);
 //! ```
 //!
-//! Some choices have no calm value, and stay with the seed: which ready thread is next, which waiter is woken, the end
+//! Some choices cannot be left out, and stay with the seed: which ready thread is next, which waiter is woken, the end
 //! of a time slice, and the numbers of [`rand`](crate::rand).
 //!
 //! Boundary: one run. Which decisions to keep is its caller's choice.
@@ -34,8 +35,8 @@ use crate::world::Decisions;
 
 pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 
-/// A delay that exceeds its least by less than this is calm. Were a calm delay zero, a client that calls again at once
-/// would make more calls than any real network lets it.
+/// A delay counts as a decision only if it exceeds its minimum by this much. If a delay could shrink to zero, a client
+/// that retries at once would make more calls than any real network allows.
 const CALM: Duration = Duration::from_micros(200);
 
 /// True if this run keeps the decision; the caller then carries it out. Always true without a [`Decider`].
@@ -47,9 +48,9 @@ pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
     dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
 }
 
-/// For a decision whose index holds a number that it must have again in a smaller run, such as its time. Returns the name
-/// to pass to [`keeps`]: `now` itself if its whole kind is kept, and otherwise the first kept name of its kind and
-/// owner whose index is at least `least`.
+/// Finds the name for a decision whose index holds a number, such as its time, that must be the same in a shrunk run.
+/// Returns the name to pass to [`keeps`]: `now` if its whole kind is kept, and otherwise the first kept name of its
+/// kind and owner whose index is at least `least`.
 pub fn recall(now: Name, least: u64) -> Option<Name> {
     let Name(kind, owner, _) = now;
     let recalled = dispatch::with_world(|world| {
@@ -59,19 +60,20 @@ pub fn recall(now: Name, least: u64) -> Option<Name> {
     recalled.flatten().unwrap_or(Some(now))
 }
 
-/// True if this run keeps all decisions of a kind, as that of a plain seed does.
+/// True if this run keeps all decisions of a kind, as the ordinary run of a seed does.
 pub fn keeps_all(kind: Kind) -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some_and(|decisions| !decisions.kept.kinds.contains(&kind)))
         != Some(true)
 }
 
-/// True if this run has a [`Decider`].
+/// True if this run has a [`Decider`], and so may leave decisions out.
 #[inline]
 pub fn may_calm() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
-/// A delay as it was drawn, or calmed. `text` gets the delay in words.
+/// Returns the delay as it was drawn, or a minimal delay if the run leaves this decision out. `text` receives the delay
+/// in words.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
     if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
@@ -80,28 +82,28 @@ pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -
     least + Duration::from_nanos(nanos(delay.as_nanos() % CALM.as_nanos()))
 }
 
-/// Calms the decisions of one simulation, and lists the others. Clones are the same decider.
+/// Makes one simulation keep only chosen decisions, and lists the decisions that it takes. Clones are the same decider.
 #[derive(Clone, Debug)]
 pub struct Decider(Arc<Decisions>);
 
 impl Decider {
-    /// One that keeps these decisions.
+    /// Creates a decider that keeps these decisions.
     pub fn new(kept: Kept) -> Self {
         Self(Arc::new(Decisions { kept, taken: parking_lot::Mutex::default() }))
     }
 
-    /// Lets it decide for the calling thread's simulation. Call this first in the body.
+    /// Installs the decider in the calling thread's simulation. Call this first in the body.
     ///
     /// # Panics
     ///
-    /// Outside of a simulation, and in one that has a decider.
+    /// Panics outside of a simulation, and in a simulation that has a decider already.
     #[track_caller]
     pub fn install(&self) {
         let set = dispatch::in_simulation(|core| core.with_world(|world| world.decisions.set(Arc::clone(&self.0))));
         assert!(matches!(set, Some(Ok(()))), "a decider is installed once, inside of `simulate`");
     }
 
-    /// Takes the list out, when the run is over.
+    /// Returns the decisions that were taken. Call this when the run is over.
     pub fn take(&self) -> Taken {
         // A run that was abandoned may hold the lock.
         self.0.taken.try_lock().map(|mut taken| std::mem::take(&mut *taken)).unwrap_or_default()

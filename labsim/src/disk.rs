@@ -4,9 +4,9 @@
 //! none: a crash before it leaves every file as the last sync left it. There are no torn writes and
 //! no lost syncs. Reads see the buffered state.
 //!
-//! A [`Disk`] is a node's disk as one life of it sees it. Once that life is over its writes are
-//! void. In a real world the files live in memory too. Outside of a world, [`Disk::open`] makes a disk
-//! of a folder, with the same promises.
+//! A [`Disk`] is a handle to a node's disk, which is valid until the node crashes: later writes through it have no
+//! effect. In a real world the files live in memory too. Outside of a world, [`Disk::open`] keeps a disk in a folder,
+//! with the same guarantees.
 //!
 //! Boundary: bytes under names. Does not know what they mean.
 
@@ -29,8 +29,8 @@ mod directory;
 mod error;
 mod image;
 mod journal;
-mod private;
-mod shortage;
+mod permissions;
+mod retry;
 mod writer;
 
 pub use self::error::OpenError;
@@ -73,7 +73,7 @@ const SNAPSHOT_FILE: &str = "snapshot";
 ///
 /// # Panics
 ///
-/// Outside of a world.
+/// Panics outside of a world.
 #[track_caller]
 pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
     let observer: DiskObserver = Arc::new(observer);
@@ -87,7 +87,7 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
 ///
 /// # Errors
 ///
-/// See [`OpenError`].
+/// Fails for the reasons that [`OpenError`] lists.
 pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
     directory::read_files(folder.as_ref())
 }
@@ -96,12 +96,12 @@ pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>
 ///
 /// # Errors
 ///
-/// See [`OpenError`].
+/// Fails for the reasons that [`OpenError`] lists.
 pub fn read_folder_id(folder: impl AsRef<Path>) -> Result<u32, OpenError> {
     directory::read_id(folder.as_ref())
 }
 
-/// A node's disk, as one of its lives sees it. Clones are the same disk.
+/// A handle to a node's disk, which is valid until the node crashes. Clones are the same disk.
 ///
 /// ```
 /// use labsim::{Config, node::Node, simulate};
@@ -137,9 +137,9 @@ pub struct Staged(Content);
 pub enum Activity {
     /// A sync has written something.
     Synced {
-        /// How much.
+        /// The number of bytes that the sync has written.
         bytes: usize,
-        /// How long that took.
+        /// How long the sync took.
         took: Duration,
     },
     /// A sync begins to wait for room, so nothing becomes durable.
@@ -157,8 +157,8 @@ impl Disk {
         Self { backing: Backing::Node(life) }
     }
 
-    /// The disk in a folder of this machine, which is made if there is none; only its owner can use what is made. It
-    /// is locked until the last clone is dropped.
+    /// Opens the disk in a folder of this machine, and creates it if there is none. Only the owner can use the files
+    /// that are created. The folder is locked until the last clone is dropped.
     ///
     /// What a crash has left of an unfinished sync is cut off. Since some damage looks the same, the bytes are kept in a
     /// file of the folder, and a [`note!`](crate::note!) names that file.
@@ -168,17 +168,18 @@ impl Disk {
     ///
     /// # Errors
     ///
-    /// See [`OpenError`].
+    /// Fails for the reasons that [`OpenError`] lists.
     ///
     /// # Panics
     ///
-    /// In a simulation: its seed would not decide the run.
+    /// Panics in a simulation, because the seed would no longer decide the run.
     pub fn open(folder: impl AsRef<Path>) -> Result<Self, OpenError> {
         assert!(mode() != Mode::Simulated, "a simulation cannot use real files; use `Node::disk`");
         Ok(Self { backing: Backing::Directory(Arc::new(Directory::open(folder.as_ref())?)) })
     }
 
-    /// A number that tells it from other disks: that of its node, or a random one that a folder keeps for good.
+    /// Returns a number that identifies the disk: the number of its node, or a random number that a folder keeps for
+    /// good.
     pub fn id(&self) -> u32 {
         match &self.backing {
             Backing::Node(life) => life.node.0,
@@ -210,7 +211,7 @@ impl Disk {
         self.files().is_empty()
     }
 
-    /// The names of its files and their lengths in bytes, unsynced writes included.
+    /// Returns the names of the files and their lengths in bytes, unsynced writes included.
     #[track_caller]
     pub fn files(&self) -> Vec<(String, usize)> {
         let list = |disk: &mut DiskEntry| disk.files.iter().map(|(name, bytes)| (name.clone(), bytes.len())).collect();
@@ -220,8 +221,8 @@ impl Disk {
         }
     }
 
-    /// How many bytes were ever written to it, or to a folder since it was opened: what was appended, and the whole
-    /// of each file that was replaced.
+    /// Returns how many bytes were written to the disk, or to a folder since it was opened. Appended bytes count, and
+    /// so does the whole of each replaced file.
     #[track_caller]
     pub fn written_bytes(&self) -> u64 {
         match &self.backing {
@@ -257,8 +258,8 @@ impl Disk {
         }
     }
 
-    /// As [`replace`](Self::replace), with contents that were staged on this disk. The next sync is quick, however
-    /// large they are.
+    /// Replaces a file by contents that were [staged](Self::stage) on this disk. The next sync is quick, however large
+    /// the contents are.
     #[track_caller]
     pub fn replace_staged(&self, file: &str, staged: Staged) {
         match &self.backing {
@@ -305,8 +306,8 @@ impl Disk {
         (self.read(STATE_FILE), self.read(SNAPSHOT_FILE))
     }
 
-    /// Lets every [`sync`](Self::sync) from now on take a time drawn anew from
-    /// `range`. An empty range ends that.
+    /// Lets every [`sync`](Self::sync) from now on take a time drawn anew from `range`. An empty range turns the delay
+    /// off.
     #[track_caller]
     pub fn set_sync_delay(&self, range: Range<Duration>) {
         self.with(|disk| disk.sync_delay = range);
@@ -329,7 +330,7 @@ impl Disk {
         }
     }
 
-    /// Shows a step to the observers of the disks, with no table locked.
+    /// Shows a write or a sync to the observers of the disks, with no table locked.
     fn show(&self, event: u64, change: Change<'_>) {
         let observer = |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
         for observer in (0..).map_while(observer) {
@@ -361,7 +362,7 @@ impl Disk {
         life
     }
 
-    /// Runs `f` on the disk, unless this life is over.
+    /// Runs `f` on the disk, unless the node has crashed since this handle was made.
     #[track_caller]
     fn with<R>(&self, f: impl FnOnce(&mut DiskEntry) -> R) -> Option<R> {
         let life = self.life();

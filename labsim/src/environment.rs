@@ -1,7 +1,8 @@
 //! Settings for code whose constructor has no argument for them: one value of each type.
 //!
-//! They are to a world what environment variables are to a process. A value that is set in a world is seen by all of
-//! its threads, and by no other world. A value that is set outside of a world is seen by all threads that are in none.
+//! These values are to a world what environment variables are to a process. A value that is set in a world is seen by
+//! all of its threads, and by no other world. A value that is set outside of a world is seen by all threads that belong
+//! to no world.
 //!
 //! Boundary: keeps values of any type. Knows none of them, and takes no step.
 

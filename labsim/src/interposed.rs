@@ -83,8 +83,8 @@ macro_rules! interpose {
     };
 }
 
-/// Makes std's clocks and chance obey the seed, on Linux with glibc. Here it does
-/// nothing: run `--check-determinism` to find what does not obey it.
+/// Makes std's clocks and randomness obey the seed, on Linux with glibc. Here it does nothing: run
+/// `--check-determinism` to find what does not obey it.
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 #[macro_export]
 macro_rules! interpose {
@@ -102,7 +102,7 @@ mod glibc {
     use crate::base::mode::{Mode, mode, set_mode};
     use crate::sim;
 
-    /// Where a thread begins.
+    /// The start routine of a POSIX thread.
     pub type Start = extern "C" fn(*mut c_void) -> *mut c_void;
 
     /// Virtual time zero on the clocks that count from an unknown moment: a day,
@@ -131,7 +131,7 @@ mod glibc {
         ($(fn $name:ident($($argument:ident: $type:ty),+) -> $result:ty $simulated:block)+) => {$(
             /// # Safety
             ///
-            /// As for the C library's function of this name.
+            /// The caller must meet the contract of the C library's function of this name.
             #[inline]
             pub unsafe fn $name($($argument: $type),+) -> $result {
                 static NEXT: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());

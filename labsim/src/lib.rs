@@ -42,8 +42,8 @@
 //! });
 //! ```
 //!
-//! It tries 1000 seeds. Under one of them a consumer is woken, and the other one takes the item first: the `if` must be
-//! a `while`. The report has the last turns of the threads, and the command that runs that seed again.
+//! It tries 1000 seeds. Under one of them a consumer is woken, and the other consumer takes the item first: the `if`
+//! must be a `while`. The report has the last turns of the threads, and the command that runs that seed again.
 //!
 //! # Single runs
 //!
@@ -117,14 +117,15 @@
 //! | [`interpose!`] | | std's clocks, `HashMap` and `rand::rng()` obey the seed too |
 //! | [`Failure`], [`exit`] | | the first thing that went wrong; the end of the process |
 //!
-//! An object that is used in another world than its own panics, and names the reason.
+//! A *world* is the set of threads, nodes and links of one run, simulated or real. An object that is used in another
+//! world than its own panics, and names the reason.
 //!
 //! # What a seed fixes, and what it does not
 //!
-//! Everything that goes through this crate: order, time, chance, faults. In a
-//! program that calls [`interpose!`], on Linux with glibc, also what std takes from
-//! the machine: the order of a `HashMap`, `rand::rng()`, std's `Instant` and
-//! `SystemTime`; and std's `sleep` and `spawn` fail the run where they are called.
+//! A seed fixes everything that goes through this crate: the order of threads, time, random numbers and faults. In a
+//! program that calls [`interpose!`], on Linux with glibc, it also fixes what std takes from the machine: the order of
+//! a `HashMap`, `rand::rng()`, and std's `Instant` and `SystemTime`. There, std's `sleep` and `spawn` fail the run
+//! where they are called.
 //!
 //! It does not fix anything else that bypasses this crate: a static of other types, an order
 //! by address, the process's id, a file, the network; nor, on other systems, what std takes from
@@ -135,14 +136,13 @@
 //!
 //! # What is left out
 //!
-//! Weak memory: simulated atomics are sequentially consistent. Parallelism: one
-//! simulated thread runs at a time and loses the processor at visible operations
-//! only, so a data race in unsafe code shows only as an order of steps.
+//! Weak memory is not modelled: simulated atomics are sequentially consistent. Nor is parallelism: one simulated thread
+//! runs at a time and loses the processor at visible operations only, so a data race in unsafe code shows only as an
+//! order of steps.
 //!
-//! Blocking that labsim does not control: a std lock, a socket, a loop that calls nothing. The run
-//! is then given up after some seconds of the machine's time, and the failure names the place
-//! ([`Config::stall_limit`]). A run whose steps are too slow meets a limit of CPU time
-//! ([`Config::cpu_limit`]).
+//! labsim does not control blocking on a std lock or a socket, nor a loop that calls nothing. The run is then given up
+//! after some seconds of the machine's time, and the failure names the place ([`Config::stall_limit`]). A run whose
+//! steps are too slow meets a limit of CPU time ([`Config::cpu_limit`]).
 //!
 //! All threads of a simulation share one OS thread, and so std's thread-locals: use [`thread_local!`]. A crate that
 //! lends references through std's thread-locals, as scoped-tls does, is unsound if threads switch inside its scopes.
@@ -154,6 +154,7 @@
 
 mod base;
 mod check;
+mod compat;
 mod dispatch;
 #[doc(hidden)]
 pub mod interposed;

@@ -5,11 +5,10 @@
 //! [`send`] for each one, which returns its fate. The fate is drawn from the link's data by a stream for
 //! that one message, so one message more or less on a link does not change the fates of the others.
 //!
-//! What a link does to a message, in this order: a cut loses it; chance loses
-//! it; a delay is drawn; chance adds the reordering delay, so that later messages
-//! overtake it; chance makes a second copy with a delay of its own. If the link is
-//! held, a message that is due also waits until the link is released, and survives
-//! cuts meanwhile.
+//! A link treats a message in this order. A cut loses the message. Otherwise it may be lost by chance, and gets a
+//! random delay. By chance it also gets the reordering delay, so that later messages overtake it, and a second copy
+//! with a delay of its own. If the link is held, a message that is due also waits until the link is released, and
+//! survives cuts meanwhile.
 //!
 //! Boundary: decides fates. Knows neither bytes nor senders.
 
@@ -87,7 +86,8 @@ pub fn send(from: Node, to: Node) -> Fate {
     send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
 }
 
-/// As [`send`], for a message that a [decision] calls `what`. Without `may_double`, it has no copy.
+/// Sends one message, as [`send`] does. `what` names the message in the text of a [decision]. Unless `may_double` is
+/// true, the message is never duplicated.
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();
@@ -100,7 +100,7 @@ pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String
     })
 }
 
-/// What the run keeps of the fate of the message that was just sent.
+/// Removes from a message's fate the loss, copy or delay that shrinking has left out.
 #[cold]
 fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
     let (number, least) = world.links.last_sent(from, to);
@@ -142,8 +142,8 @@ pub fn is_instant(from: Node, to: Node) -> bool {
 ///
 /// # Panics
 ///
-/// Outside of a world. Fails the run if the calling thread holds a lock, unless the
-/// [`Rules`](crate::Rules) allow that.
+/// Panics outside of a world. Fails the run if the calling thread holds a lock, unless the [`Rules`](crate::Rules)
+/// allow that.
 #[track_caller]
 pub fn travel(duration: Duration) {
     let place = Location::caller();
@@ -172,7 +172,7 @@ pub fn wait_until_released(from: Node, to: Node) {
     record::quietly(|| dispatch::on_world(wait));
 }
 
-/// Where the held messages of a world wait.
+/// The place where the held messages of a world wait for their release.
 #[derive(Default)]
 struct Gate {
     checking: Mutex<()>,

@@ -1,10 +1,9 @@
 //! Nodes: machines that run threads, and can crash.
 //!
-//! A node has a name, a disk, links to the other nodes, and one *life* after
-//! another. Threads belong to the life in which they were spawned, and die with
-//! it: no thread of a crashed node takes another step. Their destructors run, but
-//! have no effect on other threads. A restart begins the next life, with what the
-//! disk has kept.
+//! A node has a name, a disk, and links to the other nodes. A *life* of a node is the time from a start to the next
+//! crash. Threads belong to the life in which they were spawned, and die with it: no thread of a crashed node takes
+//! another step. Their destructors run, but have no effect on other threads. A restart begins the next life, with what
+//! the disk has kept.
 //!
 //! On OS threads a crash takes effect at the thread's next call into labsim, and wakes the thread
 //! if it waits in one. Until then its effects on disk and links are void.
@@ -62,7 +61,7 @@ impl Node {
     ///
     /// # Panics
     ///
-    /// Outside of a world.
+    /// Panics outside of a world.
     #[track_caller]
     pub fn new(name: impl Into<Arc<str>>) -> Self {
         let name = name.into();
@@ -75,9 +74,9 @@ impl Node {
         dispatch::visit::acting_life().ok().flatten().map(|life| Self { id: life.node })
     }
 
-    /// As [`visit`], and `call` acts for this node: a thread that it spawns belongs to the node and dies with it, and
-    /// [`current`](Self::current) is the node. The calling thread itself survives a crash; after one, the threads that
-    /// it spawns never run. Costs no step.
+    /// Runs `call` on behalf of this node, with the guarantees of [`visit`]. A thread that `call` spawns belongs to the
+    /// node and dies with it, and [`current`](Self::current) returns the node. The calling thread itself survives a
+    /// crash of the node; the threads that it spawns after the crash never run. This takes no step.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread};
@@ -131,14 +130,14 @@ impl Node {
         dispatch::on_world(|world| world.nodes.lock().get(self.id).life)
     }
 
-    /// True if the node is up, and in the life with that number. This is not a
-    /// step: a loop that does nothing else would never end.
+    /// True if the node is up and has been restarted exactly `life` times. This takes no step, so a loop that does
+    /// nothing else would never end.
     #[track_caller]
     pub fn is_in_life(self, life: u32) -> bool {
         dispatch::on_world(|world| world.is_current(Life { node: self.id, number: life }))
     }
 
-    /// Starts a thread on the node, in its present life.
+    /// Starts a thread on the node. The thread dies when the node crashes.
     ///
     /// If the node is down the thread never starts, and joining it returns an error.
     #[track_caller]
@@ -150,9 +149,8 @@ impl Node {
         self.spawn_after(Duration::ZERO, name, body)
     }
 
-    /// As [`spawn`](Self::spawn), but the thread takes its first step only
-    /// `delay` later. This is how a message in flight is modelled: it belongs to
-    /// the receiver from the start, and no thread waits for it.
+    /// Starts a thread on the node that takes its first step only `delay` later. This is how a message in flight is
+    /// modelled: it belongs to the receiver from the start, and no thread waits for it.
     #[track_caller]
     pub fn spawn_after<T: Send + 'static>(
         self,
@@ -165,8 +163,8 @@ impl Node {
             .expect(load::REFUSED)
     }
 
-    /// Lets every thread that starts on the node from now on begin late, by a time drawn from
-    /// `range`. An empty range ends that. It reveals code that relies on threads starting in order.
+    /// Lets every thread that starts on the node from now on begin late, by a time drawn from `range`. An empty range
+    /// turns the delay off. The delay reveals code that relies on threads starting in order.
     #[track_caller]
     pub fn set_start_delay(self, range: Range<Duration>) {
         if dispatch::is_dying() {
@@ -193,7 +191,7 @@ impl Node {
         self.change("crash", take_down, Core::crash, real::crash);
     }
 
-    /// Changes the node by `change`, and stops or resumes the threads of the life that it returns.
+    /// Applies `change` to the node's entry, and stops or resumes the threads of the life that `change` returns.
     #[track_caller]
     fn change(
         self,
@@ -214,11 +212,11 @@ impl Node {
         }
     }
 
-    /// Begins the node's next life, with no threads.
+    /// Restarts a crashed node. It begins with no threads, and with what its disk has kept.
     ///
     /// # Panics
     ///
-    /// If the node is up: crash it first.
+    /// Panics if the node is up: crash it first.
     #[track_caller]
     pub fn restart(self) {
         dispatch::check();
@@ -233,13 +231,11 @@ impl Node {
     /// Pauses the node, as if the operating system had stopped the process. Does nothing if it is
     /// paused or down.
     ///
-    /// When this returns, none of its threads will take another step until
-    /// [`resume`](Self::resume). Meanwhile its timers come due and wake-ups arrive, but its threads
-    /// notice only when they go on. A lock that they hold stays taken, and what one of them was
-    /// just woken for is not offered to others. Threads that are started on it begin when it is
-    /// resumed. Links, disk and clock are untouched. If the caller is one of its threads, this
-    /// returns when the node is resumed; an observer of a lock is paused as soon as the lock is
-    /// released.
+    /// When this returns, none of its threads will take another step until [`resume`](Self::resume). Meanwhile its
+    /// timers come due and wake-ups arrive, but its threads notice only when they go on. A lock that they hold stays
+    /// taken, and a notification that one of them has received is not passed to others. Threads that are started on the
+    /// node begin when it is resumed. Links, disk and clock are untouched. If the caller is one of its threads, this
+    /// returns when the node is resumed; an observer of a lock is paused as soon as the lock is released.
     ///
     /// On OS threads a pause takes effect at each thread's next call into labsim, or where that
     /// returns from a wait.
@@ -283,8 +279,8 @@ impl Node {
         dispatch::on_world(|world| world.nodes.lock().get(self.id).paused)
     }
 
-    /// Lets the node's clock gain `rate_ppm` parts per million from now on;
-    /// below zero it loses them. 0 is the rate of a new node.
+    /// Makes the node's clock run faster by `rate_ppm` parts per million from now on, or slower if the number is
+    /// negative. A new node has the rate 0.
     ///
     /// On the node's threads [`Instant::now`](crate::time::Instant::now) reads this clock, and
     /// sleeps, time-outs and deadlines go by it, those that are under way included. It continues
@@ -318,8 +314,8 @@ impl Node {
     /// Puts the node's clock forward by `ahead`, all at once. The time-outs of its
     /// threads come due earlier by as much.
     ///
-    /// There is no way to put a clock back, as that of a running machine is monotone. To have one
-    /// node behind the others, put those forward.
+    /// There is no way to put a clock back, since the clock of a running machine is monotonic. To have one node behind
+    /// the others, put the other clocks forward.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, time::{Duration, Instant}};
@@ -357,7 +353,7 @@ impl Node {
         dispatch::in_simulation(|core| core.clock_changed(self.id, former, clock));
     }
 
-    /// The node's disk, as its present life sees it.
+    /// Returns a handle to the node's disk, which is valid until the node crashes.
     ///
     /// # Panics
     ///

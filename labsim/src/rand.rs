@@ -1,9 +1,9 @@
-//! Randomness by name: every draw comes from a named stream with an owner.
+//! Random numbers from the seed. Every draw comes from a named stream with an owner.
 //!
-//! The seed is the only entropy of a simulation. If all draws came from one generator, one message
-//! more would shift every later draw, and a failing run could not be reduced step by step. So a
-//! [`Stream`] is keyed by `(seed, name, owner, index)`: each message of a link has one, and so has
-//! each life of a node. The choices of the scheduler are keyed by thread in the same way.
+//! The seed is the only entropy of a simulation. If all draws came from one generator, one message more would shift
+//! every later draw, and a failing run could not be shrunk step by step. So a [`Stream`] is keyed by
+//! `(seed, name, owner, index)`: each message of a link has one, and so has each life of a node. The choices of the
+//! scheduler are keyed by thread in the same way.
 //!
 //! The generator is ChaCha with 8 rounds. The library's distributions change
 //! between versions, so they are made here from `next_u64` alone, and a

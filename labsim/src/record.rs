@@ -5,12 +5,12 @@
 //! [`Config::record`](crate::Config::record) turns it on, in simulations only: in a real world the
 //! causes cannot be known. Recording takes no step, draws nothing and changes no hash.
 //!
-//! **Causes.** Each thread has a last event. It is the cause of the next event that the thread
-//! emits, which then replaces it. A new thread inherits the last event of the thread that spawns
-//! it. A woken thread takes over that of the thread that wakes it, by a notification, a message, an
-//! unpark or its end. If the notifying thread holds a lock, its last event at the moment of the
-//! unlock counts, since the woken thread sees nothing new before. A thread that waited for a lock
-//! keeps its own. Causes are numbers of earlier events. One that is missing was dropped.
+//! **Causes.** Each thread has a last event. It is the cause of the next event that the thread emits, which then
+//! replaces it. A new thread inherits the last event of the thread that spawns it. A woken thread takes over the last
+//! event of the thread that wakes it, by a notification, a message, an unpark or its end. If the notifying thread holds
+//! a lock, its last event at the moment of the unlock counts, since the woken thread sees nothing new before. A thread
+//! that waited for a lock keeps its own. Causes are numbers of earlier events. A cause that is missing from the record
+//! was dropped.
 //!
 //! | kind | fields | when |
 //! |---|---|---|
@@ -75,21 +75,19 @@ pub fn emit(kind: &'static str, fields: impl FnOnce() -> Vec<Field>) -> u64 {
     emit_as(Class::Normal, kind, fields)
 }
 
-/// As [`emit`], with a class.
+/// Adds an event of the given class, as [`emit`] does.
 pub fn emit_as(class: Class, kind: &'static str, fields: impl FnOnce() -> Vec<Field>) -> u64 {
     write(class, kind, Causes::Last, fields)
 }
 
-/// As [`emit`], but caused by these events, and not by the calling thread's last one.
-/// Zeros are left out.
+/// Adds an event whose causes are the given events, instead of the calling thread's last event. Zeros are left out.
 pub fn emit_caused_by(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     write(Class::Normal, kind, Causes::These(causes), fields)
 }
 
-/// As [`emit_caused_by`], but also from the destructors of a thread that dies with its node: for
-/// code that records the fate of something that the thread held. The thread's last event, which is
-/// then the crash, is a cause too. Nothing is emitted once the run is over: all threads
-/// are unwound then, though nothing has happened to them.
+/// Adds an event with the given causes, even from a destructor of a thread that dies with its node. Use it to record
+/// the fate of something that the thread held. The thread's last event, which is then the crash, is a cause too.
+/// Nothing is emitted once the run is over: all threads are unwound then, though nothing has happened to them.
 pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     if !is_on() || sim::with(sim::Core::has_failed) {
         return 0;
@@ -139,8 +137,8 @@ pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
-/// Runs `waits` without events for the timers that end its waits, or for its waits for locks: for a
-/// layer that waits on behalf of the calling thread.
+/// Runs `waits` without recording its timers or its waits for locks. This is for a layer that waits on behalf of the
+/// calling thread.
 pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     if !is_on() {
         return waits();

@@ -1,4 +1,4 @@
-//! The two ways to make one run.
+//! The two entry points that make one run: `simulate` and `run_real`.
 //!
 //! Boundary: hands a body to an engine.
 
@@ -27,9 +27,9 @@ use crate::{dispatch, real, sim, thread};
 /// assert!(outcome.elapsed >= Duration::from_secs(60));
 /// ```
 ///
-/// It may also be called inside a simulation, even by an observer: the outer simulation is stopped
-/// meanwhile, and does not notice (see [`Disk::restore`](crate::disk::Disk::restore) for an
-/// example). The CPU time counts as the outer one's.
+/// It may also be called inside a simulation, even by an observer: the outer simulation is stopped meanwhile, and does
+/// not notice (see [`Disk::restore`](crate::disk::Disk::restore) for an example). Its CPU time counts for the outer
+/// simulation too.
 ///
 /// # Panics
 ///
@@ -44,10 +44,9 @@ pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Se
 
 /// Runs `body` as the first thread of a world on OS threads, in real time.
 ///
-/// The same program as in [`simulate`], with the machine's own
-/// scheduling and clock: no seed reproduces it. The seed still feeds
-/// [`rand`](crate::rand) and what links draw. [`Config::time_limit`] counts
-/// real time; steps, threads and stacks are not limited.
+/// The program is the same as for [`simulate`], but it runs with the machine's own scheduling and clock, so no seed
+/// reproduces the run. The seed still feeds [`rand`](crate::rand) and the links. [`Config::time_limit`] counts real
+/// time; steps, threads and stacks are not limited.
 ///
 /// ```
 /// use labsim::{Config, Outcome, channel, run_real, simulate, thread};

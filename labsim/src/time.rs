@@ -29,7 +29,7 @@ use crate::real;
 
 pub use std::time::Duration;
 
-/// A moment. In a simulation: virtual time since the run began.
+/// A moment in time. In a simulation it is the virtual time since the run began.
 ///
 /// ```
 /// use labsim::time::{Duration, Instant};
@@ -44,9 +44,9 @@ pub use std::time::Duration;
 /// ```
 #[derive(Clone, Copy)]
 pub struct Instant {
-    /// How far it is from the start of its clock.
+    /// The distance of the moment from the start of its clock.
     nanos: u64,
-    /// It lies before that start.
+    /// True if the moment lies before the start of its clock.
     is_before: bool,
     clock: Clock,
 }
@@ -80,8 +80,8 @@ impl Instant {
         }
     }
 
-    /// How long after the start of its simulation this moment is; zero if it lies before. None on the
-    /// machine's clock. No step.
+    /// How long after the start of its simulation this moment is; zero if it lies before. Returns None on the machine's
+    /// clock. This takes no step.
     pub fn since_start(self) -> Option<Duration> {
         (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.virtual_nanos()))
     }
@@ -98,14 +98,14 @@ impl Instant {
         if self.is_before { 0 } else { self.nanos }
     }
 
-    /// The same moment of the machine's clock, as std has it.
+    /// Converts one of std's instants.
     pub(crate) fn from_std(moment: std::time::Instant) -> Self {
         let origin = machine_origin();
         let nanos = (moment.max(origin) - moment.min(origin)).as_nanos() as u64;
         Self { nanos, is_before: moment < origin, clock: Clock::Machine }
     }
 
-    /// The same moment of the machine's clock, for std; nothing past its end.
+    /// Converts a moment of the machine's clock to std's type. Returns None if std cannot represent it.
     #[track_caller]
     pub(crate) fn to_std(self) -> Option<std::time::Instant> {
         self.same_clock(&Self { nanos: 0, is_before: false, clock: Clock::Machine });

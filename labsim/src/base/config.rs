@@ -1,11 +1,11 @@
-//! How a run is set up.
+//! The configuration of a run: its seed, its scheduler and its limits.
 
 use std::time::Duration;
 
 use super::rules::Rules;
 use super::scheduler::{Preemption, Scheduler};
 
-/// How a run is set up. Everything not fixed here is drawn from the seed.
+/// The configuration of a run. Everything that is not fixed here is drawn from the seed.
 ///
 /// ```
 /// use labsim::time::Duration;
@@ -20,16 +20,16 @@ use super::scheduler::{Preemption, Scheduler};
 /// ```
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The only entropy of a simulation.
+    /// The seed, which is the only source of randomness in a simulation.
     pub seed: u64,
     /// How the next thread is chosen. `None` draws that from the seed.
     pub scheduler: Option<Scheduler>,
-    /// Short for a `scheduler` with this [rate](Scheduler::Rate).
+    /// A shorthand for setting `scheduler` to this [rate](Scheduler::Rate).
     pub preemption: Option<Preemption>,
-    /// How long threads may stand still in one run, all together, though they could go on: as on a busy machine. A
-    /// program whose time-outs have this much to spare does not notice.
+    /// The total time for which the scheduler may delay runnable threads in one run, as a busy machine does. A program
+    /// whose timeouts have this much to spare does not notice.
     pub delay_limit: Duration,
-    /// What is accepted of things that are legal on OS threads.
+    /// Which behaviour the run accepts although it is usually a mistake, such as sleeping with a lock held.
     pub rules: Rules,
     /// The run fails if its clock gets past this: virtual time, or the machine's in a real world.
     pub time_limit: Duration,
@@ -40,15 +40,13 @@ pub struct Config {
     pub stack_bytes: usize,
     /// How many simulated threads may exist at once.
     pub thread_limit: usize,
-    /// The run is given up if it takes no step for this long on the machine's clock although it had
-    /// the processor: it is in a loop that calls nothing, or in a wait that labsim does not
-    /// control. Off under a debugger.
+    /// The run is given up if it takes no step for this long on the machine's clock although it had the processor: it
+    /// is in a loop that calls nothing, or in a wait that labsim does not control. The limit is off under a debugger.
     pub stall_limit: Duration,
-    /// The run fails if it uses this much CPU time, the simulations that it starts included: its
-    /// steps are too slow. The failure names the thread and the place in which the run was sampled
-    /// most often. The verdict depends on how fast the machine is. Off under a debugger. Where the
-    /// system does not report the CPU time of a thread (Linux does), time on the machine's clock
-    /// counts instead.
+    /// The run fails if it uses this much CPU time, the simulations that it starts included: its steps are too slow.
+    /// The failure names the thread and the place in which the run was sampled most often. The verdict depends on how
+    /// fast the machine is. The limit is off under a debugger. Where the system does not report the CPU time of a
+    /// thread (Linux does), time on the machine's clock counts instead.
     ///
     /// Time in which the OS thread is asleep counts as well, unless it prints: nothing else in a
     /// simulation waits for the machine.
@@ -68,16 +66,16 @@ pub struct Config {
     /// The run fails after this many steps without an idle moment, if they were
     /// taken in a few source lines. See also [`Rules::messages_are_work`].
     pub busy_limit: u64,
-    /// Put the stack of each thread into the failure.
+    /// If true, a failure includes the stack of each thread.
     pub stacks: bool,
     /// How many messages may be queued in one simulated channel, bounded or
     /// not. One more fails the run where it is sent.
     pub channel_limit: usize,
-    /// Keep what each step did, so that two runs can be compared step by step.
-    /// Costs 32 bytes a switch.
+    /// If true, the outcome has a trace of all thread switches, so that two runs can be compared step by step. The
+    /// trace takes 32 bytes for each switch.
     pub trace: bool,
-    /// Record what happened, and its causes (see [`record`](mod@crate::record)). Changes nothing
-    /// about a run, and costs time and memory. In a real world nothing is recorded.
+    /// If true, the run records its events and their causes (see [`record`](mod@crate::record)). Recording costs time
+    /// and memory, and does not change the run. In a real world nothing is recorded.
     pub record: bool,
     /// How many events are kept in a record (see [`Class`](crate::record::Class)).
     pub record_limit: usize,
@@ -128,7 +126,7 @@ impl Config {
         }
     }
 
-    /// The scheduler of this run: the one that is fixed here, or the seed's.
+    /// Returns the scheduler of this run: the configured scheduler, or else the scheduler that the seed draws.
     pub fn chosen_scheduler(&self) -> Scheduler {
         self.fixed_scheduler().unwrap_or_else(|| Scheduler::of_seed(self.seed, !self.delay_limit.is_zero()))
     }
@@ -143,19 +141,19 @@ impl Config {
         assert!(!self.fixed_scheduler().is_some_and(Scheduler::has_rate_zero), "OneIn(0) is no rate; Never is one");
     }
 
-    /// The same with another limit on the clock.
+    /// Sets the time after which the run fails.
     #[must_use]
     pub fn time_limit(self, time_limit: Duration) -> Self {
         Self { time_limit, ..self }
     }
 
-    /// The same with a fixed preemption rate.
+    /// Sets a fixed preemption rate.
     #[must_use]
     pub fn preemption(self, preemption: Preemption) -> Self {
         Self { preemption: Some(preemption), ..self }
     }
 
-    /// The same, recorded or not.
+    /// Turns the recording of events on or off.
     #[must_use]
     pub fn record(self, record: bool) -> Self {
         Self { record, ..self }

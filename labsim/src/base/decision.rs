@@ -1,6 +1,6 @@
-//! The names of decisions, and the choice of those that a run keeps.
+//! The types that name the decisions of a run, and that say which decisions a run keeps.
 //!
-//! The module `decision` says how a run asks for them.
+//! The module `decision` explains what a decision is.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What a decision is about.
+/// The kind of a decision, such as a lost message or a preemption.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Kind {
-    /// A whole part of a test is played: a scenario, a round.
+    /// The test plays a whole scenario or round.
     Scenario,
-    /// More take part than must: servers, clients, threads.
+    /// The test uses more servers, clients or threads than the minimum.
     Size,
-    /// The test causes a fault: a crash, a cut.
+    /// The test causes a fault, such as a crash or a cut link.
     Fault,
     /// A client makes a call.
     Operation,
@@ -26,20 +26,20 @@ pub enum Kind {
     Loss,
     /// A message arrives twice.
     Duplicate,
-    /// A message takes longer than it must.
+    /// A message takes longer than its link's minimum delay.
     Delay,
-    /// A sync takes longer than it must.
+    /// A sync takes longer than its disk's minimum delay.
     SlowSync,
-    /// A new thread starts later than it must.
+    /// A new thread starts later than its node's minimum delay.
     LateStart,
-    /// A wait ends for no reason.
+    /// A wait ends spuriously.
     WakeUp,
-    /// A thread that could go on loses the processor.
+    /// A runnable thread loses the processor.
     Preemption,
 }
 
 impl Kind {
-    /// Each kind with its word in a file, in the order of the variants.
+    /// Each kind with its name in a run file, in the order of the variants.
     const WORDS: [(Self, &str); 12] = [
         (Self::Scenario, "scenario"),
         (Self::Size, "size"),
@@ -55,36 +55,36 @@ impl Kind {
         (Self::Preemption, "preemption"),
     ];
 
-    /// All kinds: first those that a test decides, and then those of its world.
+    /// Returns all kinds: first the kinds that a test decides, then the kinds that the simulator decides.
     pub fn all() -> impl Iterator<Item = Self> {
         Self::WORDS.into_iter().map(|(kind, _)| kind)
     }
 
-    /// Its word in a file.
+    /// Returns the name of this kind in a run file.
     pub fn word(self) -> &'static str {
         Self::WORDS[self as usize].1
     }
 
-    /// True if it is a fault of a machine, a link or a disk.
+    /// True if this kind is a fault of a machine, a link or a disk.
     pub fn is_fault(self) -> bool {
         matches!(self, Self::Fault | Self::Loss | Self::Duplicate | Self::Delay | Self::SlowSync)
     }
 
-    /// True if it changes when a thread runs. These are all counted as preemptions.
+    /// True if this kind changes when a thread runs. Reports count all such kinds as preemptions.
     pub fn is_preemption(self) -> bool {
         matches!(self, Self::LateStart | Self::WakeUp | Self::Preemption)
     }
 }
 
-/// The name of a decision: its kind, its owner, and its index among those of that owner.
+/// The name of a decision: its kind, its owner, and its index among the decisions of that owner.
 ///
 /// The owner is the smallest thing that keeps its identity when others are taken out of the run: a link, a thread, a
-/// client. Decisions with one name are kept or calmed together.
+/// client. Decisions with one name are kept or left out together.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Name(pub Kind, pub u64, pub u64);
 
 impl Name {
-    /// Its kind.
+    /// Returns the kind of the decision.
     pub fn kind(self) -> Kind {
         self.0
     }
@@ -97,36 +97,36 @@ impl fmt::Display for Name {
     }
 }
 
-/// A decision that a run has taken, in words.
+/// A decision that a run has taken, with its time and its description.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Decision {
-    /// Its name.
+    /// The name that identifies the decision.
     pub name: Name,
-    /// When, to the microsecond.
+    /// The virtual time of the decision, to the microsecond.
     pub at: Duration,
     /// What happened, in one line.
     pub text: String,
 }
 
-/// The decisions that a run keeps as its seed draws them. All others are calmed; by default, all.
+/// The set of decisions that a run keeps. The run leaves out all other decisions. The default keeps them all.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct Kept {
     /// The kinds of which all decisions are kept.
     pub kinds: BTreeSet<Kind>,
-    /// Single decisions of the other kinds.
+    /// The single decisions that are kept, of kinds that are not in `kinds`.
     pub names: BTreeSet<Name>,
-    /// If this is not 0, the nodes draw other numbers from [`rand`](crate::rand) than under the seed alone: other
-    /// time-outs, for example. A time-out has no calm value, so a smaller run is sought under several.
+    /// If this is not 0, the nodes draw other numbers from [`rand`](crate::rand) than under the seed alone, and so have
+    /// other timeouts. A timeout cannot be left out, so shrinking tries several variants instead.
     pub variant: u64,
 }
 
 impl Kept {
-    /// Nothing is calmed: this is the run of the seed.
+    /// Keeps every decision, which gives the ordinary run of the seed.
     pub fn all() -> Self {
         Self { kinds: Kind::all().collect(), ..Self::default() }
     }
 
-    /// True if that decision is kept.
+    /// True if the decision with this name is kept.
     pub fn has(&self, name: Name) -> bool {
         self.kinds.contains(&name.kind()) || self.names.contains(&name)
     }
@@ -135,13 +135,13 @@ impl Kept {
 /// The decisions that a run has taken.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Taken {
-    /// How many of each kind.
+    /// The number of decisions of each kind.
     pub counts: BTreeMap<Kind, usize>,
-    /// Their names, in the order of time; of each kind the first [`LISTED_MAX`](Self::LISTED_MAX).
+    /// The names of the decisions in the order of time, at most [`LISTED_MAX`](Self::LISTED_MAX) of each kind.
     pub names: Vec<Name>,
-    /// A node has drawn a random number, so that another [variant](Kept::variant) is another run.
+    /// True if a node has drawn a random number, so that another [variant](Kept::variant) gives another run.
     pub has_variants: bool,
-    /// In a recorded run, those that were kept by their names.
+    /// In a recorded run, the descriptions of the decisions that were kept by name.
     pub story: Vec<Decision>,
 }
 
@@ -149,13 +149,13 @@ impl Taken {
     /// How many decisions of one kind are listed.
     pub const LISTED_MAX: usize = 100_000;
 
-    /// How many there are of these kinds.
+    /// Counts the decisions whose kind satisfies `is_counted`.
     pub fn count(&self, is_counted: impl Fn(Kind) -> bool) -> usize {
         self.counts.iter().filter(|(kind, _)| is_counted(**kind)).map(|(_, count)| count).sum()
     }
 }
 
-/// As `2 faults and 1 preemption`.
+/// Prints the counts, for example `2 faults and 1 preemption`.
 impl fmt::Display for Taken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counted = |count, what| match count {
@@ -173,6 +173,6 @@ impl fmt::Display for Taken {
 pub(crate) struct Drawn {
     pub(crate) name: Name,
     pub(crate) delay: Duration,
-    /// The least that it could have been.
+    /// The shortest delay that could have been drawn.
     pub(crate) least: Duration,
 }

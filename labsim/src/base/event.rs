@@ -13,20 +13,20 @@ use super::ids::NodeId;
 /// Something that happened in a run.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Event {
-    /// From 1 on, without gaps in the whole run. Dropped events keep their numbers.
+    /// The number of the event, counted from 1 through the whole run. Dropping an event does not renumber the others.
     pub number: u64,
-    /// When, in virtual time. Serialized as `at_us`, microseconds.
+    /// The virtual time of the event. It is serialized as `at_us`, in microseconds.
     #[serde(rename = "at_us", serialize_with = "as_micros")]
     pub at: Duration,
-    /// The node of the thread.
+    /// The node of the thread that emitted the event.
     pub node: Option<NodeId>,
     /// The thread, as an index into [`Record::threads`].
     pub thread: u32,
     /// The kind of event, such as `write`.
     pub kind: &'static str,
-    /// Numbers of earlier events, in ascending order.
+    /// The numbers of the earlier events that caused this event, in ascending order.
     pub causes: Vec<u64>,
-    /// Its other properties, by name. Serialized as a map.
+    /// The event's other properties, by name. They are serialized as a map.
     #[serde(serialize_with = "as_map")]
     pub fields: Vec<Field>,
 }
@@ -62,11 +62,11 @@ impl Event {
 #[derive(Clone, PartialEq, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Value {
-    /// Nothing, as of a `None`.
+    /// No value, as for `None`.
     Nothing,
     /// True or false.
     Flag(bool),
-    /// A count, an index, a size.
+    /// An unsigned number, such as a count, an index or a size.
     Number(u64),
     /// A probability, or another fraction.
     Fraction(f64),
@@ -77,28 +77,28 @@ pub enum Value {
     Shared(Arc<str>),
     /// Several numbers.
     Numbers(Vec<u64>),
-    /// Several of anything.
+    /// A list of values.
     List(Vec<Value>),
-    /// Fields of its own.
+    /// A nested set of named fields.
     #[serde(serialize_with = "as_map")]
     Fields(Vec<Field>),
 }
 
-/// How long an event is kept when there are too many.
+/// The importance of an event, which decides what is dropped when a record is full.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Class {
-    /// The first ones to be dropped, the oldest first.
+    /// Events of this class are dropped first, beginning with the oldest.
     Detail,
-    /// Dropped, the oldest first, when no detail is left.
+    /// Events of this class are dropped when no `Detail` is left, beginning with the oldest.
     Normal,
-    /// Never dropped.
+    /// Events of this class are never dropped.
     Milestone,
 }
 
-/// All that was recorded of a run, with its outcome.
+/// The recorded events of a run, with the names of its threads and nodes.
 #[derive(Clone, PartialEq, Default, Debug, Serialize)]
 pub struct Record {
-    /// In the order of their numbers.
+    /// The events, in the order of their numbers.
     pub events: Vec<Event>,
     /// The threads that the events name.
     pub threads: Vec<ThreadName>,
@@ -108,12 +108,12 @@ pub struct Record {
     pub dropped: u64,
 }
 
-/// A thread of a record.
+/// The name and the node of a thread in a record.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct ThreadName {
-    /// The name that it was spawned with.
+    /// The name that the thread was spawned with.
     pub name: Cow<'static, str>,
-    /// The node that it belongs to.
+    /// The node that the thread belongs to.
     pub node: Option<NodeId>,
 }
 
@@ -132,7 +132,7 @@ fn as_text<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> 
     serializer.serialize_str(text)
 }
 
-/// Exact to the nanosecond for the first eleven days.
+/// Serializes a time as microseconds. The result is exact to the nanosecond for the first eleven days.
 fn as_micros<S: Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_f64(time.as_nanos() as f64 / 1000.0)
 }

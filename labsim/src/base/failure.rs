@@ -36,34 +36,34 @@ pub struct Failure {
     /// Source file, line and column, if one place is to blame. The path begins at the root of the
     /// workspace, if the file lies in it. No column if it was read off a stack.
     pub place: Option<String>,
-    /// When: virtual time, or the machine's in a real world.
+    /// The time of the failure: virtual time, or the machine's time in a real world.
     pub at: Duration,
     /// The name of the thread's node, if it has one.
     pub node: Option<String>,
     /// The name of the thread.
     pub thread: String,
-    /// The stack, cut to the frames outside of labsim and std: of a panic if `RUST_BACKTRACE` is
-    /// set or the run is recorded, and of each failure whose place could only be found on the
-    /// stack.
+    /// The stack without the frames of labsim and std. A panic has a stack if `RUST_BACKTRACE` is set or the run is
+    /// recorded. Another failure has a stack if its place could only be found there.
     pub backtrace: Option<String>,
     /// The stack of each thread that was alive, if [`Config::stacks`](crate::Config::stacks) asked for
     /// them.
     pub stacks: Vec<ThreadStack>,
     /// The payload that [`fail`](crate::fail) was given.
     pub payload: Option<Box<dyn Any + Send>>,
-    /// What may explain it: delays, earlier panics, statics that were reset, uses of std that a simulation does not
-    /// control.
+    /// Remarks that may explain the failure: delays, earlier panics, statics that were reset, and uses of std that a
+    /// simulation does not control.
     pub remarks: Vec<String>,
     /// The stack as addresses. Turning them into text takes more stack than a
     /// simulated thread has left, so it is done when the run is over.
     pub(crate) addresses: Vec<usize>,
-    /// The same for `stacks`.
+    /// The addresses from which `stacks` is made when the run is over.
     pub(crate) raw_stacks: Vec<RawStack>,
-    /// The line that has found it. Failures of one kind differ by it: too many steps, or too many threads.
+    /// The line of labsim that detected the failure. It distinguishes failures of one kind, such as too many steps from
+    /// too many threads.
     pub(crate) check: CallSite,
     /// The places where the threads of a deadlock wait, or take their locks.
     pub(crate) waits: BTreeSet<CallSite>,
-    /// The run has found a static reset that had been used before. The seed alone may not fail.
+    /// True if the run has reset a static that an earlier run had used. The seed may then pass when it runs alone.
     pub(crate) follows_static_reset: bool,
 }
 
@@ -73,16 +73,16 @@ pub(crate) type RawStack = (String, Vec<usize>);
 /// Where a thread was when the run failed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ThreadStack {
-    /// Its name and node, as in the message.
+    /// The thread's name and node, as the failure's message has them.
     pub thread: String,
-    /// Its frames outside of labsim and std, one a line.
+    /// The thread's frames outside of labsim and std, one on each line.
     pub stack: String,
 }
 
 /// The kinds of failure that labsim itself distinguishes.
 ///
-/// Each has one name for programs, that of the variant (`BusyLoop`, by `Debug`),
-/// and one for people, the same in lower-case words (`busy loop`, by `Display`).
+/// `Debug` prints the name of the variant (`BusyLoop`), for programs. `Display` prints lower-case words (`busy loop`),
+/// for people.
 ///
 /// ```
 /// use labsim::FailureKind;
@@ -112,9 +112,9 @@ pub enum FailureKind {
     Memory,
     /// The clock passed [`Config::time_limit`](crate::Config::time_limit).
     TimeLimit,
-    /// More CPU time, and time asleep, than [`Config::cpu_limit`](crate::Config::cpu_limit).
+    /// The run used more CPU time, and time asleep, than [`Config::cpu_limit`](crate::Config::cpu_limit).
     CpuLimit,
-    /// More steps, threads or messages in a channel than the [`Config`](crate::Config) allows.
+    /// The run has more steps, threads or messages in a channel than the [`Config`](crate::Config) allows.
     Limit,
     /// The code that watches the run called [`fail`](crate::fail).
     Raised,
@@ -143,7 +143,7 @@ impl fmt::Display for FailureKind {
 }
 
 impl Failure {
-    /// A failure of the thread `thread`, with nothing more known of it.
+    /// Creates a failure of the thread `thread`, without a place or a stack.
     #[track_caller]
     pub(crate) fn new(kind: FailureKind, message: impl Into<String>, at: Duration, thread: impl Into<String>) -> Self {
         Self {
@@ -165,7 +165,7 @@ impl Failure {
         }
     }
 
-    /// Turns the addresses of stacks into text, and shortens the place. `on_fiber`: the caller is a simulated
+    /// Turns the addresses of stacks into text, and shortens the place. `on_fiber` is true if the caller is a simulated
     /// thread, whose stack is too small for this.
     pub(crate) fn resolved(mut self, on_fiber: bool) -> Self {
         if !on_fiber {
@@ -207,7 +207,7 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The kind by its name for programs, and the rest as by `Display`.
+/// Prints what `Display` prints, but with the kind as the name of its variant.
 impl fmt::Debug for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // Many messages begin with the kind: it is printed once.

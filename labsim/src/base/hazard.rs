@@ -1,6 +1,4 @@
 //! What a watcher of a run learns about its threads: hazards, and threads that wait.
-//!
-//! `sim` fills it in.
 
 use std::fmt;
 use std::panic::Location;

@@ -1,4 +1,4 @@
-//! Lines of a source file that use std where a simulation needs labsim.
+//! Hints for a failure report: the lines of a source file that use std where a simulation needs labsim.
 //!
 //! Nothing shows at run time that a program has used std's thread-locals or thread ids: it gets a wrong value, and an
 //! assertion fails somewhere else. So the file of that assertion is searched, and the report says what to write.
@@ -15,16 +15,17 @@ use parking_lot::Mutex;
 pub(crate) enum Effect {
     /// The program gets a wrong value.
     WrongValue,
-    /// The same, unless the program calls `interpose!`.
+    /// The program gets a wrong value, unless it calls `interpose!`.
     Escapes,
-    /// A bug is missed. That explains no failure.
+    /// The simulation may miss a bug. This effect never explains a failure.
     HidesBugs,
 }
 
 /// The effect of a line, and what to write instead.
 type Advice = (Effect, &'static str);
 
-/// A part of a line, the words of which one must follow it, and the advice. The first row that fits counts.
+/// The patterns to search for: a part of a line, the words of which one must follow it, and the advice. The first
+/// matching row applies.
 const ADVICE: [(&str, &[&str], Advice); 9] = [
     ("std::thread", &["sleep"], SLEEP),
     ("std::thread", &["current"], CURRENT),
@@ -56,7 +57,7 @@ pub(crate) struct Hint {
     pub(crate) text: String,
 }
 
-/// The program calls `interpose!`, which deals with std's threads, sleeps and clocks.
+/// True if the program calls `interpose!`, which deals with std's threads, sleeps and clocks.
 pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 
 /// The hints for the file of a place, `file:line:column`. None if it cannot be read.

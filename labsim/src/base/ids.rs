@@ -1,4 +1,4 @@
-//! How nodes, their lives, and places in the source are named.
+//! The identifiers of nodes, of their lives, and of places in the source.
 
 use std::panic::Location;
 
@@ -8,15 +8,14 @@ use serde::Serialize;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct NodeId(pub u32);
 
-/// One life of one node: what dies in a crash. A restarted node is the same
-/// node in its next life.
+/// One life of a node: the time from a start to the next crash. A restart begins the node's next life.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Life {
     pub(crate) node: NodeId,
     pub(crate) number: u32,
 }
 
-/// The node is down.
+/// The error of an operation on a node that is down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Down;
 

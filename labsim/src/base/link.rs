@@ -1,4 +1,4 @@
-//! One link: its properties, and the fate that they give to a message.
+//! The properties of a link, and what they do to a message.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -9,11 +9,11 @@ use super::stream::Stream;
 /// One direction between two nodes. The default is perfect: up, no delay.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Link {
-    /// False if it is cut: nothing that is sent arrives.
+    /// False if the link is cut, so that no message arrives.
     pub up: bool,
     /// The probability that a message is lost.
     pub loss: f64,
-    /// How long a message takes, drawn anew for each. Empty means no time at all.
+    /// The range from which each message's delay is drawn. An empty range means no delay.
     pub delay: Range<Duration>,
     /// The probability that a message arrives twice, the second copy with a
     /// delay of its own.
@@ -27,7 +27,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// A link that was never changed.
+    /// A link without any fault or delay, which is the default.
     pub const PERFECT: Self = Self {
         up: true,
         loss: 0.0,
@@ -38,7 +38,7 @@ impl Link {
         held: false,
     };
 
-    /// Its properties, as the event `link` has them.
+    /// Returns the link's properties as the fields of a `link` event.
     pub(crate) fn fields(&self) -> Vec<Field> {
         let micros =
             |range: &Range<Duration>| vec![range.start.as_micros() as u64, range.end.as_micros() as u64].into();
@@ -53,7 +53,7 @@ impl Link {
         ]
     }
 
-    /// The fate of the message that has this stream.
+    /// Decides what happens to one message, by drawing from that message's random stream.
     pub(crate) fn fate(&self, stream: impl FnOnce() -> Stream) -> Fate {
         if !self.up {
             return Fate::Cut;
@@ -78,7 +78,7 @@ impl Link {
         Fate::Arrives { after, again_after }
     }
 
-    /// True if it does nothing to a message but cut, lose or hold it.
+    /// True if the link neither delays, duplicates nor reorders messages.
     pub(crate) fn is_quick(&self) -> bool {
         self.delay.is_empty() && self.duplicate <= 0.0 && self.reorder <= 0.0
     }
@@ -95,11 +95,11 @@ impl Default for Link {
 pub enum Fate {
     /// The link was cut when the message left.
     Cut,
-    /// It was lost by chance.
+    /// The message was lost by chance.
     Lost,
-    /// It arrives this much later, and perhaps once more.
+    /// The message arrives after a delay, and perhaps a second time.
     Arrives {
-        /// How long it travels.
+        /// How long the message travels.
         after: Duration,
         /// How long a second copy travels, if there is one.
         again_after: Option<Duration>,

@@ -1,4 +1,4 @@
-//! Whether the machine lets a process run: time that counts, and time that does not.
+//! Measures the load of the machine, so that wall-clock limits do not count the time spent waiting for a processor.
 //!
 //! On a busy machine a thread that could run waits for a processor. That time says nothing about
 //! the program, so code with a limit on the machine's clock asks a [`Load`] how much of the time
@@ -9,8 +9,7 @@
 //! `sched-stats` in the kernel's documentation). On other systems nothing is known, and all time
 //! counts.
 //!
-//! `sim/watchdog` draws the conclusions, and so does the crate `tests` for its worker processes, which is why this is
-//! public.
+//! `sim/watchdog` uses these measurements. They are public because the test runner uses them for its worker processes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -23,31 +22,31 @@ pub const REFUSED: &str = "the operating system refuses another thread";
 /// How often [`receive`] checks whether it was kept waiting.
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
-/// What the system reports of a thread.
+/// The CPU usage of one thread, as the operating system reports it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct Usage {
-    /// Time in which it had a processor.
+    /// The time for which the thread has had a processor.
     pub cpu: Duration,
-    /// Time in which it could have run but had no processor, up to its last turn.
+    /// The time for which the thread was runnable but had no processor, up to its last turn.
     pub waited: Duration,
-    /// How often it touched a page that was not in memory.
+    /// How often the thread touched a page that was not in memory.
     pub page_faults: u64,
-    /// Of these, how often the page had to be read from a disk.
+    /// How many page faults needed a read from a disk.
     pub major_faults: u64,
-    /// It does not want a processor: it is in a system call, or waits for a lock.
+    /// True if the thread does not want a processor, because it is in a system call or waits for a lock.
     pub is_asleep: bool,
-    /// The part of `cpu` since the sample before.
+    /// The growth of `cpu` since the previous sample.
     pub ran: Duration,
-    /// The part of `waited` since then.
+    /// The growth of `waited` since the previous sample.
     pub was_kept: Duration,
-    /// It touched a page since then that had to be read from a disk.
+    /// True if the thread has had a major page fault since the previous sample.
     pub was_swapped: bool,
 }
 
-/// The threads of a process at the last sample, and what has changed since the one before.
+/// Samples the threads of a process, to find out how long they were kept from running.
 #[derive(Debug, Default)]
 pub struct Load {
-    /// None for this process.
+    /// The id of the sampled process, or None for this process.
     process: Option<u32>,
     threads: BTreeMap<i32, Usage>,
 }
@@ -72,8 +71,8 @@ impl Load {
         })
     }
 
-    /// The same for one thread that waits for another: all of the time counts, unless some
-    /// thread wanted a processor and had none in all that time.
+    /// Returns the part of `passed` that counts for a thread that waits for another thread. All of it counts, unless
+    /// some thread wanted a processor and had none in all that time.
     pub fn wait(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let is_stuck = is_first || self.threads.values().any(Usage::had_no_turn);
@@ -81,8 +80,7 @@ impl Load {
         })
     }
 
-    /// Samples all threads. True for the first sample; `None` where the system does not report
-    /// them.
+    /// Samples all threads. Returns true for the first sample, and None where the system does not report threads.
     fn sample(&mut self) -> Option<bool> {
         let now = self.read()?;
         let before = std::mem::take(&mut self.threads);
@@ -96,7 +94,7 @@ impl Load {
         self.threads.get(&id)
     }
 
-    /// `None` where the system does not report it.
+    /// Reads the usage of each thread. Returns None where the system does not report it.
     fn read(&self) -> Option<BTreeMap<i32, Usage>> {
         if !cfg!(target_os = "linux") {
             return None;
@@ -116,12 +114,12 @@ impl Load {
 }
 
 impl Usage {
-    /// How long it was asleep in the time that has `passed` since the sample before.
+    /// Returns how long the thread was asleep in the time that has `passed` since the previous sample.
     pub fn slept(&self, passed: Duration) -> Duration {
         if self.is_asleep { passed.saturating_sub(self.ran) } else { Duration::ZERO }
     }
 
-    /// The same, with what is new since `earlier`.
+    /// Fills in the fields that say what has changed since the sample `earlier`.
     fn since(self, earlier: &Self) -> Self {
         Self {
             ran: self.cpu.saturating_sub(earlier.cpu),
@@ -131,13 +129,13 @@ impl Usage {
         }
     }
 
-    /// It wanted to go on since the sample before, and could not. While the machine reads
-    /// swapped pages back, no thread can.
+    /// True if the thread wanted to run since the previous sample, and could not. While the machine reads swapped pages
+    /// back, no thread can run.
     fn had_no_turn(&self) -> bool {
         self.was_swapped || !self.is_asleep && self.ran.is_zero()
     }
 
-    /// How long it was kept from running in the time that has `passed` since the sample before.
+    /// Returns how long the thread was kept from running in the time that has `passed` since the previous sample.
     fn kept_waiting(&self, passed: Duration) -> Duration {
         let rest = passed.saturating_sub(self.ran);
         // The present wait is reported only when the thread gets its turn.
@@ -166,12 +164,12 @@ fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
     })
 }
 
-/// As [`Receiver::recv_timeout`], but time in which a thread of this process waits for a
-/// processor does not count: that thread may be the sender.
+/// Receives with a timeout, which does not count time in which a thread of this process waits for a processor: that
+/// thread may be the sender.
 ///
 /// # Errors
 ///
-/// As for [`Receiver::recv_timeout`].
+/// Fails in the same cases as [`Receiver::recv_timeout`].
 pub fn receive<T>(from: &Receiver<T>, patience: Duration) -> Result<T, RecvTimeoutError> {
     let (mut load, mut left) = (Load::of_this_process(), patience);
     loop {
@@ -205,8 +203,8 @@ mod tests {
         assert_eq!(parse("7 (short) R 1", ""), None);
     }
 
-    /// What has changed for a thread after 50 ms; how much of these counts as work, and whether
-    /// they count for a thread that waits for this one.
+    /// Each row has the change of a thread's usage over 50 ms, how much of that time counts as work, and whether it
+    /// counts for a waiting thread.
     #[test]
     fn time_without_a_processor_does_not_count() {
         let runs = Usage { is_asleep: false, ..Usage::default() };

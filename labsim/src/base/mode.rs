@@ -1,12 +1,11 @@
-//! Which world the calling thread runs in: one thread-local read.
+//! A thread-local that says which kind of world the calling thread runs in.
 //!
-//! There are three. *Simulated*: a coroutine under a seeded scheduler.
-//! *Real*: an OS thread that belongs to a world of nodes and links, in real
-//! time. *Outside*: any other thread of the program, for which the facade is
-//! parking_lot, crossbeam-channel and std and nothing more. The choice is made at
-//! run time, so that one build of a student's code runs in all three.
+//! There are three modes. A *simulated* thread is a coroutine under a seeded scheduler. A *real* thread is an OS thread
+//! that belongs to a world of nodes and links, in real time. Any other thread is *outside*: for it, labsim's types are
+//! those of parking_lot, crossbeam-channel and std and nothing more. The choice is made at run time, so that one build
+//! of a student's code runs in all three modes.
 //!
-//! The engines set it, and `dispatch` goes by it.
+//! `sim` and `real` set the mode, and `dispatch` reads it.
 
 use std::cell::Cell;
 

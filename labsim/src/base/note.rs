@@ -1,22 +1,22 @@
-//! A line that a thread has printed into its world.
+//! The type of a note: a line that a thread has printed with `note!`.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// One note.
+/// A line that a thread has printed with [`note!`](crate::note!), with its time, node and thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
-    /// When: virtual time, or the machine's in a real world.
+    /// The time of the note: virtual time, or the machine's time in a real world.
     pub at: Duration,
-    /// The node of the thread that wrote it.
+    /// The node of the thread that wrote the note.
     pub node: Option<String>,
-    /// The thread that wrote it.
+    /// The name of the thread that wrote the note.
     pub thread: String,
-    /// What it is about.
+    /// The topic of the note, which is the first argument of `note!`.
     pub topic: String,
-    /// The text itself.
+    /// The text of the note.
     pub text: String,
 }
 

@@ -17,15 +17,15 @@ use super::note::Note;
 pub struct Outcome<T> {
     /// What the body returned, or the first thing that went wrong.
     pub result: Result<T, Failure>,
-    /// The seed that reproduces it.
+    /// The seed that reproduces the run.
     pub seed: u64,
-    /// Virtual time at the end; in a real world, the machine's.
+    /// The duration of the run: virtual time, or the machine's time in a real world.
     pub elapsed: Duration,
-    /// Steps taken by all threads together.
+    /// The number of steps that all threads have taken together.
     pub steps: u64,
-    /// Timers that came due for a waiting thread.
+    /// The number of timers that came due for a waiting thread.
     pub timer_events: u64,
-    /// Threads that were started.
+    /// The number of threads that were started.
     pub threads: u64,
     /// A digest of every (thread, clock, draw) of the run. Equal hashes of
     /// equal seeds mean that the runs were the same. 0 in a real world.
@@ -33,14 +33,13 @@ pub struct Outcome<T> {
     /// CPU time of the simulation's OS thread and of the simulations that it has started; in a real
     /// world, of the whole process meanwhile.
     pub cpu: Duration,
-    /// The run, or one that it has started, had to be ended in the middle of a destructor. Its OS
-    /// thread sleeps for ever, and may hold the lock on std's panic hook: setting another hook
-    /// would wait for ever, too. Make no more runs in this process than you must.
+    /// True if the run, or a run that it started, had to be ended in the middle of a destructor. Its OS thread sleeps
+    /// for ever, and may hold the lock on std's panic hook, so setting another hook would wait for ever too. Make as
+    /// few further runs in this process as you can.
     pub abandoned: bool,
-    /// The abandoned thread will end the process or exhaust it, or it sleeps with a lock that all
-    /// threads need: the allocator's, or a standard stream's. Or its unsafe code may have written
-    /// anywhere. Report the failure without those locks, and call [`exit`](crate::exit). After five
-    /// seconds the process ends by itself.
+    /// True if the process cannot go on. The abandoned thread will end or exhaust the process, or sleeps with the lock
+    /// of the allocator or of a standard stream, or its unsafe code may have written anywhere. Report the failure
+    /// without those locks, and call [`exit`](crate::exit). After five seconds the process ends by itself.
     pub fatal: bool,
     /// The last notes (see [`note!`](crate::note!)).
     pub notes: Vec<Note>,
@@ -51,7 +50,8 @@ pub struct Outcome<T> {
 }
 
 impl<T: Send + 'static> Outcome<T> {
-    /// Runs `body` by `run`, and adds what it returns to the outcome. `report` gets what it throws.
+    /// Has `run` execute `body`, and puts the body's result into the outcome. `report` receives the payload if the body
+    /// panics.
     pub(crate) fn of(
         body: Box<dyn FnOnce() -> T + Send>,
         report: impl FnOnce(&(dyn Any + Send)) + Send + 'static,
@@ -108,6 +108,6 @@ pub struct TraceStep {
     pub nanos: u64,
     /// The thread, by the order in which threads were started, from 1.
     pub thread: u32,
-    /// Where it goes on, or where it was spawned.
+    /// The place where the thread resumes, or where it was spawned.
     pub place: &'static Location<'static>,
 }

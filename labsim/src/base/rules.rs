@@ -1,8 +1,8 @@
-//! What a simulation accepts of things that are legal on OS threads.
+//! The rules that say which legal but suspicious behaviour a simulation accepts.
 //!
-//! `sim` applies them; a real world has no use for them.
+//! Only simulations apply the rules; a real world ignores them.
 
-/// What a simulation accepts of things that are legal on OS threads, but mistakes in most servers.
+/// Which behaviour a simulation accepts that is legal on OS threads, but a mistake in most servers.
 ///
 /// ```
 /// use labsim::{Config, Rules, simulate, sync::Mutex, thread, time::Duration};
@@ -22,9 +22,9 @@ pub struct Rules {
     /// A panic fails the run only if neither `catch_unwind` nor a `join` takes it.
     ///
     /// Destructors may then wait while their thread unwinds. Meanwhile `std::thread::panicking` is true for all
-    /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking). That, and
-    /// so poisoning, can err only for a second thread that catches or resumes a panic in that time. An unwinding thread
-    /// is preempted only when its turn has lasted long.
+    /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking). That function, and
+    /// so poisoning, can be wrong only for a second thread that catches or resumes a panic in that time. An unwinding
+    /// thread is preempted only when its turn has lasted long.
     pub caught_panics: bool,
     /// With `caught_panics`: a thread may also die of a panic that no `join` takes.
     pub unjoined_panics: bool,
@@ -32,8 +32,8 @@ pub struct Rules {
     pub spurious_wake_ups: bool,
     /// Threads that pass messages or wake each other are in no busy loop, however long that goes on.
     pub messages_are_work: bool,
-    /// A thread may also be preempted just before it drops a guard, or the last end of a channel. It must then not do
-    /// that while it holds a lock that labsim does not know.
+    /// A thread may also be preempted just before it drops a guard, or the last end of a channel. The thread must then
+    /// not drop them while it holds a lock that labsim does not know.
     pub preempts_drops: bool,
     /// What the other threads do when the first one has returned.
     pub left_behind: LeftBehind,
@@ -46,17 +46,17 @@ pub struct Rules {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LeftBehind {
-    /// They take no more step.
+    /// The other threads take no further step.
     Stop,
-    /// They go on for a second, and for 10,000 steps, at most. They may wait for work for ever, but not for each
-    /// other's locks.
+    /// The other threads go on for a second, and for 10,000 steps, at most. They may wait for work for ever, but not
+    /// for each other's locks.
     Drain,
-    /// They run to their end, as in loom and shuttle. If one cannot, that is a deadlock.
+    /// The other threads run to their end, as in loom and shuttle. A thread that cannot end is deadlocked.
     Finish,
 }
 
 impl Rules {
-    /// The rules of the labs: nothing of all this is accepted.
+    /// The rules of the labs, which accept none of the optional behaviour.
     pub const STRICT: Self = Self {
         waits_with_lock: false,
         caught_panics: false,

@@ -1,6 +1,6 @@
-//! The ways to choose the next thread, and which of them a seed draws.
+//! The schedulers, which choose the next thread, and the choice of a scheduler by the seed.
 //!
-//! `sim/ready.rs` carries them out.
+//! `sim/ready.rs` implements them.
 
 use super::stream::scramble;
 
@@ -19,18 +19,20 @@ pub enum Scheduler {
     /// Each operation has a priority of its own (POS: Yuan et al., 2018). So a thread may stand still for long at
     /// any point, while the others take turns.
     Operations,
-    /// A thread is the likelier the more steps it has left, which makes all interleavings about equally likely (URW:
-    /// Zhao et al., 2025). A run has no earlier one to count steps in, so each thread draws a guess.
+    /// The more steps a thread has left, the more likely it is chosen, which makes all interleavings about equally
+    /// likely (URW: Zhao et al., 2025). There is no earlier run in which to count the steps, so each thread draws a
+    /// guess.
     Walk,
-    /// As `Walk`, but only at one kind of point, which is drawn: locks, atomics, or all others (SURW, of the same paper).
+    /// Chooses like `Walk`, but only at one randomly drawn kind of point: locks, atomics, or all other points (SURW:
+    /// Zhao et al., 2025).
     SelectiveWalk,
-    /// As `Operations`. At one point in this many the thread also stands still while the clock goes on, so that it
-    /// races with timers. Drawn only if there is a [`delay_limit`](crate::Config::delay_limit).
+    /// Chooses like `Operations`, and at one point in this many also delays the thread while the clock goes on, so that
+    /// it races with timers. Seeds draw this scheduler only if there is a [`delay_limit`](crate::Config::delay_limit).
     Delays(u32),
 }
 
 impl Scheduler {
-    /// Those that every seed chooses from. Some are listed twice, and are drawn twice as often.
+    /// The schedulers that every seed chooses from. Some are listed twice, and are drawn twice as often.
     pub const USUAL: &[Self] = &[
         Self::Rate(Preemption::OneIn(1)),
         Self::Rate(Preemption::OneIn(3)),
@@ -46,7 +48,7 @@ impl Scheduler {
         Self::SelectiveWalk,
     ];
 
-    /// Those that are added if threads may be delayed.
+    /// The further schedulers that a seed chooses from if threads may be delayed.
     pub const DELAYING: &[Self] = &[Self::Delays(2), Self::Delays(4), Self::Delays(16), Self::Delays(500)];
 
     /// Seeds are dealt their schedulers like cards: each block of as many seeds as there are entries gets each entry once.
@@ -70,10 +72,10 @@ impl Scheduler {
 /// So [`Scheduler::USUAL`] has several rates, and a sweep of seeds tries them all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Preemption {
-    /// At one visible operation in this many, on average. 1 means at each.
+    /// The thread is preempted at one visible operation in this many, on average. 1 means at every operation.
     OneIn(u32),
-    /// Never: threads switch only where they must wait. It hides every
-    /// atomicity bug, so no seed draws it; it exists for comparisons.
+    /// Threads switch only where they must wait. This hides every atomicity bug, so no seed draws it; it exists for
+    /// comparisons.
     Never,
 }
 

@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-/// Frames read from a stack. A recursion that overflows a stack has thousands.
+/// The most frames that are read from a stack. A recursion that overflows a stack has thousands.
 pub(crate) const DEPTH_MAX: usize = 128;
 
 const FRAMES_SHOWN: usize = 12;
@@ -16,16 +16,16 @@ const FRAMES_SHOWN: usize = 12;
 /// The stack of one thread, innermost frame first.
 pub(crate) struct Stack {
     frames: Vec<Frame>,
-    /// There were more frames than [`DEPTH_MAX`].
+    /// True if the stack had more than [`DEPTH_MAX`] frames.
     cut: bool,
 }
 
 struct Frame {
     function: String,
     place: Option<String>,
-    /// The place is a line, and not only a file.
+    /// True if the frame's place has a line number, and not only a file.
     has_line: bool,
-    /// It belongs neither to labsim nor to a library.
+    /// True if the frame belongs neither to labsim nor to a library.
     is_students: bool,
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn addresses() -> Vec<usize> {
 }
 
 impl Stack {
-    /// Of return addresses that were noted earlier, perhaps by another thread.
+    /// Resolves return addresses that were captured earlier, perhaps by another thread.
     pub(crate) fn from_addresses(addresses: &[usize]) -> Self {
         let mut frames = Vec::new();
         for address in addresses {
@@ -66,8 +66,7 @@ impl Stack {
         students().find(|frame| frame.has_line).or_else(|| students().next())?.place.as_deref()
     }
 
-    /// What the student's innermost line called, if it was in a call: by the
-    /// name of the outermost function that is not the student's.
+    /// Returns the name of the function that the student's innermost line has called, if that line was in a call.
     pub(crate) fn callee(&self) -> Option<&str> {
         let at = self.frames.iter().position(|frame| frame.is_students)?;
         let callee = self.frames[..at].iter().rev().find(|frame| frame.function != "?")?;
@@ -157,9 +156,8 @@ fn resolve(address: usize) -> Vec<Frame> {
     frames
 }
 
-/// A path within the workspace, from its root, as cargo and the compiler print it;
-/// any other path as it is. Debug information has whole paths, and so has the place
-/// of a caller in a package that belongs to no workspace.
+/// Makes a path relative to the workspace's root, as cargo prints it, and leaves a path outside the workspace as it is.
+/// Debug information has absolute paths, and so does a caller in a package that belongs to no workspace.
 pub(crate) fn from_workspace(file: &Path) -> &Path {
     /// The root of labsim's workspace, and of the one that the program was started in.
     static ROOTS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
@@ -170,8 +168,7 @@ pub(crate) fn from_workspace(file: &Path) -> &Path {
     ROOTS.iter().find_map(|root| file.strip_prefix(root).ok()).unwrap_or(file)
 }
 
-/// The root of the workspace that a folder lies in: that is where `Cargo.lock` is.
-/// The folder itself, if it lies in none.
+/// Returns the nearest folder at or above `folder` that has a `Cargo.lock`, or `folder` itself if there is none.
 fn root_of(folder: &Path) -> Option<PathBuf> {
     let root = folder.ancestors().find(|folder| folder.join("Cargo.lock").is_file()).unwrap_or(folder);
     // Every path lies below the root of all folders, and is clearer with it.

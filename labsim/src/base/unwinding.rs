@@ -1,4 +1,4 @@
-//! What an unwinding thread carries, and clean-up that runs on its way.
+//! Helpers for unwinding: the panic payload that ends a dead thread, and a drop guard.
 
 use std::any::Any;
 
@@ -12,7 +12,7 @@ pub(crate) struct Dying;
 pub(crate) struct OnDrop<F: FnMut()>(pub(crate) F);
 
 impl<F: FnMut()> OnDrop<F> {
-    /// The function will not be called.
+    /// Drops the guard without calling its function.
     pub(crate) fn cancel(self) {
         std::mem::forget(self);
     }
@@ -40,14 +40,14 @@ pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
     format!("panicked: {message}; it went past the panic hook, in a thread that was spawned at {spawned}")
 }
 
-/// The thread was unwinding already when this panic began.
+/// True if the thread was already unwinding when this panic began.
 pub(crate) fn is_nested() -> bool {
     // The count is raised before the hook runs, so a first panic shows as
     // panicking too. Only a second one finds the marker set.
     NESTED.with(|first| first.replace(true))
 }
 
-/// A thread goes on: any panic that it had was caught.
+/// Forgets the thread's earlier panics, which it must have caught since it goes on.
 #[inline]
 pub(crate) fn forget_nesting() {
     if cfg!(not(unix)) {

@@ -1,9 +1,9 @@
-//! A sweep of seeds as a test.
+//! `check`, which runs the body of a test under many seeds and reports the first failure.
 //!
-//! Boundary: chooses runs. One run is the engine's.
+//! Boundary: chooses which runs to make, and leaves each run to `simulate`.
 
 mod report;
-mod smaller;
+mod shrinking;
 
 use std::ops::{Range, RangeInclusive};
 use std::panic::Location;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use self::report::warn_if_unseen;
-use self::smaller::Program;
+use self::shrinking::Program;
 use crate::base::config::Config;
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
@@ -32,7 +32,7 @@ use crate::sim::{self, Core};
 ///
 /// # Panics
 ///
-/// As [`Check::run`].
+/// Panics at the first seed that fails, as [`Check::run`] does.
 #[track_caller]
 pub fn check(body: impl Fn() + Send + Sync + 'static) {
     Check::new().run(body);
@@ -62,23 +62,23 @@ impl Default for Check {
 }
 
 impl Check {
-    /// Seeds `0..1000`, with [`Config::lenient`].
+    /// Creates a check of the seeds `0..1000`, with [`Config::lenient`].
     pub fn new() -> Self {
         Self { seeds: 0..=999, config: Config::lenient(0) }
     }
 
-    /// The same with these seeds.
+    /// Sets the seeds to run.
     ///
     /// # Panics
     ///
-    /// If there are none.
+    /// Panics if the range is empty.
     #[track_caller]
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         assert!(!seeds.is_empty(), "the seeds {seeds:?} are none, so nothing would be checked");
         Self { seeds: seeds.start..=seeds.end - 1, ..self }
     }
 
-    /// The same with a changed configuration. Its seed does not count.
+    /// Changes the configuration of the runs. The seed in the configuration is ignored.
     #[track_caller]
     pub fn config(mut self, change: impl FnOnce(&mut Config)) -> Self {
         change(&mut self.config);
@@ -93,8 +93,8 @@ impl Check {
             .filter(|outcome| outcome.result.is_err())
     }
 
-    /// The smallest run that fails as the first failing seed does. None if all pass, or if that run cannot be repeated.
-    /// Prints nothing.
+    /// Shrinks the first failing seed, and returns the smallest run that fails in the same way. Returns None if all
+    /// seeds pass, or if the failed run cannot be repeated. Prints nothing.
     #[track_caller]
     pub fn smallest(&self, body: impl Fn() + Send + Sync + 'static) -> Option<RunFile> {
         let (body, place) = (Arc::new(body) as Body, Location::caller());
@@ -107,7 +107,7 @@ impl Check {
     }
 
     /// Runs `body` under each seed. In the environment, `LAB_SEED=S` chooses one seed instead, and `LAB_SEEDS=N` or
-    /// `LAB_SEEDS=A..B` several. A run that fails is [made smaller](crate::shrink), unless `LAB_SHRINK=0` is set, and is
+    /// `LAB_SEEDS=A..B` several. A run that fails is [shrunk](crate::shrink), unless `LAB_SHRINK=0` is set, and is
     /// written to a file in cargo's target folder. `LAB_RUN=FILE` makes that run alone.
     ///
     /// # Panics
@@ -152,7 +152,7 @@ impl Check {
         warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));
     }
 
-    /// The outcome of the first seed that fails, or else of the last one.
+    /// Runs the seeds, and returns the outcome of the first seed that fails, or else of the last seed.
     fn sweep(mut self, body: &Body, place: CallSite) -> Outcome<()> {
         dispatch::hook::install();
         loop {
@@ -168,7 +168,7 @@ impl Check {
     }
 }
 
-/// `N` or `A..B`, if that is one seed at least.
+/// Parses `N` or `A..B`. Returns None unless the range has at least one seed.
 fn parse_seeds(text: &str) -> Option<RangeInclusive<u64>> {
     let (first, end) = text.split_once("..").unwrap_or(("0", text));
     Some(number(first)?..=number(end)?.checked_sub(1)?).filter(|seeds| !seeds.is_empty())

@@ -1,11 +1,11 @@
-//! What a check says of a run that fails.
+//! The report that a check prints for a failed run.
 
 use std::fmt::Write;
 use std::io;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-use super::smaller::{Program, has_ended};
+use super::shrinking::{Program, has_ended};
 use crate::base::clock::{Seconds, nanos};
 use crate::base::failure::{Failure, ThreadStack};
 use crate::base::hints::hints_near;
@@ -78,7 +78,7 @@ fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     format!("{warning}\nwith the runs before it: {}\n", command(&seeds))
 }
 
-/// Makes the run of a file, if it is one of the calling test. Returns its report, if it fails.
+/// Replays a run file, if it belongs to the calling test. Returns the report if the run fails.
 pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
     if let Some(test) = test_name().filter(|test| *test != file.test) {
         warn(&format!("the check of {test} is not run: LAB_RUN is a run of {}\n", file.test));
@@ -115,7 +115,7 @@ fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
     text
 }
 
-/// The size of a run, and its last decisions.
+/// Describes the size of a run, and lists its last decisions.
 fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     let mut text = format!("{taken}{}\n", if taken.story.is_empty() { "" } else { ":" });
     let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
@@ -153,7 +153,7 @@ fn again(path: &Path) -> String {
     format!("run it again: {}", command(&format!("LAB_RUN={word}")))
 }
 
-/// The test runner names each thread after its test.
+/// Returns the name of the calling test. The test runner names each thread after its test.
 fn test_name() -> Option<String> {
     std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
 }
@@ -172,7 +172,8 @@ fn warn(text: &str) {
     let _ = io::Write::write_all(&mut io::stderr(), format!("warning: {text}").as_bytes());
 }
 
-/// Code that still uses std's threads or locks passes every seed. This says so, by the `last` run of a check.
+/// Warns if the `last` run of a check has used none of labsim's threads or locks. Code that still uses std's types
+/// passes every seed.
 #[track_caller]
 pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
     let place = Location::caller();

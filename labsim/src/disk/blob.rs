@@ -1,16 +1,17 @@
-//! A large file of a directory, which lies beside the journal and is not kept in memory.
+//! Blobs: the large files of a disk in a folder, which lie beside the journal and are not kept in memory.
 //!
-//! It is written once, before a record names it. So other syncs do not wait for it.
+//! A blob is written once, before a record of the journal names it. So other syncs do not wait for it.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::private;
-use super::shortage::Step;
+use super::permissions;
+use super::retry::Step;
 
-/// So much is synced at a time: a file system may let the journal's sync wait for all that is unwritten.
+/// The number of bytes that are synced at a time. A file system may make the journal's sync wait for all unwritten
+/// data.
 const STEP_BYTES: usize = 4 << 20;
 const PREFIX: &str = "blob-";
 
@@ -22,7 +23,7 @@ pub(super) struct BlobId {
     pub(super) crc: u32,
 }
 
-/// Its file is removed with it, unless the journal names it.
+/// A large file beside the journal. Dropping the blob removes the file, unless the journal names it.
 #[derive(Debug)]
 pub(super) struct Blob {
     pub(super) id: BlobId,
@@ -42,10 +43,10 @@ impl Blob {
         number.is_some_and(|number| number.len() == 16 && u64::from_str_radix(number, 16).is_ok())
     }
 
-    /// Writes a new one, and syncs its contents.
+    /// Writes a new blob, and syncs its contents.
     pub(super) fn write(folder: &Path, parts: &[&[u8]]) -> io::Result<Self> {
         let mut blob = Self::named(folder, BlobId { number: rand::random(), len: 0, crc: 0 });
-        let mut file = private::writing().create_new(true).open(&blob.path)?;
+        let mut file = permissions::writing().create_new(true).open(&blob.path)?;
         blob.set_named(false);
         let mut hasher = crc32fast::Hasher::new();
         for step in parts.iter().flat_map(|part| part.chunks(STEP_BYTES)) {
@@ -77,7 +78,7 @@ impl Blob {
         Ok((len, hasher.finalize()) == (self.id.len, self.id.crc))
     }
 
-    /// Its contents; None if they have changed.
+    /// Reads the blob's contents. Returns None if they have changed since they were written.
     pub(super) fn read_whole(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(Some(fs::read(&self.path)?).filter(|bytes| crc32fast::hash(bytes) == self.id.crc))
     }

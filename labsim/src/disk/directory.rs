@@ -1,7 +1,7 @@
 //! A disk in a folder of the machine: a lock file, a journal, and blobs.
 //!
 //! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
-//! is outdated, a sync writes a new one instead. Files are kept in memory too, unless they are blobs.
+//! is outdated, a sync writes a new journal instead. Files are kept in memory too, unless they are blobs.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -15,15 +15,15 @@ use parking_lot::Mutex;
 
 use super::blob::Blob;
 use super::journal::{self, Edit, End, Unreadable};
-use super::shortage::Step;
+use super::retry::Step;
 use super::writer::{JOURNAL, NEXT_JOURNAL, Writer, keep_aside, sync_folder};
-use super::{Activity, OpenError, private};
+use super::{Activity, OpenError, permissions};
 use crate::{note, watch};
 
 const LOCK: &str = "lock";
 /// A journal is replaced when it is this much longer than twice its files.
 const SLACK_BYTES: usize = 16 << 20;
-/// Less than this is staged in memory, and goes through the journal.
+/// The smallest size of a blob. Smaller contents are staged in memory, and go through the journal.
 const BLOB_BYTES_MIN: usize = 256 << 10;
 
 /// The contents of a file.
@@ -35,15 +35,16 @@ pub(super) enum Content {
 
 pub(super) struct Directory {
     folder: PathBuf,
-    /// The salt of all its journals.
+    /// The id of the disk, which is also the salt of its journals' checksums.
     pub(super) id: u32,
-    /// Never held while the disk works.
+    /// The contents of the files. This lock is never held during input or output.
     files: Mutex<Files>,
-    /// Held during a sync, and taken before `files`. With it, the blobs that the journal names.
+    /// The journal, and the blobs that it names. This lock is held during a sync, and is taken before `files`.
     journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
-    /// Set during a sync, and for good if that panics: it has taken the writes of other threads along.
+    /// True during a sync, and for good after a sync has panicked, because that sync has lost the writes of other
+    /// threads too.
     is_unfinished: AtomicBool,
-    /// The operating system releases its lock when this process ends, in whatever way.
+    /// The lock file. The operating system releases the lock when this process ends, in whatever way.
     _lock: File,
 }
 
@@ -201,7 +202,7 @@ impl Files {
         self.contents.values().filter(|content| matches!(content, Content::Bytes(_))).map(Content::len).sum()
     }
 
-    /// What the journal lacks; or everything, for a new journal.
+    /// Encodes the changes that the journal lacks, or all files if they are for a new journal.
     fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
         let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
         for (name, content) in &self.contents {
@@ -224,12 +225,12 @@ fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
 fn create_folder(folder: &Path) -> io::Result<()> {
     let folder = std::path::absolute(folder)?;
     let missing = folder.ancestors().take_while(|above| !above.exists()).count();
-    private::create_folder(&folder)?;
+    permissions::create_folder(&folder)?;
     folder.ancestors().skip(1).take(missing).try_for_each(sync_folder)
 }
 
 fn lock(path: &Path) -> Result<File, OpenError> {
-    let mut file = private::writing().create(true).truncate(false).open(path).map_err(refused(path))?;
+    let mut file = permissions::writing().create(true).truncate(false).open(path).map_err(refused(path))?;
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::Error(error)) => return Err(refused(path)(error)),
@@ -278,7 +279,7 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
 }
 
-/// Reads the journal, and checks the blobs that it names. Only then it keeps a torn record aside, and cuts it off.
+/// Reads the journal, and checks the blobs that it names. Only then does it copy a torn record aside, and cut it off.
 fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;

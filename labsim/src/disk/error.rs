@@ -7,14 +7,14 @@ use std::{fmt, io};
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// The operating system refuses.
+    /// The operating system has reported an error.
     Io {
         /// The file or folder.
         path: PathBuf,
-        /// Its reason.
+        /// The error of the operating system.
         error: io::Error,
     },
-    /// Another process has the folder open, or another `Disk` of this one.
+    /// Another process has the folder open, or another `Disk` of this process has.
     InUse {
         /// The lock file.
         file: PathBuf,
@@ -23,16 +23,16 @@ pub enum OpenError {
     },
     /// Data that was synced is missing, or has changed.
     Damaged {
-        /// The file.
+        /// The damaged file.
         file: PathBuf,
-        /// The byte up to which it is known to be whole.
+        /// The offset up to which the file is known to be intact.
         at: u64,
     },
-    /// A later release has written it.
+    /// A later release has written the folder.
     Newer {
         /// The journal.
         file: PathBuf,
-        /// The version of its format.
+        /// The version of the journal's format.
         version: u32,
     },
 }

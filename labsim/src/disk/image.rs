@@ -1,32 +1,30 @@
 //! Images of a disk as a crash would leave it: to compare, to keep, and to restore to another disk.
-//!
-//! How they became durable is in `disk.rs`.
 
 use super::Disk;
 use crate::base::ids::NodeId;
 use crate::dispatch;
 use crate::world::image::Image;
 
-/// What a crash now would leave of a node's disk, whether the node is up or not. This
-/// is no step, and may be called from any thread of the world, an observer included.
+/// Returns the files that would survive if the node crashed now, whether it is up or not. This takes no step, and may
+/// be called from any thread of the world, an observer included.
 ///
-/// It shares the bytes with the disk. While it is kept, the next sync of a file costs a
-/// copy of that file.
+/// The image shares its bytes with the disk. While the image is kept, the next sync of a file costs a copy of that
+/// file.
 ///
 /// # Panics
 ///
-/// Outside of a world.
+/// Panics outside of a world.
 #[track_caller]
 pub fn image_of(node: NodeId) -> Image {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
 }
 
-/// Counts the syncs of a node's disk that made something durable: as long as it stays the same, so
-/// does [`image_of`] the disk. This is no step either.
+/// Counts the syncs of a node's disk that made something durable. While the count stays the same, so does the result of
+/// [`image_of`]. This takes no step.
 ///
 /// # Panics
 ///
-/// Outside of a world.
+/// Panics outside of a world.
 #[track_caller]
 pub fn version_of(node: NodeId) -> u64 {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or(0, |disk| disk.version))
@@ -45,8 +43,8 @@ impl Disk {
         version_of(self.life().node)
     }
 
-    /// Gives the disk the files of another one, durable at once: for a node that is to begin where
-    /// that one was. Takes no step and no time, and no observer sees it.
+    /// Gives the disk the files of an image, durable at once, so that a node can start from another node's state. This
+    /// takes no step and no time, and no observer sees it.
     ///
     /// In this example, each sync of a server starts a copy of it in a world of its own, as after a
     /// crash.

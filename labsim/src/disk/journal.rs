@@ -8,30 +8,30 @@
 //!         | 1  name  number:u64  length:u64  crc:u32    the file is that blob
 //! ```
 //!
-//! Numbers are little-endian, and a name or bytes come after their length, a `u64`. Checksums are CRC-32. That of a
-//! frame begins with the journal's random salt, so a user's data does not pass for a frame. The first record has all
-//! files, and is on the disk before the journal gets its name.
+//! Numbers are little-endian, and a name or bytes come after their length, a `u64`. Checksums are CRC-32. The checksum
+//! of a frame begins with the journal's random salt, so a user's data does not pass for a frame. The first record has
+//! all files, and is on the disk before the journal gets its name.
 //!
 //! # Torn or damaged
 //!
 //! A crash can tear only the last record, and no sync has returned for that record: it is cut off. Any other fault may
-//! have destroyed a promise. Records are written over zeros, and a disk writes whole sectors. So a bad record counts as
-//! torn only if nothing follows it, and its end or one of its sectors is missing. If its first frame is bad, the
+//! have destroyed synced data. Records are written over zeros, and a disk writes whole sectors. So a bad record counts
+//! as torn only if nothing follows it, and its end or one of its sectors is missing. If its first frame is bad, the
 //! missing part has to be in that frame.
 //!
 //! Damage that leaves only zeros, or that strikes a last record with a sector of zeros in its data, can look the same.
-//! So whoever cuts a record off has to keep its bytes, and has to say that promises may be lost.
+//! So the code that cuts a record off has to keep its bytes, and has to warn that synced data may be lost.
 
 use super::blob::BlobId;
 
 const MAGIC: &[u8; 8] = b"RAFTLAB\n";
-/// The format that this release writes. It reads all up to this one.
+/// The version of the format that this release writes. It reads all versions up to this.
 pub(super) const VERSION: u32 = 1;
 const HEAD_BYTES: usize = 20;
 const FRAME_BYTES: usize = 26;
 /// The first and the last byte of a record. No flipped bit makes it zero.
 const MARK: u8 = 0xA5;
-/// The least that a disk writes at once.
+/// The smallest unit that a disk writes at once.
 const SECTOR_BYTES: usize = 512;
 
 /// What a sync has done to one file.
@@ -46,7 +46,7 @@ pub(super) enum Edit<'a> {
 pub(super) enum Unreadable {
     /// The head or the record at this byte is damaged.
     Damaged(usize),
-    /// It has this version.
+    /// The journal has this version, which is newer than this release can read.
     Newer(u32),
 }
 
@@ -94,7 +94,7 @@ pub(super) fn push(changes: &mut Vec<u8>, name: &str, edit: Edit<'_>) {
 }
 
 impl End {
-    /// The next record, after which the journal ends.
+    /// Encodes the next record, and moves the end of the journal behind it.
     pub(super) fn record(&mut self, changes: &[u8]) -> Vec<u8> {
         let mut frame = vec![MARK];
         frame.extend(self.number.to_le_bytes());

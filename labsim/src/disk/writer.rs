@@ -1,17 +1,17 @@
-//! The journal of a directory as a real file: appended to, replaced, and cut.
+//! Writes the journal of a disk in a folder: appends records to the file, replaces it, and cuts it.
 //!
-//! The bytes are those of `journal.rs`.
+//! `journal.rs` defines the bytes.
 
 use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use super::journal::{self, End};
-use super::private;
-use super::shortage::Step;
+use super::permissions;
+use super::retry::Step;
 
 pub(super) const JOURNAL: &str = "journal";
-/// A journal that is not complete yet.
+/// The file name of a new journal while it is being written.
 pub(super) const NEXT_JOURNAL: &str = "journal.next";
 /// The name of a file with bytes that were cut off the journal, before its number.
 const CUT_JOURNAL: &str = "journal.cut-";
@@ -22,12 +22,13 @@ const GROWTH_BYTES: usize = 256 << 10;
 pub(super) struct Writer {
     file: File,
     end: End,
-    /// The file has zeros from `end` to here.
+    /// The length of the file, which has only zeros from `end` on.
     len: usize,
 }
 
 impl Writer {
-    /// Goes on after `end`, and cuts off what follows. A process that was killed may not have synced the rest.
+    /// Opens the journal for appending at `end`, and cuts off what follows. A killed process may not have synced the
+    /// rest.
     pub(super) fn resume(folder: &Path, journal: &[u8], end: End) -> io::Result<Self> {
         let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
         file.set_len(end.at as u64)?;
@@ -40,10 +41,10 @@ impl Writer {
         Ok(Self { file, end, len: end.at })
     }
 
-    /// Puts a journal with only these changes in the place of the present one, if there is one.
+    /// Creates a journal with only these changes, which replaces the current journal if there is one.
     pub(super) fn create(folder: &Path, salt: u32, changes: &[u8]) -> io::Result<Self> {
         let (head, mut end) = journal::head(salt);
-        let mut file = private::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
+        let mut file = permissions::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
         let written = file.write_all(&head).and_then(|()| file.write_all(&end.record(changes)));
         // A part of a journal would only take the last room of a full disk.
         written.and_then(|()| file.sync_all()).inspect_err(|_| _ = file.set_len(0))?;
@@ -56,7 +57,7 @@ impl Writer {
         self.end.salt
     }
 
-    /// The length of its records.
+    /// Returns the length of the journal without its trailing zeros.
     pub(super) fn bytes(&self) -> usize {
         self.end.at
     }
@@ -92,7 +93,7 @@ pub(super) fn keep_aside(folder: &Path, bytes: &[u8]) -> PathBuf {
         path.set_file_name(format!("{CUT_JOURNAL}{number}"));
     }
     Step::Sync.insist(folder, || {
-        let mut file = private::writing().create_new(true).open(&path)?;
+        let mut file = permissions::writing().create_new(true).open(&path)?;
         let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| sync_folder(folder));
         written.inspect_err(|_| _ = fs::remove_file(&path))
     });

@@ -1,10 +1,8 @@
 //! A world on OS threads, in real time.
 //!
-//! Nodes, lives and links are those of a simulation; threads, locks and clocks
-//! are the machine's.
+//! Nodes and links work as in a simulation, but threads, locks and clocks are the machine's.
 //!
-//! Boundary: threads and lives of a real world. The facade's modules decide
-//! what a call means.
+//! Boundary: threads and lives of a real world. The modules `sync`, `thread` and `channel` decide what a call means.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -15,7 +13,7 @@ use std::time::{Duration, Instant};
 use cpu_time::ProcessTime;
 use crossbeam_channel::RecvTimeoutError;
 
-use self::lives::{RealThread, Shared, enter, leave};
+use self::cancellation::{RealThread, Shared, enter, leave};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Life};
@@ -23,10 +21,10 @@ use crate::base::outcome::Outcome;
 use crate::base::unwinding::{self, Dying};
 use crate::world::World;
 
-mod lives;
+mod cancellation;
 mod wait;
 
-pub(crate) use self::lives::{
+pub(crate) use self::cancellation::{
     Finishing, cancellation, check, check_alive, clock_reading, crash, die, fail, is_paused, machine_time, observe,
     pause, resume, stay, with,
 };
@@ -45,7 +43,7 @@ pub(crate) fn spawn(
 ) -> (Ended, Parker, Option<ThreadId>) {
     let me = with(Clone::clone).expect("the caller runs in a real world");
     let (ended_tx, ended_rx) = crossbeam_channel::bounded::<()>(0);
-    let thread = RealThread { reins: me.shared.reins_of(life), life, parker: Parker::default(), ..me };
+    let thread = RealThread { control: me.shared.reins_of(life), life, parker: Parker::default(), ..me };
     let shared = Arc::clone(&thread.shared);
     shared.threads.fetch_add(1, Ordering::SeqCst);
     let parker = thread.parker.clone();
@@ -66,7 +64,7 @@ pub(crate) fn spawn(
     (Ended { gone: ended_rx }, parker, started.ok().map(|started| started.thread().id()))
 }
 
-/// The beginning of a thread's body, on the thread.
+/// Waits out a thread's start delay. Every thread's body calls this first.
 pub(crate) fn begin(delay: Duration) {
     if !delay.is_zero() {
         sleep(delay);
@@ -74,7 +72,7 @@ pub(crate) fn begin(delay: Duration) {
     check();
 }
 
-/// A failure of the calling thread, now.
+/// Creates a failure of the calling thread at the current time.
 fn failure(kind: FailureKind, message: String) -> Failure {
     let at = with(|thread| thread.world.wall_start.elapsed()).unwrap_or_default();
     let node = with(|thread| thread.life.map(|life| thread.world.name_if_free(life.node))).flatten();
@@ -113,7 +111,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
         world: Arc::clone(&world),
         life: None,
         shared: Arc::clone(&shared),
-        reins: shared.reins_of(None),
+        control: shared.reins_of(None),
         parker: Parker::default(),
     });
     let (ended, ..) = spawn(None, Builder::new().name("main".to_owned()), body);

@@ -1,4 +1,4 @@
-//! How an OS thread of a real world waits, so that its death wakes it.
+//! The waits of OS threads in a real world, which a crash of the thread's node interrupts.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -7,10 +7,10 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError};
 use parking_lot::Mutex;
 
-use super::lives::{cancellation, check, die, is_dead, is_paused, stay_while_paused, with};
+use super::cancellation::{cancellation, check, die, is_dead, is_paused, stay_while_paused, with};
 use crate::base::mode::{Mode, mode};
 
-/// The end of an OS thread, to be waited for.
+/// Lets other threads wait for the end of an OS thread.
 pub(crate) struct Ended {
     /// Disconnected when the thread is gone; nothing is ever sent.
     pub(super) gone: Receiver<()>,

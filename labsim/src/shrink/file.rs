@@ -1,4 +1,4 @@
-//! A run as a text that reads as its story.
+//! Run files: a shrunk run as text, which a person can read and a program can replay.
 //!
 //! ```text
 //! labsim run, version 1
@@ -29,33 +29,33 @@ use crate::base::decision::{Decision, Kept, Kind, Name};
 
 const FIRST_LINE: &str = "labsim run, version ";
 const VERSION: u64 = 1;
-/// A longer file is refused.
+/// The largest size of a run file that is read.
 const BYTES_MAX: u64 = 64 << 20;
-/// The names stand in one column, behind the texts up to this length.
+/// The widest text behind which the names of decisions are still aligned in one column.
 const TEXT_WIDTH_MAX: usize = 90;
 
 /// A seed with the decisions that it keeps, and what happened in that run.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct RunFile {
-    /// The name of its test.
+    /// The name of the test.
     pub test: String,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// How it failed, in one line.
+    /// How the run failed, in one line.
     pub breaks: String,
-    /// The hash of that run. The next two fields are true of it, and need not be of a run with another hash.
+    /// The hash of the run. `neighbour` and `difference` need not be true of a run with another hash.
     pub hash: u64,
-    /// A decision without which it passed.
+    /// A decision without which the run passed.
     pub neighbour: Option<Name>,
-    /// The first effect of leaving that out, in words; or empty.
+    /// The first effect of leaving `neighbour` out, in words. It may be empty.
     pub difference: String,
-    /// Its decisions. A file has those names that are in the story.
+    /// The decisions that the run keeps. A file stores only the names that appear in `story`.
     pub kept: Kept,
-    /// Its decisions in words.
+    /// The kept decisions, with their times and descriptions.
     pub story: Vec<Decision>,
     /// How many decisions were removed from the file since it was written.
     pub removed: usize,
-    /// What came of them, and when. These are written as comments between the decisions, and are not read.
+    /// The effects of the decisions, with their times. They are written as comments, and are not read back.
     pub comments: Vec<(Duration, String)>,
 }
 
@@ -77,7 +77,7 @@ impl RunFile {
         }
     }
 
-    /// True if that file is meant to be one of these, by its extension or by its first line.
+    /// True if the file at `path` is meant to be a run file, judging by its extension or its first line.
     pub fn is_at(path: &Path) -> bool {
         let mut bytes = Vec::new();
         path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("run"))
@@ -86,11 +86,11 @@ impl RunFile {
                 && lines(&decoded(&bytes)).next().is_some_and(|(_, line)| line.starts_with(FIRST_LINE))
     }
 
-    /// Writes it, and makes its folder. A former file stays whole until the new one is.
+    /// Writes the run file, and creates its folder. An existing file is replaced atomically.
     ///
     /// # Errors
     ///
-    /// Those of the file system.
+    /// Fails if the file system reports an error.
     pub fn write(&self, path: &Path) -> io::Result<()> {
         if path.symlink_metadata().is_ok_and(|file| !file.is_file()) {
             return fs::write(path, self.to_string()); // A link or a device is not replaced.
@@ -107,8 +107,8 @@ impl RunFile {
         now.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
     }
 
-    /// The first line of its story that is not true of a run with the story `now`, in words. None if the user has
-    /// removed a decision, which changes what follows on purpose.
+    /// Describes the first line of the file's story that does not match the story `now` of a replay. Returns None if
+    /// the user has removed a decision, which changes what follows on purpose.
     pub fn misfit(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
@@ -219,7 +219,8 @@ fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     (1..).zip(all.map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
-/// UTF-16 shows by its mark, or by the zero in its first character, which is one of ASCII.
+/// Decodes the bytes of a file. UTF-16 is recognised by its byte order mark, or by the zero byte in its first
+/// character, which is ASCII.
 fn decoded(bytes: &[u8]) -> String {
     let unit = match bytes {
         [0xff, 0xfe, ..] | [_, 0, ..] => u16::from_le_bytes,

@@ -1,10 +1,10 @@
-//! The smallest run that still fails.
+//! Shrinking: the search for the smallest run that still fails.
 //!
-//! [`shrink`] calms [decisions](crate::decision) of a failed run for as long as it fails in the same way. A [`RunFile`]
-//! is the result as text. [`check`](fn@crate::check) does all this by itself; this module is for those who make runs in
-//! their own way, as a [`Runner`].
+//! [`shrink`] leaves out [decisions](crate::decision) of a failed run for as long as it fails in the same way. A
+//! [`RunFile`] is the result as text. [`check`](fn@crate::check) does all this by itself; this module is for programs
+//! that make runs in their own way, by implementing [`Runner`].
 //!
-//! Boundary: chooses runs. Neither makes one, nor knows what makes two failures the same.
+//! Boundary: chooses runs. Neither makes a run, nor knows what makes two failures the same.
 
 mod file;
 mod search;
@@ -14,20 +14,22 @@ use std::time::Duration;
 pub use self::file::RunFile;
 pub use self::search::shrink;
 use crate::base::decision::{Kept, Name, Taken};
+#[doc(hidden)]
+pub use crate::compat::*;
 
 /// A run that is to be tried.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Trial {
-    /// Its decisions.
+    /// The decisions that the trial keeps.
     pub kept: Kept,
-    /// It may be stopped after this virtual time.
+    /// The virtual time after which the trial may be stopped.
     pub time_limit: Duration,
-    /// It may be stopped after this number of steps.
+    /// The number of steps after which the trial may be stopped.
     pub step_limit: u64,
 }
 
 impl Trial {
-    /// One that runs to its end.
+    /// Creates a trial without limits, which runs to its end.
     pub fn whole(kept: Kept) -> Self {
         Self { kept, time_limit: Duration::MAX, step_limit: u64::MAX }
     }
@@ -36,54 +38,54 @@ impl Trial {
 /// How a trial has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// It fails as the first run did.
+    /// The trial fails in the same way as the original run.
     Same,
-    /// It passes.
+    /// The trial passes.
     Passed,
-    /// It fails in another way, or was stopped.
+    /// The trial fails in another way, or was stopped.
     Other,
-    /// It had to be ended by force, which takes seconds. That costs half of the budget.
+    /// The trial had to be ended by force. That takes seconds, and so costs half of the budget.
     Lost,
 }
 
 /// The result of a trial.
 #[derive(Clone, Debug)]
-pub struct Tried {
-    /// How it has ended.
+pub struct TrialResult {
+    /// How the trial has ended.
     pub verdict: Verdict,
-    /// Its decisions. They are read only if it fails in the same way.
+    /// The decisions that the trial has taken. They are read only if the verdict is `Same`.
     pub taken: Taken,
-    /// Its virtual time.
+    /// The virtual time that the trial took.
     pub elapsed: Duration,
-    /// Its steps.
+    /// The number of steps that the trial took.
     pub steps: u64,
-    /// What it has cost besides them, counted as steps. It must be the same on every machine.
+    /// The trial's other costs, counted as steps. The number must be the same on every machine.
     pub overhead: u64,
 }
 
 /// Makes trials of one program under one seed.
 pub trait Runner {
-    /// The results of these trials, in their order. `None` ends the search, with the best run so far.
-    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>>;
+    /// Runs these trials, and returns their results in order. `None` ends the search, with the best run so far.
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>>;
 
-    /// How many trials it makes at a time. The result of a search does not depend on this.
+    /// Returns how many trials the runner makes at a time. The result of a search does not depend on this number.
     fn width(&self) -> usize {
         1
     }
 
     /// Is called after each trial, with the steps that are spent and the best run so far.
-    fn progress(&mut self, _spent: u64, _best: &Tried) {}
+    fn progress(&mut self, _spent: u64, _best: &TrialResult) {}
 }
 
 /// The result of a search.
 #[derive(Clone, Debug)]
-pub struct Shrunk {
+pub struct ShrinkResult {
     /// The decisions of the smallest run that was found.
     pub kept: Kept,
-    /// One of them without which the run passes.
+    /// A kept decision without which the run passes.
     pub neighbour: Option<Name>,
     /// How many runs were tried.
     pub trials: u64,
-    /// Each single decision is needed. False if the search ended before that was known.
+    /// True if every single decision is needed, false if the search ended before that was known.
     pub is_minimal: bool,
 }

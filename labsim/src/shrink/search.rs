@@ -1,8 +1,8 @@
-//! The order in which smaller runs are tried.
+//! The shrinking algorithm, which chooses the next runs to try.
 //!
-//! This is delta debugging (Zeller and Hildebrandt, 2002): calm all decisions of a kind, then halves, and at last single
-//! ones. But a run is chaotic. With one message less a server draws another time-out, another one wins the election, and
-//! the name of a later message means something else. Two things help.
+//! This is delta debugging (Zeller and Hildebrandt, 2002): leave out all decisions of a kind, then halves, and at last
+//! single decisions. But a run is chaotic. With one message less a server draws another timeout, another server wins
+//! the election, and the name of a later message means something else. Two things help.
 //!
 //! - A kind stays *open* until it is its turn: all of its decisions are kept, also those that the first run did not have.
 //!   So a scenario that is played alone still has its rough network.
@@ -12,12 +12,12 @@ use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
-use super::{Runner, Shrunk, Trial, Tried, Verdict};
+use super::{Runner, ShrinkResult, Trial, TrialResult, Verdict};
 use crate::base::decision::{Kept, Kind, Name, Taken};
 
-/// The kinds that a test decides, in the order in which they are calmed.
+/// The kinds of decision that a test takes, in the order in which the search leaves them out.
 const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
-/// The kinds that its world decides. Their names mean something else after most changes.
+/// The kinds of decision that the simulator takes. Their names mean something else after most changes.
 const NOISE: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
@@ -27,15 +27,18 @@ const TIME_SLACK: Duration = Duration::from_millis(500);
 const STEP_SLACK: u64 = 20_000;
 /// What any trial costs, counted as steps.
 const TRIAL_STEPS: u64 = 300;
-/// The number of parts of which each is tried alone.
+/// The number of parts into which `keep_one_part` divides the decisions of a kind.
 const PARTS: usize = 16;
-/// Noise of one kind stays open if there is more than this in the end: a list of it would be no story.
+/// The most decisions of one noise kind that are listed by name. With more, the whole kind is kept, since nobody could
+/// read the list.
 const STORY_MAX: usize = 200;
 
-/// Looks for the fewest decisions of `kept` with which a run fails as `first` did, which is the run of all of them.
+/// Searches for the fewest decisions of `kept` with which the run still fails. `first` is the result of the run with
+/// all of `kept`.
 ///
-/// Trials begin until `budget` steps are spent; one for the neighbour is made in any case.
-pub fn shrink(kept: Kept, first: Tried, budget: u64, runner: &mut dyn Runner) -> Shrunk {
+/// Trials begin until `budget` steps are spent. One more trial is always made, to find a decision without which the run
+/// passes.
+pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runner) -> ShrinkResult {
     let horizon = first.elapsed;
     let mut search = Search {
         runner,
@@ -54,19 +57,19 @@ pub fn shrink(kept: Kept, first: Tried, budget: u64, runner: &mut dyn Runner) ->
     Kind::all().for_each(|kind| search.close(kind));
     let is_minimal = search.with_tenths(9, Search::take_single_steps).is_some();
     let neighbour = search.neighbour();
-    Shrunk { kept: search.kept, neighbour, trials: search.trials, is_minimal }
+    ShrinkResult { kept: search.kept, neighbour, trials: search.trials, is_minimal }
 }
 
-/// A search. Its methods return `None` if their part of the budget is spent.
+/// The state of a search. Its methods return `None` if their part of the budget is spent.
 struct Search<'a> {
     runner: &'a mut dyn Runner,
     /// The best run so far, and its result.
     kept: Kept,
-    best: Tried,
-    /// When the first run failed.
+    best: TrialResult,
+    /// The virtual time at which the original run failed.
     horizon: Duration,
     budget: u64,
-    /// What may be spent by the end of the present stage.
+    /// The number of steps that may be spent by the end of the current stage.
     limit: u64,
     spent: u64,
     trials: u64,
@@ -107,7 +110,7 @@ impl Search<'_> {
         self.adopt([self.without(kinds)], variants).map(drop)
     }
 
-    /// Calms single decisions until each is needed.
+    /// Leaves out single decisions until every remaining decision is needed.
     fn take_single_steps(&mut self) -> Option<()> {
         loop {
             let before = self.kept.clone();
@@ -118,7 +121,8 @@ impl Search<'_> {
         }
     }
 
-    /// Most failures need one scenario, or the calls of one moment, and mostly the last ones. Such runs are cheap too.
+    /// Tries each part of a kind's decisions alone. Most failures need only one scenario, or the calls of one moment,
+    /// usually the last. Such runs are cheap too.
     fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
         let (names, none) = (self.names(kind), self.without(&[kind]));
         if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
@@ -127,8 +131,8 @@ impl Search<'_> {
         Some(())
     }
 
-    /// Calms all of a kind, then halves, quarters, and at last single decisions. The kinds take turns, so that one
-    /// which cannot be calmed does not use up the budget.
+    /// Leaves out all decisions of a kind, then halves, quarters, and at last single decisions. The kinds take turns,
+    /// so that a kind which is needed does not use up the budget.
     fn halve(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         let mut parts = 1;
         loop {
@@ -142,7 +146,8 @@ impl Search<'_> {
         }
     }
 
-    /// Divides the decisions of a kind by time, and calms each part that is not needed. Returns whether there was one.
+    /// Divides the decisions of a kind by time, and leaves out each part that is not needed. Returns whether it left
+    /// out any part.
     fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
         let size = self.names(kind).len().div_ceil(parts).max(1);
         let (mut from, mut has_calmed) = (0, false);
@@ -162,7 +167,7 @@ impl Search<'_> {
         self.best.taken.names.iter().copied().filter(|name| name.kind() == kind && seen.insert(*name)).collect()
     }
 
-    /// The best run with these kinds calmed.
+    /// Returns the decisions of the best run without these kinds.
     fn without(&self, kinds: &[Kind]) -> Kept {
         let mut kept = self.kept.clone();
         kept.kinds.retain(|kind| !kinds.contains(kind));
@@ -170,7 +175,7 @@ impl Search<'_> {
         kept
     }
 
-    /// Keeps the decisions of a kind by their names, unless they are too many. It is the same run.
+    /// Keeps the decisions of a kind by their names, unless they are too many. This does not change the run.
     fn close(&mut self, kind: Kind) {
         let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
         if self.best.taken.count(|other| other == kind) <= most {
@@ -239,13 +244,13 @@ impl Search<'_> {
         None
     }
 
-    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
         let results = if self.is_stopped { None } else { self.runner.run(trials) };
         self.is_stopped = results.is_none();
         results
     }
 
-    fn pay(&mut self, trial: &Trial, tried: &Tried) {
+    fn pay(&mut self, trial: &Trial, tried: &TrialResult) {
         let names = (trial.kept.names.len() + tried.taken.names.len()) as u64;
         let cost = if tried.verdict == Verdict::Lost { self.budget / 2 } else { tried.steps + tried.overhead + names };
         self.spent = self.spent.saturating_add(TRIAL_STEPS + cost);

@@ -1,6 +1,4 @@
-//! Channels with one receiver, and with std's errors.
-//!
-//! The channels beneath are those of `channel`.
+//! `std::sync::mpsc` on top of the module `channel`: channels with one receiver, and with std's errors.
 
 use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;

@@ -1,6 +1,4 @@
-//! A condition whose waits take the guard and return it.
-//!
-//! The condition beneath is that of `sync`.
+//! `std::sync::Condvar` on top of the module `sync`: its waits take the guard and return it.
 
 use std::panic::Location;
 use std::sync::LockResult;
@@ -12,14 +10,15 @@ use crate::sim::Core;
 use crate::sync::{self, WaitTimeoutResult, opaque};
 use crate::time::Instant;
 
-/// As `std::sync::Condvar`. Each wait returns its result as an error if the lock is poisoned.
+/// A condition variable with the interface of `std::sync::Condvar`. Each wait returns its result as an error if the
+/// lock is poisoned.
 #[derive(Default)]
 pub struct Condvar(sync::Condvar);
 
 type Timed<'a, T> = (MutexGuard<'a, T>, WaitTimeoutResult);
 
 impl Condvar {
-    /// A condition that no thread waits for.
+    /// Creates a condition variable.
     pub const fn new() -> Self {
         Self(sync::Condvar::new())
     }
@@ -44,7 +43,7 @@ impl Condvar {
         Ok(guard)
     }
 
-    /// As [`wait`](Self::wait), for `timeout` at most.
+    /// Waits for a notification, for at most `timeout`.
     #[track_caller]
     pub fn wait_timeout<'a, T: ?Sized>(
         &self,
@@ -55,7 +54,7 @@ impl Condvar {
         guard.lock.poison.check((guard, result))
     }
 
-    /// As [`wait_while`](Self::wait_while), for `timeout` in all at most.
+    /// Waits while `condition` holds of the data, for at most `timeout` in all.
     #[track_caller]
     pub fn wait_timeout_while<'a, T: ?Sized, F: FnMut(&mut T) -> bool>(
         &self,

@@ -1,6 +1,4 @@
-//! Locks that a panic poisons.
-//!
-//! The locks beneath are those of `sync`.
+//! std's `Mutex` and `RwLock` on top of the module `sync`: locks that a panic poisons.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -12,13 +10,13 @@ use crate::dispatch;
 use crate::sync::atomic::AtomicBool;
 use crate::sync::{self, Locked, Timeout, Unobserved};
 
-/// As `std::sync::Mutex`.
+/// A lock with the interface of `std::sync::Mutex`.
 pub struct Mutex<T: ?Sized> {
     pub(super) poison: Poison,
     pub(super) inner: Unobserved<T>,
 }
 
-/// As `std::sync::RwLock`.
+/// A reader-writer lock with the interface of `std::sync::RwLock`.
 pub struct RwLock<T: ?Sized> {
     poison: Poison,
     inner: sync::RwLock<T>,
@@ -77,7 +75,7 @@ impl<T: ?Sized> Mutex<T> {
         self.guard(self.inner.take(Timeout::Never))
     }
 
-    /// As [`lock`](Self::lock), if that need not wait.
+    /// Takes the lock if it is free, and fails otherwise.
     #[track_caller]
     pub fn try_lock(&self) -> TryLockResult<MutexGuard<'_, T>> {
         Ok(self.guard(Some(self.inner.take(Timeout::Zero).ok_or(TryLockError::WouldBlock)?))?)
@@ -95,7 +93,7 @@ impl<T: ?Sized> RwLock<T> {
         self.poison.check(reader(self.inner.read()))
     }
 
-    /// As [`read`](Self::read), if that need not wait.
+    /// Takes the lock for reading if that is possible without waiting.
     #[track_caller]
     pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<'_, T>> {
         Ok(self.poison.check(reader(self.inner.try_read().ok_or(TryLockError::WouldBlock)?))?)
@@ -107,7 +105,7 @@ impl<T: ?Sized> RwLock<T> {
         self.writer(self.inner.write())
     }
 
-    /// As [`write`](Self::write), if that need not wait.
+    /// Takes the lock for writing if that is possible without waiting.
     #[track_caller]
     pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<'_, T>> {
         Ok(self.writer(self.inner.try_write().ok_or(TryLockError::WouldBlock)?)?)
@@ -118,7 +116,7 @@ impl<T: ?Sized> RwLock<T> {
     }
 }
 
-/// A mapped guard is covariant in `T`, as std's is.
+/// Wraps a read guard in a mapped guard, which is covariant in `T` as std's guard is.
 fn reader<T: ?Sized>(guard: sync::RwLockReadGuard<'_, T>) -> RwLockReadGuard<'_, T> {
     RwLockReadGuard(sync::RwLockReadGuard::map(guard, |data| data))
 }
@@ -134,7 +132,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
 macro_rules! lock {
     ($lock:ident, $new:path, $peek:ident) => {
         impl<T> $lock<T> {
-            /// A lock that is free.
+            /// Creates an unlocked lock.
             pub const fn new(value: T) -> Self {
                 Self { poison: Poison(AtomicBool::new(false)), inner: $new(value) }
             }
@@ -157,7 +155,7 @@ macro_rules! lock {
                 self.poison.0.load(Ordering::Relaxed)
             }
 
-            /// Says that the data is in order again.
+            /// Clears the poison, to say that the data is consistent again.
             #[track_caller]
             pub fn clear_poison(&self) {
                 self.poison.0.store(false, Ordering::Relaxed);

@@ -20,7 +20,7 @@ mod once;
 #[doc(inline)]
 pub use crate::{thread_local, time};
 
-/// As `std::sync`.
+/// The replacement for `std::sync`.
 pub mod sync {
     pub use std::sync::{Arc, LockResult, PoisonError, TryLockError, TryLockResult, Weak};
 
@@ -29,7 +29,7 @@ pub mod sync {
     pub use super::once::{Once, OnceState};
     pub use crate::sync::{Barrier, BarrierWaitResult, LazyLock, OnceLock, WaitTimeoutResult, atomic};
 
-    /// As `std::sync::mpsc`.
+    /// The replacement for `std::sync::mpsc`.
     pub mod mpsc {
         pub use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 
@@ -38,7 +38,7 @@ pub mod sync {
     }
 }
 
-/// As `std::hint`.
+/// The replacement for `std::hint`.
 pub mod hint {
     pub use std::hint::{assert_unchecked, black_box, unreachable_unchecked};
 
@@ -49,7 +49,7 @@ pub mod hint {
     }
 }
 
-/// As `std::thread`.
+/// The replacement for `std::thread`.
 pub mod thread {
     use crate::thread::{self, Unnamed};
     pub use crate::thread::{

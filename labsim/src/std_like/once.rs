@@ -4,11 +4,11 @@ use std::ops::Deref;
 
 use crate::sync::{self, opaque};
 
-/// As `std::sync::Once`. Its other methods are those of [`sync::Once`].
+/// One-time initialisation with the interface of `std::sync::Once`. It dereferences to [`sync::Once`].
 #[derive(Default)]
 pub struct Once(sync::Once);
 
-/// What an initialiser learns of those before it.
+/// Tells an initialiser whether an earlier initialiser has panicked.
 #[derive(Debug)]
 pub struct OnceState {
     poisoned: bool,
@@ -22,7 +22,7 @@ impl OnceState {
 }
 
 impl Once {
-    /// Nothing has been done yet.
+    /// Creates a `Once` whose initialiser has not run.
     pub const fn new() -> Self {
         Self(sync::Once::new())
     }

@@ -24,7 +24,7 @@ use crate::world::World;
 
 thread_local! {
     static CURRENT: RefCell<Option<RealThread>> = const { RefCell::new(None) };
-    /// How many observers of locks the thread is in.
+    /// The number of lock observers that this thread is running at present.
     static OBSERVING: Cell<u32> = const { Cell::new(0) };
     /// How many selected operations the thread has yet to finish.
     static FINISHING: Cell<u32> = const { Cell::new(0) };
@@ -35,32 +35,32 @@ pub(crate) struct RealThread {
     pub(crate) world: Arc<World>,
     pub(crate) life: Option<Life>,
     pub(super) shared: Arc<Shared>,
-    pub(super) reins: Arc<Reins>,
+    pub(super) control: Arc<ThreadControl>,
     pub(super) parker: Parker,
 }
 
 /// What the threads of one real world share besides the world.
 pub(super) struct Shared {
-    /// For each life, and for the threads that belong to no node. None when the run is over.
-    reins: Mutex<Option<BTreeMap<Option<Life>, Arc<Reins>>>>,
+    /// The controls of each life, and of the threads that belong to no node. None when the run is over.
+    control: Mutex<Option<BTreeMap<Option<Life>, Arc<ThreadControl>>>>,
     pub(super) threads: AtomicUsize,
 }
 
 /// A channel that carries nothing. It is disconnected when something happens.
 type Ends = (Sender<()>, Receiver<()>);
 
-/// What stops the threads of one life.
-pub(super) struct Reins {
-    /// Dropped to cancel them.
+/// The channels that cancel or pause the threads of one life.
+pub(super) struct ThreadControl {
+    /// The sender that is dropped to cancel the threads.
     alive: Mutex<Option<Sender<()>>>,
-    /// Disconnected when they are cancelled.
+    /// The receiver that is disconnected when the threads are cancelled.
     cancelled: Receiver<()>,
     is_gate_shut: AtomicBool,
-    /// While the gate is shut: disconnected when it opens.
+    /// While the node is paused, a channel that is disconnected when the node is resumed.
     gate: Mutex<Option<Ends>>,
 }
 
-impl Reins {
+impl ThreadControl {
     fn new() -> Self {
         let (alive, cancelled) = crossbeam_channel::bounded(0);
         Self { alive: Mutex::new(Some(alive)), cancelled, is_gate_shut: AtomicBool::default(), gate: Mutex::default() }
@@ -85,7 +85,7 @@ impl Reins {
         drop(opened); // Lets the threads that wait here go on.
     }
 
-    /// Waits until the gate is open, or the thread is cancelled.
+    /// Waits until the node is resumed, or the thread is cancelled.
     fn pass_gate(&self) {
         loop {
             let Some(opened) = self.gate.lock().as_ref().map(|(_, opened)| opened.clone()) else { return };
@@ -99,7 +99,7 @@ impl Reins {
 
 impl RealThread {
     pub(crate) fn is_dead(&self) -> bool {
-        self.reins.cancelled.try_recv() == Err(TryRecvError::Disconnected)
+        self.control.cancelled.try_recv() == Err(TryRecvError::Disconnected)
     }
 
     /// The clock of the thread's node, if some node's clock goes wrong.
@@ -111,14 +111,13 @@ impl RealThread {
     }
 }
 
-/// Runs `f` on the calling thread's own record; `None` outside of real worlds.
+/// Runs `f` on the state of the calling thread. Returns None outside of real worlds.
 pub(crate) fn with<R>(f: impl FnOnce(&RealThread) -> R) -> Option<R> {
     // The destructor of another thread-local may call this when `CURRENT` is gone.
     (mode() == Mode::Real).then(|| CURRENT.with_borrow(|current| current.as_ref().map(f)))?
 }
 
-/// Keeps the calling thread for as long as its node is paused, and ends it if
-/// its node has crashed or its run is over.
+/// Blocks the calling thread while its node is paused, and ends it if its node has crashed or its run is over.
 ///
 /// Does nothing while it unwinds: destructors run to their end.
 #[inline]
@@ -129,7 +128,7 @@ pub(crate) fn check() {
     check_alive();
 }
 
-/// As [`check`], but does not wait while the node is paused.
+/// Ends the calling thread if its node has crashed or its run is over. Does not wait while the node is paused.
 #[inline]
 pub(crate) fn check_alive() {
     if is_dead() {
@@ -147,18 +146,18 @@ pub(crate) fn is_dead() -> bool {
 /// for the same listener.
 #[inline]
 pub(crate) fn is_paused() -> bool {
-    let is_held_back = |thread: &RealThread| thread.reins.is_gate_shut.load(Ordering::SeqCst) && !thread.is_dead();
+    let is_held_back = |thread: &RealThread| thread.control.is_gate_shut.load(Ordering::SeqCst) && !thread.is_dead();
     with(is_held_back) == Some(true) && OBSERVING.get() == 0 && FINISHING.get() == 0
 }
 
 #[cold]
 pub(super) fn stay_while_paused() {
-    if let Some(reins) = with(|thread| Arc::clone(&thread.reins)) {
-        reins.pass_gate();
+    if let Some(control) = with(|thread| Arc::clone(&thread.control)) {
+        control.pass_gate();
     }
 }
 
-/// Returns the result of a wait, for a thread that may have been paused meanwhile.
+/// Passes the result of a wait through, after blocking for as long as the thread's node is paused.
 pub(crate) fn stay<R>(result: R) -> R {
     check();
     result
@@ -183,8 +182,8 @@ pub(crate) fn machine_time(duration: Duration) -> Duration {
     with(RealThread::own_clock).flatten().map_or(duration, |clock| clock.world_time(duration))
 }
 
-/// While it exists, its thread does not end: a selected operation is half done, and the thread at
-/// the other end spins until it is finished.
+/// A guard that keeps its thread from being ended while a selected operation is half done. The thread at the other end
+/// spins until the operation is finished.
 pub(crate) struct Finishing(());
 
 impl Finishing {
@@ -200,9 +199,8 @@ impl Drop for Finishing {
     }
 }
 
-/// The calling thread was cancelled while it waited. Returns only if the thread is unwinding
-/// already, when its destructor must not wait any longer, or has a selected operation to finish
-/// first.
+/// Ends a thread that was cancelled while it waited. Returns only if the thread is unwinding already, so that its
+/// destructor stops waiting, or if it has a selected operation to finish first.
 pub(crate) fn die() {
     // It unwinds already, or has an operation to finish (see [`Finishing`]).
     if !std::thread::panicking() && FINISHING.get() == 0 {
@@ -212,7 +210,7 @@ pub(crate) fn die() {
 
 /// A channel that is disconnected when the calling thread is cancelled, for a selection.
 pub(crate) fn cancellation() -> Receiver<()> {
-    with(|thread| thread.reins.cancelled.clone()).expect("the caller runs in a real world")
+    with(|thread| thread.control.cancelled.clone()).expect("the caller runs in a real world")
 }
 
 /// Records a failure of the calling thread's world and ends its run.
@@ -224,22 +222,22 @@ pub(crate) fn fail(failure: Failure) {
 
 impl Shared {
     pub(super) fn new() -> Self {
-        Self { reins: Mutex::new(Some(BTreeMap::new())), threads: AtomicUsize::default() }
+        Self { control: Mutex::new(Some(BTreeMap::new())), threads: AtomicUsize::default() }
     }
 
-    pub(super) fn reins_of(&self, life: Option<Life>) -> Arc<Reins> {
-        let mut reins = self.reins.lock();
-        let Some(all) = &mut *reins else {
-            let reins = Reins::new();
-            reins.cancel(); // The run is over.
-            return Arc::new(reins);
+    pub(super) fn reins_of(&self, life: Option<Life>) -> Arc<ThreadControl> {
+        let mut control = self.control.lock();
+        let Some(all) = &mut *control else {
+            let control = ThreadControl::new();
+            control.cancel(); // The run is over.
+            return Arc::new(control);
         };
-        Arc::clone(all.entry(life).or_insert_with(|| Arc::new(Reins::new())))
+        Arc::clone(all.entry(life).or_insert_with(|| Arc::new(ThreadControl::new())))
     }
 
     pub(super) fn cancel_all(&self) {
-        let all = self.reins.lock().take();
-        all.into_iter().flatten().for_each(|(_, reins)| reins.cancel());
+        let all = self.control.lock().take();
+        all.into_iter().flatten().for_each(|(_, control)| control.cancel());
     }
 }
 
@@ -260,7 +258,7 @@ pub(crate) fn resume(life: Life) {
     reins_of(life).open_gate();
 }
 
-fn reins_of(life: Life) -> Arc<Reins> {
+fn reins_of(life: Life) -> Arc<ThreadControl> {
     with(|thread| thread.shared.reins_of(Some(life))).expect("a world has threads")
 }
 

@@ -10,10 +10,10 @@ use crate::{note, watch};
 /// The shortest and the longest pause between two tries.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// The bytes that may be written in vain in a second, by further tries of a new file that does not fit.
+/// The most bytes per second that may be wasted on retries of a new file that does not fit.
 const WASTE_BYTES: f64 = (1 << 20) as f64;
 
-/// A step that may have to wait.
+/// A disk operation that may have to wait for room or for a file descriptor.
 #[derive(Clone, Copy)]
 pub(super) enum Step {
     /// A write for which all syncs wait.
@@ -27,11 +27,11 @@ pub(super) enum Step {
 }
 
 impl Step {
-    /// Repeats `attempt` until the machine has what it needs.
+    /// Repeats `attempt` until the machine has enough room and file descriptors.
     ///
     /// # Panics
     ///
-    /// On any other error: what is on the disk is not known then.
+    /// Panics on any other error, because the state of the disk is then unknown.
     pub(super) fn insist<T>(self, path: &Path, mut attempt: impl FnMut() -> io::Result<T>) -> T {
         const FULL: [ErrorKind; 3] = [ErrorKind::StorageFull, ErrorKind::QuotaExceeded, ErrorKind::FileTooLarge];
         let (what, verb, activities) = match self {
@@ -64,7 +64,7 @@ impl Step {
         }
     }
 
-    /// Each try of a new file fills the disk, and gives the room back.
+    /// Returns the pause before the next try. It grows with the file, because each try fills the disk for a moment.
     fn pause(self) -> Duration {
         match self {
             Self::Compaction(bytes) | Self::Stage(bytes) => {

@@ -1,6 +1,4 @@
-//! The trials by which a check makes its failed run smaller.
-//!
-//! `shrink` chooses them.
+//! Runs the trials with which a check shrinks its failed run. The module `crate::shrink` chooses the trials.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,11 +10,11 @@ use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
-use crate::shrink::{RunFile, Runner, Trial, Tried, Verdict, shrink};
+use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
-/// The budget of a search.
+/// The number of steps that shrinking may spend.
 const STEPS: u64 = 4_000_000;
-/// A limit for programs whose steps are very slow.
+/// The CPU time that shrinking may spend, which matters for programs whose steps are very slow.
 const CPU_MAX: Duration = Duration::from_secs(20);
 
 /// The body of a check under one seed.
@@ -39,7 +37,8 @@ impl Program {
         (check.config(change).sweep(&body, self.place), decider.take())
     }
 
-    /// The smallest run that fails as `whole` has, and the decisions of `whole`.
+    /// Shrinks the failed run `whole`. Returns the smallest run that fails in the same way, and the decisions of
+    /// `whole`.
     pub(super) fn smallest(&self, whole: &Outcome<()>) -> Option<(RunFile, Taken)> {
         let failure = whole.result.as_ref().err().filter(|_| has_ended(whole) && whole.steps < STEPS)?;
         let mut trials = Trials { program: self, wanted: signature(failure), cpu_left: Some(CPU_MAX) };
@@ -77,24 +76,24 @@ fn signature(failure: &Failure) -> Signature {
 struct Trials<'a> {
     program: &'a Program,
     wanted: Signature,
-    /// None if no further trial is to be made.
+    /// The CPU time that is left for trials, or None if no further trial may be made.
     cpu_left: Option<Duration>,
 }
 
 impl Trials<'_> {
-    fn judge(&self, outcome: &Outcome<()>, taken: Taken) -> Tried {
+    fn judge(&self, outcome: &Outcome<()>, taken: Taken) -> TrialResult {
         let verdict = match &outcome.result {
             Ok(()) => Verdict::Passed,
             Err(_) if !has_ended(outcome) => Verdict::Lost,
             Err(failure) if signature(failure) == self.wanted => Verdict::Same,
             Err(_) => Verdict::Other,
         };
-        Tried { verdict, taken, elapsed: outcome.elapsed, steps: outcome.steps, overhead: 0 }
+        TrialResult { verdict, taken, elapsed: outcome.elapsed, steps: outcome.steps, overhead: 0 }
     }
 }
 
 impl Runner for Trials<'_> {
-    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
         let make = |trial: &Trial| {
             let cpu_left = self.cpu_left?;
             let (outcome, taken) = self.program.run(&trial.kept, |config| {
