@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::thread::spawn;
 
 const PAGES: [&str; 9] = [
     "labsim/docs/inside.md",
@@ -102,14 +103,17 @@ fn line_matches(quoted: &str, printed: &str) -> bool {
 
 #[test]
 fn quoted_output_is_what_the_example_prints() {
-    let (examples, mut printed_by) = (BTreeMap::from(EXAMPLES), BTreeMap::new());
+    // Some examples wait for a limit on real time, so all run at once.
+    let running = EXAMPLES.map(|(example, package)| (example, spawn(move || paragraphs_of(package, example))));
+    let printed_by = BTreeMap::from(running.map(|(example, thread)| (example, thread.join().unwrap())));
+    let examples = BTreeMap::from(EXAMPLES);
     for name in PAGES {
         for (example, quoted) in quotes(&page(name)) {
             if example == "failures" && !cfg!(all(target_os = "linux", target_env = "gnu")) {
                 continue; // Some reports are shorter there: see `systems.md`.
             }
             let package = examples.get(&*example).unwrap_or_else(|| panic!("{name}: `{example}` is not in the list"));
-            let printed = printed_by.entry(example.clone()).or_insert_with(|| paragraphs_of(package, &example));
+            let printed = &printed_by[&*example];
             for quote in &quoted {
                 assert!(
                     printed.iter().any(|printed| is_quote(quote, printed)),

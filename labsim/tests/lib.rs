@@ -1,3 +1,3 @@
 //! The tests of labsim from outside, each in a file or folder here.
 //!
-//! They are a package, so that they can be compiled with less effort than labsim itself.
+//! They are a package of their own, so that they can be compiled without optimisation.

@@ -13,11 +13,9 @@ use labsim::disk::{self, Change};
 use labsim::node::Node;
 use labsim::{Config, Failure, FailureKind, Outcome, channel, record, simulate, sync, thread, time, watch};
 
-labsim::interpose!();
+use crate::common::{MS, alone};
 
-const MS: Duration = Duration::from_millis(1);
-
-/// Something that takes time, chance and threads, and an order from a std set.
+/// A program that uses time, random numbers, threads, and the order of a std `HashSet`.
 fn busy() -> (Vec<u32>, Duration) {
     let threads = [3, 1, 2].map(|number| {
         thread::spawn("sleeper", move || {
@@ -133,22 +131,24 @@ fn the_outer_run_does_not_notice() {
 /// The inner run takes no step for longer than the outer one may.
 #[test]
 fn a_wait_for_an_inner_run_is_no_stall() {
-    let inner = || {
-        let stalls = Config { stall_limit: 1500 * MS, ..Config::seed(1) };
-        simulate(stalls, || {
-            loop {
-                std::hint::spin_loop();
-            }
-        })
-    };
-    let outcome = simulate(Config { stall_limit: 200 * MS, ..Config::seed(1) }, move || {
-        let failure: Failure = Outcome::<()> { ..inner() }.result.unwrap_err();
-        thread::sleep(5 * MS);
-        failure.kind
+    alone(|| {
+        let inner = || {
+            let stalls = Config { stall_limit: 800 * MS, ..Config::seed(1) };
+            simulate(stalls, || {
+                loop {
+                    std::hint::spin_loop();
+                }
+            })
+        };
+        let outcome = simulate(Config { stall_limit: 200 * MS, ..Config::seed(1) }, move || {
+            let failure: Failure = Outcome::<()> { ..inner() }.result.unwrap_err();
+            thread::sleep(5 * MS);
+            failure.kind
+        });
+        assert_eq!(outcome.result.unwrap(), FailureKind::BusyLoop);
+        assert!(outcome.abandoned, "an OS thread is left behind by the inner one");
+        assert!(!outcome.fatal);
     });
-    assert_eq!(outcome.result.unwrap(), FailureKind::BusyLoop);
-    assert!(outcome.abandoned, "an OS thread is left behind by the inner one");
-    assert!(!outcome.fatal);
 }
 
 /// The wait does not count as sleep, but the CPU time of the inner run counts.
@@ -225,7 +225,7 @@ fn each_world_has_its_own_record_and_watchers() {
     assert_eq!((is_on, inner), (true, (false, 0)));
 }
 
-/// A panic that comes from waiting is the outer run's.
+/// A panic after the inner run has ended fails the outer run.
 #[test]
 fn the_outer_thread_is_simulated_again_afterwards() {
     let outcome = simulate(Config::seed(1), || {
@@ -237,22 +237,14 @@ fn the_outer_thread_is_simulated_again_afterwards() {
     assert!(failure.message.contains("outside"), "{failure}");
 }
 
-/// In a process of its own, since it ends the process.
 #[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn a_fatal_inner_run_makes_the_outer_one_fatal() {
-    const ALONE: &str = "LABSIM_NESTED_ALONE";
-    const PASSED: i32 = 99;
-    if std::env::var_os(ALONE).is_some() {
+    alone(|| {
         let outcome = simulate(Config::seed(1), || {
             let inner = simulate(Config::seed(1), || std::process::exit(3));
             inner.fatal && inner.abandoned
         });
-        let is_fatal = outcome.fatal && outcome.abandoned && outcome.result.unwrap();
-        labsim::exit(if is_fatal { PASSED } else { 1 });
-    }
-    let this = std::env::current_exe().expect("a test knows its own file");
-    let name = "a_fatal_inner_run_makes_the_outer_one_fatal";
-    let status = std::process::Command::new(this).args([name, "--exact"]).env(ALONE, "").output().unwrap().status;
-    let expected = if cfg!(all(target_os = "linux", target_env = "gnu")) { PASSED } else { 3 };
-    assert_eq!(status.code(), Some(expected));
+        assert!(outcome.fatal && outcome.abandoned && outcome.result.unwrap());
+    });
 }

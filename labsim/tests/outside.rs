@@ -7,7 +7,6 @@
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,9 +14,7 @@ use std::time::Duration;
 use labsim::node::Node;
 use labsim::{Config, Failure, FailureKind, Outcome, simulate, thread};
 
-labsim::interpose!();
-
-const ON_LINUX: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
+use crate::common::{alone, in_own_process};
 
 /// Short enough for a test, and long enough that a busy machine raises no alarm:
 /// it is the thread's own CPU time that counts.
@@ -122,21 +119,23 @@ fn initialises_recursively() {
 /// The thread is dead, and the report still names it.
 #[test]
 fn a_destructor_that_spins_while_its_thread_is_crashed_is_named() {
-    for (calls, kind, part) in [
-        (true, FailureKind::Panic, "spins in a destructor, while it is unwound"),
-        (false, FailureKind::BusyLoop, "runs without a call into labsim"),
-    ] {
-        let outcome = simulate(short_stall_limit(1), move || {
-            let node = Node::new("S1");
-            node.spawn("culprit", move || {
-                let _spins = SpinsInDrop(calls);
-                thread::sleep(Duration::from_secs(1));
+    alone(|| {
+        for (calls, kind, part) in [
+            (true, FailureKind::Panic, "spins in a destructor, while it is unwound"),
+            (false, FailureKind::BusyLoop, "runs without a call into labsim"),
+        ] {
+            let outcome = simulate(short_stall_limit(1), move || {
+                let node = Node::new("S1");
+                node.spawn("culprit", move || {
+                    let _spins = SpinsInDrop(calls);
+                    thread::sleep(Duration::from_secs(1));
+                });
+                thread::sleep(Duration::from_millis(1));
+                node.crash();
             });
-            thread::sleep(Duration::from_millis(1));
-            node.crash();
-        });
-        assert_names(&failure(outcome), kind, part);
-    }
+            assert_names(&failure(outcome), kind, part);
+        }
+    });
 }
 
 struct PanicsInDrop;
@@ -190,15 +189,17 @@ fn a_panic_that_a_destructor_catches_is_no_abort() {
     assert!(outcome.result.unwrap_err().message.contains("the cause"));
 }
 
+/// The loop keeps a little memory, which is no reason to report a memory failure.
 #[test]
 fn a_loop_without_a_call_is_named() {
-    let program = || {
-        let mut number = 1u64;
-        while std::hint::black_box(number) != 0 {
-            number = number.wrapping_mul(3);
-        }
-    };
-    assert_names(&failure(run(short_stall_limit(1), program)), FailureKind::BusyLoop, "without a call into labsim");
+    alone(|| {
+        let outcome = run(short_stall_limit(1), || {
+            let _little = vec![1_u8; 1 << 20];
+            while std::hint::black_box(true) {}
+        });
+        assert!(!outcome.fatal, "it only spins");
+        assert_names(&failure(outcome), FailureKind::BusyLoop, "without a call into labsim");
+    });
 }
 
 #[test]
@@ -227,35 +228,17 @@ fn blocking_input_is_named() {
 }
 
 #[test]
-fn a_std_channel_is_named() {
-    let program = || {
-        let (_tx, rx) = std::sync::mpsc::channel::<()>();
-        let _ = rx.recv();
-    };
-    assert_names(&failure(run(short_stall_limit(1), program)), FailureKind::OutsideWorld, "mpsc");
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn std_sleep_and_std_spawn_are_named_at_once() {
+    let sleeps = failure(run(Config::seed(1), || std::thread::sleep(Duration::from_secs(3600))));
+    assert_names(&sleeps, FailureKind::OutsideWorld, "use labsim::thread::sleep");
+    let spawns = failure(run(Config::seed(1), || drop(std::thread::spawn(|| ()))));
+    assert_names(&spawns, FailureKind::OutsideWorld, "use labsim::thread::spawn");
 }
 
 #[test]
-fn std_sleep_is_named_at_once() {
-    if ON_LINUX {
-        let failure = failure(run(Config::seed(1), || std::thread::sleep(Duration::from_secs(3600))));
-        assert_names(&failure, FailureKind::OutsideWorld, "use labsim::thread::sleep");
-    }
-}
-
-#[test]
-fn std_spawn_is_named_at_once() {
-    if ON_LINUX {
-        let failure = failure(run(Config::seed(1), || drop(std::thread::spawn(|| ()))));
-        assert_names(&failure, FailureKind::OutsideWorld, "use labsim::thread::spawn");
-    }
-}
-
-#[test]
+#[cfg(target_os = "linux")]
 fn growth_between_steps_is_stopped_and_freed() {
-    if !cfg!(target_os = "linux") {
-        return;
-    }
     let outcome = simulate(Config { memory_limit: 200 << 20, ..Config::seed(1) }, || {
         let mut hoard = Vec::new();
         loop {
@@ -283,10 +266,8 @@ fn careless() -> (Vec<u32>, u64, Duration, u64) {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn chance_and_clocks_of_std_obey_the_seed() {
-    if !ON_LINUX {
-        return;
-    }
     let run = |seed| {
         simulate(Config::seed(seed), || {
             let other = thread::spawn("other", careless);
@@ -305,10 +286,8 @@ fn chance_and_clocks_of_std_obey_the_seed() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn a_loop_on_the_clock_of_std_ends() {
-    if !ON_LINUX {
-        return;
-    }
     let outcome = simulate(Config::seed(1), || {
         let begun = std::time::Instant::now();
         while begun.elapsed() < Duration::from_millis(50) {}
@@ -328,48 +307,22 @@ fn std_is_unchanged_outside_of_simulations() {
     assert_ne!(RandomState::new().hash_one(7), RandomState::new().hash_one(7));
 }
 
-/// The variable with the name of the test, in a process that runs only that test's scenario.
-const ALONE: &str = "LABSIM_ALONE";
-
-/// The exit code of such a process if the scenario passed.
-const PASSED: i32 = 42;
-
-/// Runs a test's scenario in a process of its own, since it leaves the process unusable.
-fn alone(test: &str, scenario: impl FnOnce()) {
-    if std::env::var_os(ALONE).is_some_and(|name| name == test) {
-        let ended = catch_unwind(AssertUnwindSafe(scenario));
-        labsim::exit(if ended.is_ok() { PASSED } else { 1 });
-    }
-    let this = std::env::current_exe().expect("a test knows its own file");
-    let inner = Command::new(this).args([test, "--exact", "--nocapture"]).env(ALONE, test).output();
-    let inner = inner.expect("a test can be started again");
-    let output = [inner.stdout, inner.stderr].concat();
-    assert_eq!(inner.status.code(), Some(PASSED), "{}", String::from_utf8_lossy(&output));
-}
-
-/// Without a call of `labsim::exit`, the process ends after some seconds, with the code that the
-/// program gave.
+/// Without a call of `labsim::exit`, the process ends after some seconds, with the code that the program gave.
 #[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn a_process_ends_by_itself_after_a_fatal_outcome() {
-    const TEST: &str = "a_process_ends_by_itself_after_a_fatal_outcome";
-    if std::env::var_os(ALONE).is_some_and(|name| name == TEST) {
+    let Some(inner) = in_own_process() else {
         assert!(run(Config::seed(1), || std::process::exit(3)).fatal);
-        std::thread::sleep(Duration::from_secs(3600));
-    }
-    if ON_LINUX {
-        let this = std::env::current_exe().expect("a test knows its own file");
-        let inner = Command::new(this).args([TEST, "--exact"]).env(ALONE, TEST).output();
-        assert_eq!(inner.expect("a test can be started again").status.code(), Some(3));
-    }
+        return std::thread::sleep(Duration::from_secs(3600));
+    };
+    assert_eq!(inner.status.code(), Some(3));
 }
 
 /// The memory limit is out of reach, so it is the missing steps that fail the run.
 #[test]
+#[cfg(target_os = "linux")]
 fn a_loop_that_takes_memory_is_named_and_fatal() {
-    if !cfg!(target_os = "linux") {
-        return;
-    }
-    alone("a_loop_that_takes_memory_is_named_and_fatal", || {
+    alone(|| {
         let program = || {
             let (mut kept, mut number) = (Vec::new(), 0_usize);
             while std::hint::black_box(true) {
@@ -388,17 +341,6 @@ fn a_loop_that_takes_memory_is_named_and_fatal() {
     });
 }
 
-/// It keeps a little memory, which is no reason to blame that.
-#[test]
-fn a_spinning_loop_is_no_memory_failure() {
-    let outcome = run(short_stall_limit(1), || {
-        let _little = vec![1_u8; 1 << 20];
-        while std::hint::black_box(true) {}
-    });
-    assert!(!outcome.fatal, "it only spins");
-    assert_eq!(failure(outcome).kind, FailureKind::BusyLoop);
-}
-
 /// Works for about a millisecond before each step, in one line.
 fn works_slowly(work: u64) {
     loop {
@@ -407,7 +349,7 @@ fn works_slowly(work: u64) {
     }
 }
 
-/// Long enough that a late sample does not matter.
+/// Returns a configuration with a short CPU limit, which is still long enough that a late sample does not matter.
 fn short_cpu_limit(seed: u64) -> Config {
     Config { cpu_limit: Duration::from_secs(1), ..Config::seed(seed) }
 }
@@ -429,13 +371,13 @@ fn steps_that_are_too_slow_are_named() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_step_that_is_too_slow_is_given_up() {
-    if !cfg!(target_os = "linux") {
-        return;
-    }
-    let config = Config { stall_limit: Duration::from_secs(3600), ..short_cpu_limit(1) };
-    let failure = failure(run(config, || while std::hint::black_box(true) {}));
-    assert_names(&failure, FailureKind::CpuLimit, "its steps are too slow");
+    alone(|| {
+        let config = Config { stall_limit: Duration::from_secs(3600), ..short_cpu_limit(1) };
+        let failure = failure(run(config, || while std::hint::black_box(true) {}));
+        assert_names(&failure, FailureKind::CpuLimit, "its steps are too slow");
+    });
 }
 
 #[test]
@@ -467,10 +409,8 @@ fn destructors_that_are_too_slow_are_given_up() {
 
 /// Each wait is short enough for the stall limit, and each is followed by a step.
 #[test]
+#[cfg(target_os = "linux")]
 fn repeated_waits_for_the_machine_are_named() {
-    if !cfg!(target_os = "linux") {
-        return;
-    }
     let outcome = run(short_cpu_limit(1), || {
         let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a port is free");
         socket.set_read_timeout(Some(Duration::from_millis(300))).expect("it can wait");
@@ -486,7 +426,7 @@ fn repeated_waits_for_the_machine_are_named() {
     assert!(failure.message.contains(" samples show thread `culprit` at labsim/tests/outside.rs:"), "{failure}");
 }
 
-/// The run is over, and its OS thread is not.
+/// The destructor runs after the run is over, and keeps the run's OS thread from ending.
 #[test]
 fn a_thread_local_whose_destructor_does_not_end_is_named() {
     struct Waits;
@@ -512,7 +452,7 @@ fn a_thread_local_whose_destructor_does_not_end_is_named() {
     assert!(broken.abandoned && broken.result.unwrap_err().message.contains("the cause"));
 }
 
-/// It is sampled already, and goes on.
+/// The run gets close enough to its limit to be sampled, and still passes.
 #[test]
 fn a_run_within_its_cpu_limit_passes() {
     let outcome = run(Config { cpu_limit: Duration::from_secs(2), ..Config::seed(1) }, || {
@@ -531,11 +471,11 @@ fn a_run_within_its_cpu_limit_passes() {
 mod faults {
     use super::*;
 
-    fn is_named(test: &str, says: &str, program: fn()) {
+    fn is_named(says: &str, program: fn()) {
         if !cfg!(target_os = "linux") {
             return;
         }
-        alone(test, || {
+        alone(|| {
             let outcome = run(Config::seed(1), program);
             assert!(outcome.fatal, "unsafe code may have written anywhere");
             let failure = failure(outcome);
@@ -546,7 +486,7 @@ mod faults {
 
     #[test]
     fn unmapped_memory_is_named() {
-        is_named("faults::unmapped_memory_is_named", "was killed by SIGSEGV", || {
+        is_named("was killed by SIGSEGV", || {
             let nobodys = std::hint::black_box(8_usize) as *mut u8;
             // SAFETY: it is not safe, and must not look so to the compiler.
             unsafe { nobodys.write_volatile(1) };
@@ -556,7 +496,7 @@ mod faults {
     /// No valid address at all, which the processor reports in another way.
     #[test]
     fn an_invalid_address_is_named() {
-        is_named("faults::an_invalid_address_is_named", "was killed by SIG", || {
+        is_named("was killed by SIG", || {
             let nowhere = std::hint::black_box(0x8000_0000_0000_0000_usize) as *mut u8;
             // SAFETY: as above.
             unsafe { nowhere.write_volatile(1) };
@@ -565,7 +505,7 @@ mod faults {
 
     #[test]
     fn an_illegal_instruction_is_named() {
-        is_named("faults::an_illegal_instruction_is_named", "was killed by SIGILL", || {
+        is_named("was killed by SIGILL", || {
             println!("what follows is no instruction");
             // SAFETY: as above.
             unsafe {
@@ -580,7 +520,7 @@ mod faults {
     #[cfg(target_arch = "x86_64")]
     #[test]
     fn a_division_by_zero_is_named() {
-        is_named("faults::a_division_by_zero_is_named", "was killed by SIGFPE", || {
+        is_named("was killed by SIGFPE", || {
             // SAFETY: as above.
             unsafe { std::arch::asm!("idiv {0:e}", in(reg) 0, inout("eax") 1 => _, inout("edx") 0 => _) };
         });
@@ -590,16 +530,12 @@ mod faults {
     #[test]
     #[cfg(target_os = "linux")]
     fn a_fault_of_another_os_thread_ends_the_process() {
-        const TEST: &str = "faults::a_fault_of_another_os_thread_ends_the_process";
-        if std::env::var_os(ALONE).is_some_and(|name| name == TEST) {
+        let Some(std::process::Output { status, .. }) = in_own_process() else {
             simulate(Config::seed(1), || ()).result.unwrap();
             let nobodys = std::hint::black_box(8_usize) as *mut u8;
             // SAFETY: as above.
-            unsafe { nobodys.write_volatile(1) };
-        }
-        let this = std::env::current_exe().expect("a test knows its own file");
-        let inner = Command::new(this).args([TEST, "--exact"]).env(ALONE, TEST).output();
-        let status = inner.expect("a test can be started again").status;
+            return unsafe { nobodys.write_volatile(1) };
+        };
         assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(11), "{status:?}");
     }
 }

@@ -1,7 +1,5 @@
 //! Programs that take steps but make no progress: locks that never open, lost wake-ups beside a
 //! ticking timer, loops that poll. And busy or idle programs that are correct.
-//!
-//! Programs that bypass it are in `outside.rs`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +10,9 @@ use labsim::sync::{Condvar, Mutex};
 use labsim::time::Instant;
 use labsim::{Config, Failure, FailureKind, Outcome, channel, simulate, thread};
 
-const MS: Duration = Duration::from_millis(1);
+use crate::common::MS;
+use crate::spawn_with;
+
 const SECOND: Duration = Duration::from_secs(1);
 
 fn failure<T: std::fmt::Debug>(outcome: Outcome<T>) -> Failure {
@@ -42,8 +42,7 @@ fn beside_heartbeat(config: Config, body: impl Fn() + Send + 'static) -> Outcome
 fn a_leaked_lock_is_named() {
     let program = || {
         let lock = Arc::new(Mutex::new(0));
-        let theirs = Arc::clone(&lock);
-        thread::spawn("leaker", move || std::mem::forget(theirs.lock())).join().unwrap();
+        spawn_with("leaker", &lock, move |lock| std::mem::forget(lock.lock())).join().unwrap();
         *lock.lock() += 1;
     };
     let failure = failure(beside_heartbeat(Config::seed(1), program));
@@ -58,10 +57,9 @@ fn a_leaked_lock_is_named() {
 fn the_report_follows_the_chain_of_waits() {
     let program = || {
         let lock = Arc::new(Mutex::new(0));
-        let theirs = Arc::clone(&lock);
         let idler = thread::spawn("idler", thread::park);
-        thread::spawn("holder", move || {
-            let _guard = theirs.lock();
+        spawn_with("holder", &lock, move |lock| {
+            let _guard = lock.lock();
             let _ = idler.join();
         });
         thread::sleep(MS);
@@ -79,12 +77,11 @@ fn the_report_follows_the_chain_of_waits() {
 fn queue_of(notifies: bool) -> impl Fn() + Send + 'static {
     move || {
         let queue = Arc::new((Mutex::new(Vec::new()), Condvar::new()));
-        let theirs = Arc::clone(&queue);
-        thread::spawn("producer", move || {
+        spawn_with("producer", &queue, move |queue| {
             thread::sleep(SECOND);
-            theirs.0.lock().push(7);
+            queue.0.lock().push(7);
             if notifies {
-                theirs.1.notify_all();
+                queue.1.notify_all();
             }
         });
         let (items, grown) = &*queue;
@@ -121,12 +118,11 @@ fn a_late_notification_is_accepted() {
         let outcome = simulate(Config::seed(seed), move || {
             heartbeat();
             let shared = Arc::new((Mutex::new(false), Condvar::new()));
-            let theirs = Arc::clone(&shared);
-            thread::spawn("notifier", move || {
+            spawn_with("notifier", &shared, move |shared| {
                 thread::sleep(7 * SECOND - Duration::from_millis(seed % 20));
-                *theirs.0.lock() = true;
+                *shared.0.lock() = true;
                 thread::sleep(Duration::from_millis(40));
-                theirs.1.notify_one();
+                shared.1.notify_one();
             });
             shared.1.wait_while(&mut shared.0.lock(), |ready| !*ready);
         });
@@ -142,14 +138,13 @@ fn a_condition_holds_when_its_wait_ends() {
         let outcome = simulate(Config::seed(seed), || {
             heartbeat();
             let shared = Arc::new((Mutex::new(false), Condvar::new()));
-            let theirs = Arc::clone(&shared);
-            thread::spawn("changes", move || {
+            spawn_with("changes", &shared, move |shared| {
                 let changes = [(5500, true, false), (900, false, true), (2000, true, true)];
                 for (after_ms, value, notifies) in changes {
                     thread::sleep(after_ms * MS);
-                    *theirs.0.lock() = value;
+                    *shared.0.lock() = value;
                     if notifies {
-                        theirs.1.notify_all();
+                        shared.1.notify_all();
                     }
                 }
             });
@@ -169,9 +164,8 @@ fn a_check_loses_no_notification() {
         let outcome = simulate(Config::seed(seed), || {
             let shared = Arc::new((Mutex::new(0), Condvar::new()));
             let waits = |number: u32| {
-                let theirs = Arc::clone(&shared);
-                thread::spawn("waits", move || {
-                    theirs.1.wait_while(&mut theirs.0.lock(), |reached| *reached < number);
+                spawn_with("waits", &shared, move |shared| {
+                    shared.1.wait_while(&mut shared.0.lock(), |reached| *reached < number);
                     Instant::now()
                 })
             };
@@ -197,14 +191,13 @@ fn a_flickering_condition_is_not_reported() {
     let outcome = simulate(Config::seed(1), || {
         heartbeat();
         let shared = Arc::new((Mutex::new(0), Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        thread::spawn("flicker", move || {
+        spawn_with("flicker", &shared, move |shared| {
             for _ in 0..2000 {
                 thread::sleep(5 * MS);
-                *theirs.0.lock() ^= 1; // True and false again, without a notification.
+                *shared.0.lock() ^= 1; // True and false again, without a notification.
             }
-            *theirs.0.lock() = 2;
-            theirs.1.notify_all();
+            *shared.0.lock() = 2;
+            shared.1.notify_all();
         });
         let mut number = shared.0.lock();
         shared.1.wait_while(&mut number, |number| *number < 2);
@@ -233,6 +226,7 @@ fn a_run_may_limit_every_wait() {
     }
 }
 
+#[track_caller]
 fn assert_busy(program: impl Fn() + Send + 'static) {
     let failure = failure(beside_heartbeat(Config { rules: labsim::Rules::STRICT, ..Config::seed(1) }, program));
     assert_eq!(failure.kind, FailureKind::BusyLoop, "{failure}");
@@ -242,40 +236,24 @@ fn assert_busy(program: impl Fn() + Send + 'static) {
 }
 
 #[test]
-fn a_loop_that_yields_is_named() {
+fn every_loop_that_polls_is_named() {
     assert_busy(|| {
         loop {
             thread::yield_now();
         }
     });
-}
-
-#[test]
-fn a_loop_that_locks_is_named() {
     assert_busy(|| {
         let stop = Mutex::new(false);
         while !*stop.lock() {}
     });
-}
-
-#[test]
-fn a_loop_that_reads_an_atomic_is_named() {
     assert_busy(|| {
         let stop = AtomicBool::new(false);
         while !stop.load(Ordering::SeqCst) {}
     });
-}
-
-#[test]
-fn a_loop_that_tries_to_receive_is_named() {
     assert_busy(|| {
         let (_tx, rx) = channel::unbounded::<()>();
         while rx.try_recv().is_err() {}
     });
-}
-
-#[test]
-fn a_loop_of_two_threads_is_named() {
     assert_busy(|| {
         let (there_tx, there) = channel::unbounded();
         let (back_tx, back) = channel::unbounded();

@@ -7,11 +7,11 @@ use std::sync::{Arc, Mutex};
 use labrpc::{CallError, Network, Service};
 use labsim::time::{Duration, Instant};
 
-use super::{Pair, STEPS, ms, run, scenario, timed, whole_ms};
+use super::{Action, Pair, STEPS, ms, run, scenario, timed, whole_ms};
 
 /// The result of one call.
 #[derive(Debug)]
-struct Seen {
+struct CallResult {
     result: Result<u64, CallError>,
     took: Duration,
     /// How long after the call its handler began, if it did.
@@ -19,7 +19,7 @@ struct Seen {
 }
 
 /// Makes `calls` calls, one after the other, in a network with these rules.
-fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<Seen> {
+fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<CallResult> {
     run(seed, move || {
         let pair = Pair::new();
         rules(&pair.network);
@@ -35,7 +35,7 @@ fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<Seen> {
             let begun = Instant::now();
             let (result, took) = pair.timed_echo();
             let handled_at = handled_at.lock().unwrap().take();
-            Seen { result, took, handled_after: handled_at.map(|at| at - begun) }
+            CallResult { result, took, handled_after: handled_at.map(|at| at - begun) }
         };
         (0..calls).map(observe_one).collect()
     })
@@ -43,14 +43,6 @@ fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<Seen> {
 
 fn mean(values: &[u64]) -> f64 {
     values.iter().sum::<u64>() as f64 / values.len() as f64
-}
-
-#[test]
-fn an_echo_comes_back() {
-    scenario(|pair| {
-        pair.serve_echo();
-        assert_eq!(pair.echo(42), Ok(42));
-    });
 }
 
 #[test]
@@ -65,7 +57,7 @@ fn a_reliable_network_takes_no_time_and_loses_nothing() {
 
 const UNRELIABLE_CALLS: u64 = 5000;
 
-fn observe_unreliable() -> Vec<Seen> {
+fn observe_unreliable() -> Vec<CallResult> {
     observe(2, UNRELIABLE_CALLS, |network| network.set_reliable(false))
 }
 
@@ -82,7 +74,7 @@ fn an_unreliable_request_takes_0_to_26_ms() {
 #[test]
 fn an_unreliable_network_loses_one_request_in_ten() {
     let calls = observe_unreliable();
-    let lost: Vec<&Seen> = calls.iter().filter(|call| call.handled_after.is_none()).collect();
+    let lost: Vec<&CallResult> = calls.iter().filter(|call| call.handled_after.is_none()).collect();
     assert!((400..600).contains(&lost.len()), "{} of {UNRELIABLE_CALLS} requests were lost", lost.len());
 
     // The caller learns of it as late as the request would have arrived.
@@ -95,7 +87,7 @@ fn an_unreliable_network_loses_one_request_in_ten() {
 #[test]
 fn an_unreliable_network_loses_one_reply_in_ten() {
     let calls = observe_unreliable();
-    let handled: Vec<&Seen> = calls.iter().filter(|call| call.handled_after.is_some()).collect();
+    let handled: Vec<&CallResult> = calls.iter().filter(|call| call.handled_after.is_some()).collect();
     let lost = handled.iter().filter(|call| call.result.is_err()).count();
     assert!((350..550).contains(&lost), "{lost} replies of {} were lost", handled.len());
 
@@ -138,7 +130,7 @@ fn a_network_becomes_reliable_again_at_once() {
 #[test]
 fn long_reordering_delays_two_replies_in_three() {
     let calls = observe(3, 3000, |network| network.set_long_reordering(true));
-    let late: Vec<&Seen> = calls.iter().filter(|call| call.took >= STEPS).collect();
+    let late: Vec<&CallResult> = calls.iter().filter(|call| call.took >= STEPS).collect();
     assert!((1850..2150).contains(&late.len()), "{} of 3000 replies were late", late.len());
 
     // Only replies, and none of them is lost.
@@ -148,7 +140,7 @@ fn long_reordering_delays_two_replies_in_three() {
     }
 }
 
-/// 200 + rand(1 + rand(2000)): a bound that is drawn itself.
+/// The delay is 200 + rand(1 + rand(2000)) ms, whose bound is random too.
 #[test]
 fn late_replies_take_200_ms_and_mostly_little_more() {
     let calls = observe(4, 3000, |network| network.set_long_reordering(true));
@@ -175,10 +167,10 @@ fn both_kinds_of_chance_add_up() {
         network.set_reliable(false);
         network.set_long_reordering(true);
     });
-    let came_through: Vec<&Seen> = calls.iter().filter(|call| call.result.is_ok()).collect();
+    let came_through: Vec<&CallResult> = calls.iter().filter(|call| call.result.is_ok()).collect();
     assert!((2300..2560).contains(&came_through.len()), "{} of 3000, expected are 81 %", came_through.len());
 
-    let back = |call: &&&Seen| call.took - call.handled_after.unwrap();
+    let back = |call: &&&CallResult| call.took - call.handled_after.unwrap();
     let late = came_through.iter().filter(|call| back(call) >= ms(200)).count();
     let share = late as f64 / came_through.len() as f64;
     assert!((0.63..0.70).contains(&share), "a share of {share} was late");
@@ -187,11 +179,12 @@ fn both_kinds_of_chance_add_up() {
 // Unreachable servers.
 
 /// How long calls take that get no answer: ten under each of forty seeds.
-fn times_to_the_error(long_delays: bool, unreachable: SetUp) -> Vec<u64> {
+fn times_to_the_error(long_delays: bool, unreachable: Action) -> Vec<u64> {
     let times_of_seed = |seed| {
         run(seed, move || {
             let pair = Pair::new();
             pair.network.set_long_delays(long_delays);
+            pair.serve_echo();
             unreachable(&pair);
             let time_one = |_| {
                 let (result, took) = pair.timed_echo();
@@ -222,60 +215,23 @@ fn assert_uniform(times_ms: &[u64], bound_ms: u64) {
     }
 }
 
-/// Arranges two nodes before a call.
-type SetUp = fn(&Pair);
-
-/// All reasons why a request reaches no server. The caller cannot distinguish them.
-const UNREACHABLE: [(&str, SetUp); 6] = [
-    ("cut", |pair| {
-        pair.serve_echo();
-        pair.cut();
-    }),
-    ("the way there cut", |pair| {
-        pair.serve_echo();
-        pair.change_there(|link| link.up = false);
-    }),
-    ("no server", |_| {}),
-    ("withdrawn", |pair| {
-        pair.serve_echo();
-        pair.network.withdraw(pair.server);
-    }),
-    ("crashed", |pair| {
-        pair.serve_echo();
-        pair.server.crash();
-    }),
-    ("restarted, not yet serving", |pair| {
-        pair.serve_echo();
-        pair.restart_server();
-    }),
+/// All reasons why a server cannot be reached. The caller cannot distinguish them.
+const UNREACHABLE: [(&str, Action); 6] = [
+    ("cut", Pair::cut),
+    ("the way there cut", |pair| pair.change_there(|link| link.up = false)),
+    ("the way back cut", |pair| pair.change_back(|link| link.up = false)),
+    ("no server", |pair| pair.network.withdraw(pair.server)),
+    ("crashed", |pair| pair.server.crash()),
+    ("restarted, not yet serving", Pair::restart_server),
 ];
 
 #[test]
-fn an_unreachable_server_takes_up_to_7_s_with_long_delays() {
+fn an_unreachable_server_takes_up_to_7_s_with_long_delays_and_100_ms_without() {
     for (why, unreachable) in UNREACHABLE {
         println!("{why}");
         assert_uniform(&times_to_the_error(true, unreachable), 7000);
-    }
-}
-
-#[test]
-fn an_unreachable_server_takes_up_to_100_ms_without_long_delays() {
-    for (why, unreachable) in UNREACHABLE {
-        println!("{why}");
         assert_uniform(&times_to_the_error(false, unreachable), 100);
     }
-}
-
-/// The caller cannot know which way is cut, and a caller that tries again at once must not do so
-/// thousands of times in a second.
-#[test]
-fn a_cut_way_back_takes_as_long_as_a_cut_way_there() {
-    let way_back_cut = |pair: &Pair| {
-        pair.serve_echo();
-        pair.change_back(|link| link.up = false);
-    };
-    assert_uniform(&times_to_the_error(true, way_back_cut), 7000);
-    assert_uniform(&times_to_the_error(false, way_back_cut), 100);
 }
 
 /// "Up to 7 s" is drawn for each call anew, not once for a run.

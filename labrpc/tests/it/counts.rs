@@ -3,7 +3,7 @@
 use labrpc::{CallError, Service, encode};
 use labsim::thread;
 
-use super::{Pair, ms, run, scenario};
+use super::{Action, Pair, ms, run, scenario};
 
 /// Replies are longer than arguments here, so that neither counts for the other.
 fn serve_shout(pair: &Pair) {
@@ -13,6 +13,12 @@ fn serve_shout(pair: &Pair) {
 
 fn shout(pair: &Pair) -> Result<String, CallError> {
     pair.end.call("shout", &"hey".to_owned())
+}
+
+/// Returns the network's counts of calls and of bytes, and the server's count of requests.
+fn counts(pair: &Pair) -> (u64, u64, u64) {
+    let traffic = pair.network.traffic();
+    (traffic.calls(), traffic.bytes(), pair.network.requests_to(pair.server))
 }
 
 /// `hey` and its length.
@@ -27,85 +33,36 @@ fn the_bytes_are_those_of_the_encoding() {
 }
 
 #[test]
-fn a_new_network_has_counted_nothing() {
-    scenario(|pair| {
-        serve_shout(pair);
-        let traffic = pair.network.traffic();
-        assert_eq!((traffic.calls(), traffic.bytes(), pair.network.requests_to(pair.server)), (0, 0, 0));
-    });
-}
-
-#[test]
 fn a_call_counts_with_both_its_messages() {
     scenario(|pair| {
         serve_shout(pair);
+        assert_eq!(counts(pair), (0, 0, 0));
         for _ in 0..10 {
             assert_eq!(shout(pair), Ok("HEY!!".to_owned()));
         }
-        let traffic = pair.network.traffic();
-        assert_eq!(traffic.calls(), 10);
-        assert_eq!(traffic.bytes(), 10 * (ARGS_BYTES + REPLY_BYTES));
-        assert_eq!(pair.network.requests_to(pair.server), 10);
+        assert_eq!(counts(pair), (10, 10 * (ARGS_BYTES + REPLY_BYTES), 10));
     });
 }
 
 #[test]
-fn a_call_to_an_unreachable_server_counts() {
-    scenario(|pair| {
-        let traffic = pair.network.traffic();
-        let _ = shout(pair);
-        assert_eq!((traffic.calls(), traffic.bytes()), (1, ARGS_BYTES), "there is no server");
-
-        serve_shout(pair);
-        pair.cut();
-        let _ = shout(pair);
-        assert_eq!((traffic.calls(), traffic.bytes()), (2, 2 * ARGS_BYTES), "the link is cut");
-
-        pair.heal();
-        pair.server.crash();
-        let _ = shout(pair);
-        assert_eq!((traffic.calls(), traffic.bytes()), (3, 3 * ARGS_BYTES), "the server is down");
-
-        pair.server.restart();
-        let _ = shout(pair);
-        assert_eq!((traffic.calls(), traffic.bytes()), (4, 4 * ARGS_BYTES), "the server restarted");
-        assert_eq!(pair.network.requests_to(pair.server), 0);
-    });
-}
-
-#[test]
-fn a_refused_call_counts_and_is_no_request() {
-    scenario(|pair| {
-        serve_shout(pair);
-        let traffic = pair.network.traffic();
-        assert_eq!(pair.end.call::<String, ()>("whisper", &"hey".to_owned()), Err(CallError::Refused));
-        assert_eq!((traffic.calls(), traffic.bytes()), (1, ARGS_BYTES));
-        assert_eq!(pair.network.requests_to(pair.server), 0);
-    });
-}
-
-#[test]
-fn a_lost_request_is_no_request() {
-    scenario(|pair| {
-        serve_shout(pair);
-        pair.change_there(|link| link.loss = 1.0);
-        let _ = shout(pair);
-        let traffic = pair.network.traffic();
-        assert_eq!((traffic.calls(), traffic.bytes()), (1, ARGS_BYTES));
-        assert_eq!(pair.network.requests_to(pair.server), 0);
-    });
-}
-
-#[test]
-fn a_lost_reply_counts_no_bytes() {
-    scenario(|pair| {
-        serve_shout(pair);
-        pair.change_back(|link| link.loss = 1.0);
-        let _ = shout(pair);
-        let traffic = pair.network.traffic();
-        assert_eq!((traffic.calls(), traffic.bytes()), (1, ARGS_BYTES));
-        assert_eq!(pair.network.requests_to(pair.server), 1);
-    });
+fn a_failed_call_counts_with_the_bytes_of_its_request() {
+    // Each row has a fault, the error of the call, and the number of requests that the server handles.
+    let cases: [(&str, Action, CallError, u64); 7] = [
+        ("no server", |pair| pair.network.withdraw(pair.server), CallError::Lost, 0),
+        ("cut", Pair::cut, CallError::Lost, 0),
+        ("crashed", |pair| pair.server.crash(), CallError::Lost, 0),
+        ("restarted", Pair::restart_server, CallError::Lost, 0),
+        ("no such method", |pair| _ = pair.serve_echo(), CallError::Refused, 0),
+        ("lost request", |pair| pair.change_there(|link| link.loss = 1.0), CallError::Lost, 0),
+        ("lost reply", |pair| pair.change_back(|link| link.loss = 1.0), CallError::Lost, 1),
+    ];
+    for (name, fault, error, requests) in cases {
+        scenario(move |pair| {
+            serve_shout(pair);
+            fault(pair);
+            assert_eq!((shout(pair), counts(pair)), (Err(error), (1, ARGS_BYTES, requests)), "{name}");
+        });
+    }
 }
 
 #[test]
@@ -123,33 +80,18 @@ fn the_counts_of_an_unreliable_network_are_exact() {
     });
 }
 
-/// A reply counts when it arrives, not when it is sent.
 #[test]
-fn a_reply_on_its_way_is_not_counted() {
-    scenario(|pair| {
-        pair.serve_echo();
-        pair.change_back(|link| link.delay = ms(500)..ms(501));
-        let call = pair.echo_aside();
-        thread::sleep(ms(400));
-        let traffic = pair.network.traffic();
-        assert_eq!(traffic.bytes(), 1);
-
-        assert_eq!(call.join().unwrap().0, Ok(7));
-        assert_eq!(traffic.bytes(), 2);
-    });
-}
-
-#[test]
-fn a_request_on_its_way_is_not_counted() {
+fn a_message_counts_when_it_arrives() {
     scenario(|pair| {
         pair.serve_echo();
         pair.change_there(|link| link.delay = ms(500)..ms(501));
+        pair.change_back(|link| link.delay = ms(500)..ms(501));
         let call = pair.echo_aside();
         thread::sleep(ms(400));
-        assert_eq!(pair.network.requests_to(pair.server), 0);
-
-        assert_eq!(call.join().unwrap().0, Ok(7));
-        assert_eq!(pair.network.requests_to(pair.server), 1);
+        assert_eq!(counts(pair), (1, 1, 0), "the request is on its way");
+        thread::sleep(ms(500));
+        assert_eq!(counts(pair), (1, 1, 1), "the reply is on its way");
+        assert_eq!((call.join().unwrap().0, counts(pair)), (Ok(7), (1, 2, 1)));
     });
 }
 

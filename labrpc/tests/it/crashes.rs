@@ -2,13 +2,11 @@
 //! handler is done.
 //!
 //! Handlers take 1050 ms here, so that their end is not one of those moments.
-//!
-//! Before it they are in `classic.rs`.
 
 use labrpc::CallError;
 use labsim::thread;
 
-use super::{SLOW_MS, assert_took, ms, scenario};
+use super::{Action, Pair, SLOW_MS, assert_took, ms, scenario};
 
 #[test]
 fn a_slow_handler_is_waited_for() {
@@ -22,51 +20,32 @@ fn a_slow_handler_is_waited_for() {
 }
 
 #[test]
-fn a_crash_is_noticed_at_the_next_check() {
-    scenario(|pair| {
-        let ended = pair.serve_slow();
-        pair.after(250, |pair| pair.server.crash());
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 300);
-
-        thread::sleep(ms(2000));
-        assert_eq!(ended.get(), 0, "a handler outlived its node");
-    });
-}
-
-#[test]
-fn a_cut_is_noticed_at_the_next_check() {
-    scenario(|pair| {
-        let ended = pair.serve_slow();
-        pair.after(720, |pair| pair.cut());
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 800);
-
-        // The server knows nothing of it: the handler takes effect.
-        thread::sleep(ms(2000));
-        assert_eq!(ended.get(), 1);
-    });
-}
-
-#[test]
-fn a_cut_of_either_way_is_noticed() {
-    scenario(|pair| {
-        pair.serve_slow();
-        pair.after(120, |pair| pair.change_there(|link| link.up = false));
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 200);
-
-        pair.heal();
-        pair.after(120, |pair| pair.change_back(|link| link.up = false));
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 200);
-    });
+fn a_fault_is_noticed_at_the_next_check_or_when_the_handler_ends() {
+    let crash: Action = |pair| pair.server.crash();
+    let cut_there: Action = |pair| pair.change_there(|link| link.up = false);
+    // Each row has a fault, its time, the time at which the call is lost, and whether the handler takes effect.
+    let cases: [(&str, Action, u64, u64, bool); 9] = [
+        ("a crash", crash, 250, 300, false),
+        ("a crash just before the handler ends", crash, SLOW_MS - 1, 1100, false),
+        ("a cut", Pair::cut, 720, 800, true),
+        ("a cut just before the handler ends", Pair::cut, SLOW_MS - 20, SLOW_MS, true),
+        ("a cut of the way there", cut_there, 120, 200, true),
+        ("a cut of the way there just before the handler ends", cut_there, SLOW_MS - 20, SLOW_MS, true),
+        ("a cut of the way back", |pair| pair.change_back(|link| link.up = false), 120, 200, true),
+        ("a new service on a node that stays up", |pair| _ = pair.serve_slow(), 250, 300, true),
+        ("a withdrawn service", |pair| pair.network.withdraw(pair.server), 250, 300, true),
+    ];
+    for (name, fault, at_ms, lost_at_ms, takes_effect) in cases {
+        println!("{name}");
+        scenario(move |pair| {
+            let ended = pair.serve_slow();
+            pair.after(at_ms, fault);
+            pair.assert_lost_after(lost_at_ms);
+            assert_eq!(ended.get() == 1, lost_at_ms == SLOW_MS);
+            thread::sleep(ms(2000));
+            assert_eq!(ended.get(), u64::from(takes_effect));
+        });
+    }
 }
 
 #[test]
@@ -89,37 +68,7 @@ fn a_cut_that_heals_after_a_check_is_noticed() {
         pair.after(290, |pair| pair.cut());
         pair.after(310, |pair| pair.heal());
 
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 300);
-    });
-}
-
-/// The handler took effect, but the caller does not know.
-#[test]
-fn a_cut_just_before_the_handler_ends_loses_the_reply() {
-    scenario(|pair| {
-        let ended = pair.serve_slow();
-        pair.after(SLOW_MS - 20, |pair| pair.cut());
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, SLOW_MS);
-        assert_eq!(ended.get(), 1);
-    });
-}
-
-/// The check after the handler's end covers both directions, not only that of the reply.
-#[test]
-fn a_cut_way_there_just_before_the_handler_ends_loses_the_reply() {
-    scenario(|pair| {
-        let ended = pair.serve_slow();
-        pair.after(SLOW_MS - 20, |pair| pair.change_there(|link| link.up = false));
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, SLOW_MS);
-        assert_eq!(ended.get(), 1);
+        pair.assert_lost_after(300);
     });
 }
 
@@ -132,54 +81,12 @@ fn a_new_server_does_not_answer_requests_to_the_former_one() {
             pair.serve_slow();
         });
 
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 300);
+        pair.assert_lost_after(300);
         thread::sleep(ms(2000));
         assert_eq!(ended.get(), 0);
 
         // Its successor does.
         assert_eq!(pair.echo(8), Ok(8));
-    });
-}
-
-/// A new service is a new server, even on a node that stays up.
-#[test]
-fn a_new_service_does_not_answer_requests_to_the_former_one() {
-    scenario(|pair| {
-        pair.serve_slow();
-        pair.after(250, |pair| {
-            pair.serve_slow();
-        });
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 300);
-    });
-}
-
-#[test]
-fn a_withdrawn_server_does_not_answer() {
-    scenario(|pair| {
-        pair.serve_slow();
-        pair.after(250, |pair| pair.network.withdraw(pair.server));
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 300);
-    });
-}
-
-#[test]
-fn a_crash_just_before_the_handler_ends_loses_its_effect() {
-    scenario(|pair| {
-        let ended = pair.serve_slow();
-        pair.after(SLOW_MS - 1, |pair| pair.server.crash());
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 1100);
-        assert_eq!(ended.get(), 0);
     });
 }
 
@@ -279,49 +186,22 @@ fn a_travelling_request_lands_in_the_next_life_of_its_receiver() {
     });
 }
 
+/// The request finds no server, or a server that offers something else. Its caller must not wait for ever.
 #[test]
-fn a_travelling_request_is_lost_if_its_receiver_is_down() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(1000)..ms(1001));
-        pair.after(950, |pair| pair.server.crash());
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert_took(took, 1000);
-        thread::sleep(ms(1000));
-        assert_eq!(runs.get(), 0);
-    });
-}
-
-/// The request finds no server. Its caller must not wait for ever.
-#[test]
-fn a_travelling_request_is_lost_if_its_receiver_withdraws() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(1000)..ms(1001));
-        pair.after(950, |pair| pair.network.withdraw(pair.server));
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert!(took < ms(1101), "it took {took:?}");
-        assert_eq!(runs.get(), 0);
-    });
-}
-
-/// The request finds a server that offers something else.
-#[test]
-fn a_travelling_request_is_lost_if_its_method_is_gone() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(1000)..ms(1001));
-        pair.after(950, |pair| {
-            pair.network.serve(pair.server, labrpc::Service::new());
+fn a_travelling_request_is_lost_if_its_receiver_or_its_method_is_gone() {
+    let faults: [Action; 3] = [
+        |pair| pair.server.crash(),
+        |pair| pair.network.withdraw(pair.server),
+        |pair| pair.network.serve(pair.server, labrpc::Service::new()),
+    ];
+    for fault in faults {
+        scenario(move |pair| {
+            let runs = pair.serve_echo();
+            pair.change_there(|link| link.delay = ms(1000)..ms(1001));
+            pair.after(950, fault);
+            pair.assert_lost_after(1000);
+            thread::sleep(ms(1000));
+            assert_eq!(runs.get(), 0);
         });
-
-        let (result, took) = pair.timed_echo();
-        assert!(result.is_err());
-        assert!(took < ms(1101), "it took {took:?}");
-        assert_eq!(runs.get(), 0);
-    });
+    }
 }

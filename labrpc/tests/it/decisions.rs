@@ -1,4 +1,4 @@
-//! Each fault of a message is a decision that a run may calm.
+//! Each fault of a message is a decision that shrinking may leave out.
 
 use labsim::decision::{Decider, Kept, Kind, Taken};
 use labsim::links::Link;

@@ -40,7 +40,7 @@ fn a_call_with_a_lock_held_names_both_places() {
     assert_eq!(failure.node.as_deref(), Some("client"));
 }
 
-/// It is an error however the call ends. Otherwise only one run in many would show it.
+/// A held lock is an error however the call ends. Otherwise only one run in many would show it.
 #[test]
 fn a_call_with_a_lock_held_fails_even_if_it_is_refused() {
     let failure = fails(|end| {

@@ -1,6 +1,4 @@
 //! Each property of a link does something to calls, and so do the faults of a network.
-//!
-//! The exact effects are in `links.rs`.
 
 use labrpc::{Arrival, CallError};
 use labsim::links::{self, Link};

@@ -1,6 +1,4 @@
 //! Where handlers run: each on a thread of its own, of the serving node.
-//!
-//! What they take and return is in `errors.rs` and `memory.rs`.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;
@@ -10,26 +8,12 @@ use labsim::{channel, thread};
 use super::{STEPS, assert_took, ms, scenario, timed};
 
 #[test]
-fn a_handler_runs_on_the_serving_node() {
+fn a_handler_runs_on_the_serving_node_and_is_named_after_its_method() {
     scenario(|pair| {
-        let ask = |(): ()| Node::current().map(|node| node.id().0);
-        pair.network.serve(pair.server, Service::new().method("who", ask));
-
-        let who: Option<u32> = pair.end.call("who", &()).unwrap();
-        assert_eq!(who, Some(pair.server.id().0));
-    });
-}
-
-#[test]
-fn a_handler_is_named_after_its_method() {
-    scenario(|pair| {
-        let ask = |(): ()| thread::current().name().to_owned();
-        let service = Service::new().method("RequestVote", ask).method("AppendEntries", ask);
-        pair.network.serve(pair.server, service);
-
+        let ask = |(): ()| (Node::current().map(|node| node.id().0), thread::current().name().to_owned());
+        pair.network.serve(pair.server, Service::new().method("RequestVote", ask).method("AppendEntries", ask));
         for method in ["RequestVote", "AppendEntries"] {
-            let name: String = pair.end.call(method, &()).unwrap();
-            assert_eq!(name, method);
+            assert_eq!(pair.end.call(method, &()), Ok((Some(pair.server.id().0), method.to_owned())));
         }
     });
 }

@@ -6,53 +6,29 @@ use std::sync::{Arc, Mutex};
 use labrpc::{CallError, Service};
 use labsim::thread;
 
-use super::{Pair, STEPS, assert_took, ms, run, scenario};
+use super::{Action, Pair, STEPS, assert_took, ms, run, scenario};
 
 // Cut in one direction.
 
 #[test]
-fn with_the_way_there_cut_no_handler_runs() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_there(|link| link.up = false);
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert!(took < ms(7000), "it took {took:?}");
-        thread::sleep(ms(10_000));
-        assert_eq!(runs.get(), 0);
-    });
-}
-
-#[test]
-fn with_the_way_back_cut_the_handler_took_effect() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_back(|link| link.up = false);
-
-        let (result, took) = pair.timed_echo();
-        assert_eq!(result, Err(CallError::Lost));
-        assert!(took < ms(7000), "it took {took:?}");
-        thread::sleep(ms(1));
-        assert_eq!(runs.get(), 1);
-    });
-}
-
-#[test]
-fn a_half_cut_link_fails_within_100_ms_without_long_delays() {
-    scenario(|pair| {
-        pair.serve_echo();
-        pair.network.set_long_delays(false);
-        let cuts: [fn(&Pair); 2] =
-            [|pair| pair.change_there(|link| link.up = false), |pair| pair.change_back(|link| link.up = false)];
-        for cut in cuts {
-            cut(pair);
+fn the_handler_runs_if_only_the_way_back_is_cut_or_lossy() {
+    let cases: [(Action, u64); 4] = [
+        (|pair| pair.change_there(|link| link.up = false), 0),
+        (|pair| pair.change_there(|link| link.loss = 1.0), 0),
+        (|pair| pair.change_back(|link| link.up = false), 1),
+        (|pair| pair.change_back(|link| link.loss = 1.0), 1),
+    ];
+    for (fault, expected_runs) in cases {
+        scenario(move |pair| {
+            let runs = pair.serve_echo();
+            fault(pair);
             let (result, took) = pair.timed_echo();
-            assert_eq!(result, Err(CallError::Lost));
-            assert!(took < ms(100), "it took {took:?}");
-            pair.heal();
-        }
-    });
+            assert_eq!((result, runs.get()), (Err(CallError::Lost), expected_runs));
+            assert!(took < ms(7000), "it took {took:?}");
+            thread::sleep(ms(10_000));
+            assert_eq!(runs.get(), expected_runs);
+        });
+    }
 }
 
 #[test]
@@ -67,28 +43,7 @@ fn a_cut_between_two_nodes_is_no_cut_for_a_third() {
     });
 }
 
-// Chance.
-
-#[test]
-fn a_lossy_way_there_loses_the_request() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_there(|link| link.loss = 1.0);
-        assert_eq!(pair.echo(1), Err(CallError::Lost));
-        thread::sleep(ms(1));
-        assert_eq!(runs.get(), 0);
-    });
-}
-
-#[test]
-fn a_lossy_way_back_loses_the_reply() {
-    scenario(|pair| {
-        let runs = pair.serve_echo();
-        pair.change_back(|link| link.loss = 1.0);
-        assert_eq!(pair.echo(1), Err(CallError::Lost));
-        assert_eq!(runs.get(), 1);
-    });
-}
+// Duplicates.
 
 #[test]
 fn a_duplicated_request_runs_twice_and_is_answered_once() {
@@ -110,7 +65,7 @@ fn a_duplicated_request_runs_twice_and_is_answered_once() {
     });
 }
 
-/// Its handlers race, and the caller takes what comes first.
+/// The handlers of the two copies race, and the caller takes the reply that comes first.
 #[test]
 fn the_first_reply_of_a_duplicate_is_the_reply() {
     scenario(|pair| {

@@ -15,7 +15,10 @@
 //! | `memory.rs` | nothing is shared, and nothing is left when a run is over |
 //! | `record.rs` | the events of calls in the record of a run |
 //! | `seeds.rs` | one seed is one run, and streams are independent |
+//! | `decisions.rs`, `faults.rs` | shrinking leaves faults out; faults of your own |
+//! | `later.rs` | `call_then` and `method_later` |
 //! | `real.rs` | the same calls on OS threads |
+//! | `tcp.rs`, `tcp_gates.rs`, `tcp_limits.rs` | calls over TCP |
 
 mod classic;
 mod counts;
@@ -57,7 +60,7 @@ struct Pair {
     client: Node,
     server: Node,
     network: Network,
-    /// From the client to the server.
+    /// The end that leads from the client to the server.
     end: ClientEnd,
 }
 
@@ -68,25 +71,21 @@ impl Pair {
         Self { client, server, network, end }
     }
 
-    /// Serves `echo`, which returns its number. The count is of its runs.
+    /// Serves `echo`, which returns its argument. Returns the count of the handler's runs.
     fn serve_echo(&self) -> Count {
-        let runs = Count::default();
-        let counted = runs.clone();
-        let echo = move |n: u64| {
-            counted.add();
-            n
-        };
-        self.network.serve(self.server, Service::new().method("echo", echo));
-        runs
+        self.serve_echo_after(|| ())
     }
 
-    /// Serves `echo` by handlers that take [`SLOW_MS`]. The count is of those
-    /// that came to their end.
+    /// Serves `echo` with handlers that take [`SLOW_MS`]. Returns the count of the handlers that have finished.
     fn serve_slow(&self) -> Count {
+        self.serve_echo_after(|| thread::sleep(ms(SLOW_MS)))
+    }
+
+    fn serve_echo_after(&self, work: fn()) -> Count {
         let ended = Count::default();
         let counted = ended.clone();
         let echo = move |n: u64| {
-            thread::sleep(ms(SLOW_MS));
+            work();
             counted.add();
             n
         };
@@ -103,18 +102,26 @@ impl Pair {
         timed(|| self.echo(7))
     }
 
+    /// Makes one `echo`, and asserts that it is lost after `millis` milliseconds.
+    #[track_caller]
+    fn assert_lost_after(&self, millis: u64) {
+        let (result, took) = self.timed_echo();
+        assert_eq!(result, Err(CallError::Lost));
+        assert_took(took, millis);
+    }
+
     /// Makes one `echo` from a thread of its own.
     fn echo_aside(&self) -> thread::JoinHandle<(Result<u64, CallError>, Duration)> {
         let end = self.end.clone();
         thread::spawn("aside", move || timed(|| end.call("echo", &7u64)))
     }
 
-    /// Changes the way of the requests.
+    /// Changes the link from the client to the server.
     fn change_there(&self, change: impl FnOnce(&mut Link)) {
         wires::change(self.client, self.server, change);
     }
 
-    /// Changes the way of the replies.
+    /// Changes the link from the server to the client.
     fn change_back(&self, change: impl FnOnce(&mut Link)) {
         wires::change(self.server, self.client, change);
     }
@@ -144,6 +151,9 @@ impl Pair {
     }
 }
 
+/// Something that a test does to the two nodes or to their network.
+type Action = fn(&Pair);
+
 /// A count that a handler and its test share.
 #[derive(Clone, Default, Debug)]
 struct Count(Arc<AtomicU64>);
@@ -169,7 +179,7 @@ fn run<T: Send + 'static>(seed: u64, body: impl FnOnce() -> T + Send + 'static) 
 }
 
 /// Runs a scenario with two nodes, under many seeds.
-fn scenario(body: fn(&Pair)) {
+fn scenario(body: impl Fn(&Pair) + Copy + Send + 'static) {
     for seed in 0..SCENARIO_SEEDS {
         run(seed, move || body(&Pair::new()));
     }

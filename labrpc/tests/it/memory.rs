@@ -1,6 +1,4 @@
 //! Machines share no memory, and a run that is over leaves nothing behind.
-//!
-//! The bytes themselves are tested in `codec.rs`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

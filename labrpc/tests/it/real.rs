@@ -1,8 +1,6 @@
-//! The same calls on OS threads, in real time.
+//! Calls in a real world: on OS threads, in real time.
 //!
 //! Nothing here asserts how long something took: the machine may be busy.
-//!
-//! The numbers are in `classic.rs`.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;
@@ -14,12 +12,17 @@ use super::{Count, Pair, ms};
 /// The limit for a test that would wait for ever. A busy machine needs a second.
 const GIVE_UP: Duration = Duration::from_secs(60);
 
-fn in_real_time<T: Send + 'static>(body: impl FnOnce(&Pair) -> T + Send + 'static) -> Outcome<T> {
+fn run_in_real_time<T: Send + 'static>(body: impl FnOnce(&Pair) -> T + Send + 'static) -> Outcome<T> {
     run_real(Config::seed(1).time_limit(GIVE_UP), || {
         let pair = Pair::new();
         pair.network.set_long_delays(false);
         body(&pair)
     })
+}
+
+#[track_caller]
+fn in_real_time<T: Send + 'static>(body: impl FnOnce(&Pair) -> T + Send + 'static) -> T {
+    run_in_real_time(body).result.unwrap()
 }
 
 #[test]
@@ -34,9 +37,7 @@ fn an_echo_comes_back_in_real_time() {
         let traffic = pair.network.traffic();
         assert_eq!((traffic.calls(), traffic.bytes()), (100, 200));
         assert_eq!(pair.network.requests_to(pair.server), 100);
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
@@ -46,9 +47,7 @@ fn real_handlers_run_on_their_node_and_are_named() {
         pair.network.serve(pair.server, Service::new().method("who", ask));
         let who: (Option<u32>, String) = pair.end.call("who", &()).unwrap();
         assert_eq!(who, (Some(pair.server.id().0), "who".to_owned()));
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
@@ -64,9 +63,7 @@ fn real_calls_overlap() {
         let taking = thread::spawn("taking", move || end.call::<(), Option<u64>>("take", &()));
         assert_eq!(pair.end.call("give", &7u64), Ok(true));
         assert_eq!(taking.join().unwrap(), Ok(Some(7)));
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
@@ -80,9 +77,7 @@ fn a_real_cut_loses_calls_until_it_heals() {
         pair.heal();
         assert_eq!(pair.echo(2), Ok(2));
         assert_eq!(pair.end.call::<u64, u64>("ohce", &3), Err(CallError::Refused));
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
@@ -110,9 +105,7 @@ fn a_real_crash_ends_the_call_and_a_restart_serves_anew() {
         pair.serve_echo();
         assert_eq!(pair.echo(2), Ok(2));
         drop(tx);
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
@@ -130,9 +123,7 @@ fn a_bad_real_network_loses_some_and_answers_some() {
         while runs.get() <= 100 {
             thread::sleep(ms(1));
         }
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
@@ -149,14 +140,12 @@ fn a_held_request_waits_in_real_time_too() {
         pair.change_there(|link| link.held = false);
         assert_eq!(call.join().unwrap().0, Ok(7));
         assert_eq!(runs.get(), 1);
-    })
-    .result
-    .unwrap();
+    });
 }
 
 #[test]
 fn a_wrong_type_fails_a_real_run() {
-    let failure = in_real_time(|pair| {
+    let failure = run_in_real_time(|pair| {
         pair.serve_echo();
         pair.end.call::<String, u64>("echo", &"seven".to_owned())
     })
@@ -177,8 +166,6 @@ fn a_real_run_leaves_no_service_behind() {
             .serve(pair.client, Service::new().method("ask", move |n: u64| end.address().len() as u32 + n as u32));
         assert_eq!(pair.echo(1), Ok(1));
         runs
-    })
-    .result
-    .unwrap();
+    });
     assert_eq!(runs.holders(), 1);
 }

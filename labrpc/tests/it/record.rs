@@ -8,7 +8,7 @@ use labsim::node::{Node, NodeId};
 use labsim::record::{self, Event, Record};
 use labsim::{Config, links, simulate, thread};
 
-use super::{Pair, SCENARIO_SEEDS, SLOW_MS, ms};
+use super::{Action, Pair, SCENARIO_SEEDS, SLOW_MS, ms};
 
 /// Makes four nodes call each other over bad links, while two of them crash. Waits until all calls
 /// have ended.
@@ -159,7 +159,7 @@ fn record_of(scenario: impl FnOnce(&Pair) + Send + 'static) -> Record {
 }
 
 /// The losses of a scenario: leg, reason, and the kinds of their causes.
-fn losses(scenario: fn(&Pair)) -> Vec<(String, String, Vec<&'static str>)> {
+fn losses(scenario: impl FnOnce(&Pair) + Send + 'static) -> Vec<(String, String, Vec<&'static str>)> {
     let record = record_of(scenario);
     let losses = record.events.iter().filter(|event| event.kind == "loss");
     losses
@@ -180,49 +180,30 @@ fn a_loss_has_its_reason_and_its_causes() {
         assert_eq!(pair.echo(7), Err(CallError::Lost));
     }
     assert_eq!(losses(fails), one("request", "crashed", &["send"]), "there is no server");
-    let cut = losses(|pair| {
-        pair.serve_echo();
-        pair.cut();
-        fails(pair);
-    });
-    assert_eq!(cut, one("request", "cut", &["send"]));
-    let lost = losses(|pair| {
-        pair.serve_echo();
-        pair.change_there(|link| link.loss = 1.0);
-        fails(pair);
-    });
-    assert_eq!(lost, one("request", "lost", &["send"]));
-    let lost_back = losses(|pair| {
-        pair.serve_echo();
-        pair.change_back(|link| link.loss = 1.0);
-        fails(pair);
-    });
-    assert_eq!(lost_back, one("reply", "lost", &["send"]));
-    let cut_back = losses(|pair| {
-        pair.serve_slow();
-        pair.after(SLOW_MS - 20, |pair| pair.change_back(|link| link.up = false));
-        fails(pair);
-    });
-    assert_eq!(cut_back, one("reply", "cut", &["send"]));
-    let dead_on_arrival = losses(|pair| {
-        pair.serve_echo();
+    let crash_in_flight: Action = |pair| {
         pair.change_there(|link| link.delay = ms(10)..ms(11));
         pair.after(5, |pair| pair.server.crash());
-        fails(pair);
-    });
-    assert_eq!(dead_on_arrival, one("request", "crashed", &["send"]));
-    let dead_at_work = losses(|pair| {
-        pair.serve_slow();
-        pair.after(50, |pair| pair.server.crash());
-        fails(pair);
-    });
-    assert_eq!(dead_at_work, one("reply", "crashed", &["deliver", "crash"]));
-    let replaced = losses(|pair| {
-        pair.network.serve(pair.server, Service::new().method("echo", |n: u64| (thread::sleep(ms(50)), n).1));
-        pair.after(20, |pair| _ = pair.serve_echo());
-        fails(pair);
-    });
-    assert_eq!(replaced, one("reply", "crashed", &["send"]), "the server was replaced");
+    };
+    let cut_back: Action = |pair| pair.after(SLOW_MS - 20, |pair| pair.change_back(|link| link.up = false));
+    let cases: [(Action, &str, &str, &[&str]); 8] = [
+        (Pair::cut, "request", "cut", &["send"]),
+        (|pair| pair.change_there(|link| link.loss = 1.0), "request", "lost", &["send"]),
+        (crash_in_flight, "request", "crashed", &["send"]),
+        (|pair| pair.change_back(|link| link.loss = 1.0), "reply", "lost", &["send"]),
+        (cut_back, "reply", "cut", &["send"]),
+        (|pair| pair.after(50, |pair| pair.server.crash()), "reply", "crashed", &["deliver", "crash"]),
+        (|pair| pair.after(SLOW_MS - 20, |pair| _ = pair.serve_echo()), "reply", "crashed", &["send"]),
+        (|pair| pair.after(50, Pair::cut), "reply", "late", &["send"]),
+    ];
+    for (row, (fault, leg, why, causes)) in cases.into_iter().enumerate() {
+        let found = losses(move |pair| {
+            pair.serve_slow();
+            fault(pair);
+            fails(pair);
+            thread::sleep(ms(SLOW_MS));
+        });
+        assert_eq!(found, one(leg, why, causes), "row {row}");
+    }
     let dead_caller = losses(|pair| {
         pair.serve_echo();
         pair.change_back(|link| link.delay = ms(50)..ms(51));
@@ -232,13 +213,6 @@ fn a_loss_has_its_reason_and_its_causes() {
         pair.client.crash();
     });
     assert_eq!(dead_caller, one("reply", "crashed", &["send", "crash"]));
-    let given_up = losses(|pair| {
-        pair.serve_slow();
-        pair.after(50, Pair::cut);
-        fails(pair);
-        thread::sleep(ms(SLOW_MS));
-    });
-    assert_eq!(given_up, one("reply", "late", &["send"]));
     let twice = losses(|pair| {
         pair.serve_echo();
         pair.change_there(|link| link.duplicate = 1.0);

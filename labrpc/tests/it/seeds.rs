@@ -108,55 +108,34 @@ fn a_call_between_two_nodes_changes_no_other_call() {
     }
 }
 
-/// A dead server's calls draw from their own stream too.
-#[test]
-fn a_call_over_a_cut_link_changes_no_other_call() {
-    let latencies = |others: u64| {
-        run(3, move || {
-            let network = labrpc::Network::new();
-            let [a, b, c, d] = ["a", "b", "c", "d"].map(Node::new);
-            for _ in 0..others {
-                assert_eq!(network.end(a, b).call::<u64, u64>("echo", &1), Err(CallError::Lost));
-            }
-            let end = network.end(c, d);
-            (0..50).map(|n| timed(|| end.call::<u64, u64>("echo", &n)).1.as_millis()).collect::<Vec<_>>()
-        })
-    };
-    assert_eq!(latencies(0), latencies(1));
-    assert_eq!(latencies(0), latencies(20));
-}
-
-/// The two directions, and different pairs of nodes, have independent streams.
-#[test]
-fn pairs_of_nodes_draw_apart() {
-    let (to_b, to_a, to_c) = run(4, || {
-        let network = labrpc::Network::new();
-        let [a, b, c] = ["a", "b", "c"].map(Node::new);
-        let latencies = |from, to| {
-            let end = network.end(from, to);
-            (0..20).map(|n| timed(|| end.call::<u64, u64>("echo", &n)).1.as_millis()).collect::<Vec<_>>()
+/// Makes calls between nodes that offer no service, each with a new end. Returns the milliseconds that each call took.
+fn times_to_fail(calls: Vec<(usize, usize)>) -> Vec<u128> {
+    run(3, move || {
+        let (network, nodes) = (labrpc::Network::new(), ["a", "b", "c", "d"].map(Node::new));
+        let call = |(from, to): (usize, usize)| {
+            let (result, took) = timed(|| network.end(nodes[from], nodes[to]).call::<u64, u64>("echo", &1));
+            assert_eq!(result, Err(CallError::Lost));
+            took.as_millis()
         };
-        (latencies(a, b), latencies(b, a), latencies(a, c))
-    });
-    assert!(to_b != to_a && to_b != to_c && to_a != to_c);
+        calls.into_iter().map(call).collect()
+    })
 }
 
-/// The stream depends on the two nodes, and not on the end.
 #[test]
-fn two_ends_between_the_same_nodes_share_their_chances() {
-    let latencies = |fresh_ends: bool| {
-        run(5, move || {
-            let network = labrpc::Network::new();
-            let [a, b] = ["a", "b"].map(Node::new);
-            let end = network.end(a, b);
-            let call = |n| {
-                let end = if fresh_ends { network.end(a, b) } else { end.clone() };
-                timed(|| end.call::<u64, u64>("echo", &n)).1.as_millis()
-            };
-            (0..20).map(call).collect::<Vec<_>>()
-        })
-    };
-    let latencies_of_one = latencies(false);
-    assert_eq!(latencies_of_one, latencies(true));
-    assert!(latencies_of_one.iter().any(|took| *took != latencies_of_one[0]));
+fn a_call_to_an_unreachable_server_changes_no_call_of_another_pair() {
+    let after = |others: usize| times_to_fail([vec![(0, 1); others], vec![(2, 3); 50]].concat()).split_off(others);
+    assert_eq!(after(0), after(1));
+    assert_eq!(after(0), after(20));
+}
+
+#[test]
+fn each_directed_pair_of_nodes_has_one_stream_which_all_its_ends_share() {
+    let [to_b, to_a, to_c] = [(0, 1), (1, 0), (0, 2)].map(|pair| times_to_fail(vec![pair; 20]));
+    assert!(to_b != to_a && to_b != to_c && to_a != to_c);
+    assert!(to_b.iter().any(|took| *took != to_b[0]));
+    let with_one_end = run(3, || {
+        let pair = super::Pair::new();
+        (0..20).map(|_| pair.timed_echo().1.as_millis()).collect::<Vec<_>>()
+    });
+    assert_eq!(with_one_end, to_b);
 }

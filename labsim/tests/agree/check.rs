@@ -1,6 +1,4 @@
-//! One program in every world, against the model, and the count of what was seen.
-//!
-//! `model.rs` and `run.rs` produce them.
+//! Runs one program in every world, compares its outcomes with the model, and counts them.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -16,45 +14,45 @@ const FEW: usize = 8;
 /// How much is done for one program.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Effort {
-    /// A program with more states is left out.
+    /// The most states of the model. A program with more states is skipped.
     pub(crate) states_max: usize,
-    /// Simulations in any case.
+    /// The number of simulations that are always run.
     pub(crate) seeds_min: u64,
-    /// Simulations, unless every outcome has turned up before.
+    /// The number of simulations that are run, unless every outcome has turned up before.
     pub(crate) seeds: u64,
-    /// As many more at most, if there is an outcome that should have turned up.
+    /// The most further simulations, if an outcome that should have turned up is still missing.
     pub(crate) seeds_more: u64,
-    /// Runs on OS threads, outside of worlds.
+    /// The number of runs on OS threads, outside of worlds.
     pub(crate) outside_runs: u64,
-    /// Runs in a real world.
+    /// The number of runs in a real world.
     pub(crate) real_world_runs: u64,
 }
 
-/// What was seen of some programs. An outcome counts once for each program.
+/// The counts of programs and of their outcomes. An outcome counts once for each program.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Tally {
     pub(crate) programs: u64,
-    /// Left out: too many states.
+    /// Programs that were skipped, because they have too many states.
     pub(crate) too_large: u64,
-    /// That may wait for ever, and were not run on OS threads.
+    /// Programs that may wait for ever, and so were not run on OS threads.
     pub(crate) may_deadlock: u64,
     pub(crate) simulations: u64,
     pub(crate) os_runs: u64,
     /// Outcomes of the model, with a step between any two operations.
     pub(crate) possible: u64,
-    /// Those that are possible with steps where the simulation has points.
+    /// Outcomes that are possible if threads switch only where the simulation has points.
     pub(crate) at_points: u64,
-    /// Those that some simulation had.
+    /// Outcomes that some simulation had.
     pub(crate) simulated: u64,
-    /// Simulated, though not possible at the points that the model knows of.
+    /// Outcomes that a simulation had, although the model's points do not allow them.
     pub(crate) beyond_points: u64,
     /// Outcomes of programs that cannot wait for ever.
     pub(crate) possible_on_os: u64,
-    /// Those that OS threads had.
+    /// Outcomes that OS threads had.
     pub(crate) on_os: u64,
-    /// Those among them that the simulation cannot have, since it has no point there.
+    /// Outcomes of OS threads that the simulation cannot have, since it has no point there.
     pub(crate) on_os_between_points: u64,
-    /// Those that the seeds might have reached, and did not.
+    /// Outcomes of OS threads that the seeds might have reached, and did not.
     pub(crate) missed: u64,
     /// Outcomes as text that no seed reached, though their programs have few.
     pub(crate) unreached: Vec<String>,
@@ -68,7 +66,7 @@ pub(crate) struct Tally {
 ///
 /// # Errors
 ///
-/// What is not as it should be, with the outcome that shows it.
+/// Describes the difference, with the outcome that shows it.
 pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> Result<(), String> {
     let explored = |grain| explore(program, grain, effort.states_max);
     let Some((possible, at_points)) = explored(Grain::Operations).zip(explored(Grain::Points)) else {

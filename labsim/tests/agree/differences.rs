@@ -1,9 +1,9 @@
 //! Where the worlds differ, each with the smallest program that shows it.
 //!
-//! A test of this file that turns red may mean that a difference is gone. Then
-//! it goes too, and with it the exception in `main.rs` or `model.rs`.
+//! If a test of this file fails, a difference may be gone. Then remove the test, and the exception in `main.rs` or
+//! `model.rs`.
 //!
-//! `main.rs` searches for unknown ones.
+//! `main.rs` searches for unknown differences.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,7 +17,7 @@ use super::model::{Grain, explore};
 use super::program::{MAIN, Op, Outcome, Program, Ret};
 use super::run;
 
-/// Enough to find what can be found: each of these programs has few outcomes.
+/// Enough seeds to reach every outcome, since each of these programs has only a few.
 const SEEDS: u64 = 1000;
 
 /// The operations of the main thread and of another one, and what main's operations return if they

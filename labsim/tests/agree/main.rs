@@ -18,7 +18,7 @@
 //! | `model.rs` | what operations mean, and every outcome of a program |
 //! | `run.rs` | a program on threads, in each world |
 //! | `check.rs` | one program in all worlds, and the count |
-//! | `known.rs` | programs whose outcomes were counted by hand |
+//! | `counted_by_hand.rs` | programs whose outcomes were counted by hand |
 //! | `differences.rs` | where the worlds differ, each with its smallest program |
 //!
 //! # A long run
@@ -49,12 +49,10 @@
 //!
 //! Read-write locks, barriers, channels of capacity 0, selection, parking, the clock and dying
 //! threads are not compared.
-//!
-//! What each primitive does is tested in `facade`.
 
 mod check;
+mod counted_by_hand;
 mod differences;
-mod known;
 mod model;
 mod program;
 mod run;

@@ -24,10 +24,10 @@ use std::collections::{BTreeSet, HashSet};
 
 use super::program::{EACH, MAIN, Op, Outcome, Program, Ret};
 
-/// Between which operations of a thread others may come.
+/// The places at which a thread may be interrupted by other threads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Grain {
-    /// Between any two, as on OS threads.
+    /// Between any two operations, as on OS threads.
     Operations,
     /// Where the simulation has a point: at the start of most operations, after
     /// an unlock, a notify and a send, and wherever a thread waits.
@@ -80,22 +80,22 @@ struct State {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Thread {
     phase: Phase,
-    /// One for each operation that is over: the next one has this index.
+    /// The result of each finished operation. The length is the index of the thread's next operation.
     returned: Vec<Ret>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
     Unborn,
-    /// About to begin its next operation, or to try again.
+    /// The thread is about to begin its next operation, or to try it again.
     Ready,
-    /// On the condition.
+    /// The thread waits on the condition variable.
     Waiting,
-    /// Off the condition, without the lock.
+    /// The thread has been woken, and does not have the lock yet.
     Woken {
         timed_out: bool,
     },
-    /// With the lock, about to check whether to wait again.
+    /// The thread has the lock again, and is about to check its condition.
     Checking {
         timed_out: bool,
     },
@@ -119,7 +119,7 @@ impl State {
         }
     }
 
-    /// The same after `thread` is through with its operation.
+    /// Returns the state after `thread` has finished its operation.
     fn done(&self, thread: usize, ret: Ret) -> State {
         self.changed(|state| state.end_op(thread, ret))
     }

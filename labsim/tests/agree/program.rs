@@ -48,9 +48,9 @@ pub(crate) enum Op {
 
     Wait,
     WaitFor,
-    /// `wait_while` the counter is less.
+    /// Calls `wait_while` for as long as the counter is below this number.
     Await(u8),
-    /// `wait_while_for`.
+    /// Calls `wait_while_for` for as long as the counter is below this number.
     AwaitFor(u8),
     NotifyOne,
     NotifyAll,
@@ -67,7 +67,7 @@ pub(crate) enum Op {
     DropReceiver(usize),
 
     Load(usize),
-    /// Stores what [`Program::mark`] says. So does the next one, if it finds 0.
+    /// Stores the number from [`Program::mark`] in an atomic word.
     Store(usize),
     CompareExchange(usize),
     FetchAdd(usize),
@@ -87,7 +87,7 @@ pub(crate) enum Ret {
     Full,
     Empty,
     Disconnected,
-    /// It needs a lock that a `try_lock` before it did not get.
+    /// The operation was skipped, because it needs a lock that an earlier `try_lock` did not get.
     Skipped,
 }
 
@@ -116,8 +116,7 @@ impl Program {
         Self { threads: threads.collect(), capacities }
     }
 
-    /// The same without its last thread; without one operation; with a channel
-    /// that holds any number of messages.
+    /// Returns smaller programs: without the last thread, without one operation, or with an unbounded channel.
     pub(crate) fn smaller(&self) -> impl Iterator<Item = Program> + use<> {
         let Program { threads, capacities } = self;
         let mut smaller = Vec::new();
@@ -371,7 +370,7 @@ fn any_thread_op() -> impl Strategy<Value = Op> {
         .prop_map(|(thread, which)| [Op::Spawn(thread), Op::Join(thread), Op::IsFinished(thread)][which])
 }
 
-/// One object more often than the other, so that threads meet.
+/// Chooses an object, and prefers one of the two so that threads meet.
 fn any_object() -> impl Strategy<Value = usize> {
     prop_oneof![3 => Just(0), 1 => Just(1)]
 }

@@ -1,4 +1,4 @@
-//! Programs as threads: one interpreter, three worlds.
+//! Runs a program on threads: in a simulation, in a real world, or outside of worlds.
 //!
 //! Every operation is one call into labsim, the same in each world. Everything else bypasses
 //! labsim, so that it is no step: the log of the results, and on OS threads a loop now and then

@@ -7,11 +7,11 @@ use labsim::std_like::thread;
 
 use super::{assert_says, red, usual};
 
-/// What a test prints in a process of its own, with this variable set.
-fn printed(test: &str, name: &str, value: &str) -> String {
+/// Returns what the calling test prints in a process of its own, with this variable set.
+fn printed(name: &str, value: &str) -> String {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.env_remove("LAB_SEED").env_remove("LAB_SEEDS").env("INNER", "1").env(name, value);
-    let output = command.args(["--exact", test]).output().unwrap();
+    let output = command.args(["--exact", std::thread::current().name().unwrap()]).output().unwrap();
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
 
@@ -24,20 +24,19 @@ fn a_report_has_the_seed_the_turns_and_the_command() {
             assert_ne!(labsim::seed(), Some(17), "unlucky");
         });
     }
-    let test = "report::a_report_has_the_seed_the_turns_and_the_command";
-    let text = printed(test, "LAB_SEED", "");
+    let text = printed("LAB_SEED", "");
     for part in [
         "seed 17 fails, after 17 that passed",
         "unlucky",
         "`#1` begins",
         "LAB_SEED=17 cargo test",
-        &format!("-- --exact {test}"),
+        &format!("-- --exact {}", std::thread::current().name().unwrap()),
     ] {
         assert_says(&text, part);
     }
-    assert_says(printed(test, "LAB_SEED", "17"), "seed 17 fails, after 0");
-    assert_says(printed(test, "LAB_SEEDS", "17"), "1 passed");
-    assert_says(printed(test, "LAB_SEEDS", "0"), "LAB_SEEDS is `0`; set it to a count");
+    assert_says(printed("LAB_SEED", "17"), "seed 17 fails, after 0");
+    assert_says(printed("LAB_SEEDS", "17"), "1 passed");
+    assert_says(printed("LAB_SEEDS", "0"), "LAB_SEEDS is `0`; set it to a count");
 }
 
 #[test]
@@ -45,7 +44,7 @@ fn a_check_of_os_threads_says_that_it_sees_nothing() {
     if std::env::var_os("INNER").is_some() {
         return labsim::check(|| std::thread::spawn(|| {}).join().unwrap());
     }
-    let text = printed("report::a_check_of_os_threads_says_that_it_sees_nothing", "LAB_SEED", "1");
+    let text = printed("LAB_SEED", "1");
     assert_says(&text, "has used no thread of labsim");
     assert_says(&text, "write labsim::std_like::thread");
 }
@@ -62,18 +61,17 @@ fn a_failure_beside_a_use_of_std_says_what_to_write() {
 #[test]
 fn a_report_has_the_smallest_run_and_its_file_repeats_that() {
     if std::env::var_os("INNER").is_some() {
-        return labsim::check(|| assert!(super::smaller::sum() == 30));
+        return labsim::check(|| assert!(super::shrink::sum() == 30));
     }
-    let test = "report::a_report_has_the_smallest_run_and_its_file_repeats_that";
-    let text = printed(test, "LAB_SEED", "");
+    let text = printed("LAB_SEED", "");
     assert_says(&text, "to no fault and 1 preemption:");
     assert_says(&text, "it passes without this: 0.000s `adder` is preempted at ");
     let path = text.split_once("LAB_RUN=").unwrap().1.split_once(" cargo test").unwrap().0.trim_matches('\'');
-    assert_says(printed(test, "LAB_RUN", path), "it has no fault and 1 preemption:");
-    assert!(!printed(test, "LAB_SHRINK", "0").contains("made smaller"));
+    assert_says(printed("LAB_RUN", path), "it has no fault and 1 preemption:");
+    assert!(!printed("LAB_SHRINK", "0").contains("made smaller"));
     std::fs::write(path, std::fs::read_to_string(path).unwrap().replace("]\n", "000]\n")).unwrap();
-    assert_says(printed(test, "LAB_RUN", path), "no longer fits the program");
-    assert_says(printed(test, "LAB_RUN", "nowhere.run"), "LAB_RUN: nowhere.run cannot be read");
+    assert_says(printed("LAB_RUN", path), "no longer fits the program");
+    assert_says(printed("LAB_RUN", "nowhere.run"), "LAB_RUN: nowhere.run cannot be read");
 }
 
 #[test]
@@ -85,7 +83,7 @@ fn the_end_of_a_time_slice_is_not_called_a_preemption() {
             panic!("always");
         });
     }
-    let text = printed("report::the_end_of_a_time_slice_is_not_called_a_preemption", "LAB_SEED", "");
+    let text = printed("LAB_SEED", "");
     assert!(text.contains("until its time slice ends at ") && !text.contains("is preempted"), "{text}");
 }
 
@@ -96,7 +94,7 @@ fn a_run_that_has_used_up_a_static_is_not_said_to_bypass_labsim() {
         static NAMES: Mutex<Vec<&str>> = Mutex::new(Vec::new());
         return labsim::check(|| assert_eq!(NAMES.lock().unwrap().pop(), Some("first")));
     }
-    let text = printed("report::a_run_that_has_used_up_a_static_is_not_said_to_bypass_labsim", "LAB_SEED", "");
+    let text = printed("LAB_SEED", "");
     assert_says(&text, "this process cannot make the run again: this lock is a static");
 }
 
@@ -108,10 +106,9 @@ fn a_failure_that_needs_earlier_runs_comes_with_a_command_that_makes_them() {
         static LOGGER: std::sync::OnceLock<()> = std::sync::OnceLock::new();
         return labsim::check(|| SET_UP.call_once(|| LOGGER.set(()).expect("a logger is set already")));
     }
-    let test = "report::a_failure_that_needs_earlier_runs_comes_with_a_command_that_makes_them";
-    let text = printed(test, "LAB_SEED", "");
+    let text = printed("LAB_SEED", "");
     assert_says(&text, "this run may pass when it is repeated alone");
     assert_says(&text, "with the runs before it: LAB_SEEDS=0..2 cargo test");
-    assert_says(printed(test, "LAB_SEEDS", "0..2"), "seed 1 fails");
-    assert_says(printed(test, "LAB_SEED", "1"), "1 passed");
+    assert_says(printed("LAB_SEEDS", "0..2"), "seed 1 fails");
+    assert_says(printed("LAB_SEED", "1"), "1 passed");
 }

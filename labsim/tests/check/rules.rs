@@ -1,6 +1,4 @@
-//! Each rule, on and off.
-//!
-//! What the locks and channels do is tested in `facade`.
+//! Tests each field of `Rules`, turned on and turned off.
 
 use std::panic::catch_unwind;
 

@@ -1,4 +1,4 @@
-//! The text of a run.
+//! Tests how run files are written and read.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use super::assert_says;
 
-/// Every later release has to read this.
+/// A run file of version 1, which every later release has to read.
 const VERSION_1: &str = "labsim run, version 1
 test: adversary_2b --only 3
 seed: 17

@@ -1,18 +1,16 @@
 //! What the schedulers find, and that their choices have names.
-//!
-//! The exact choices are pinned in `golden.rs`.
 
 use std::collections::BTreeSet;
 
 use labsim::std_like::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use labsim::std_like::sync::{Condvar, Mutex, RwLock};
 use labsim::std_like::thread;
-use labsim::time::{Duration, Instant};
+use labsim::time::Instant;
 use labsim::{Config, Preemption, Scheduler, simulate};
 
 use super::{assert_says, green, red, usual};
 
-const MS: Duration = Duration::from_millis(1);
+use crate::common::MS;
 
 fn both(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
     thread::scope(|scope| drop((scope.spawn(one), scope.spawn(other))));
@@ -137,7 +135,7 @@ fn waiters_are_woken_in_every_order() {
     assert_eq!(orders.len(), 6, "only {orders:?}: a program that relies on one order is not caught");
 }
 
-/// Two threads race, after others have run or not.
+/// A race between two threads ends in the same way whether or not other threads have run before.
 #[test]
 fn threads_keep_their_choices_if_others_are_taken_out() {
     let race = |others: usize| {

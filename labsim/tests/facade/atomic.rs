@@ -1,4 +1,4 @@
-//! Single words: what each operation returns, and that it is a step.
+//! Tests the atomics: what each operation returns, and that each operation is a step.
 
 use labsim::sync::Arc;
 use labsim::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, AtomicU64, AtomicUsize, Ordering::SeqCst};
@@ -6,6 +6,7 @@ use labsim::time::Duration;
 use labsim::{Config, Preemption, simulate, thread};
 
 use super::{SCENARIO_SEEDS, SEARCH_SEEDS, everywhere};
+use crate::{join_all, spawn_many, spawn_with};
 
 /// Runs every operation of a type of numbers.
 macro_rules! check_numbers {
@@ -63,18 +64,13 @@ fn a_sum_wraps_around() {
 fn no_addition_is_lost() {
     everywhere(|| {
         let sum = Arc::new(AtomicU64::new(0));
-        let adders: Vec<_> = (0..4)
-            .map(|n| {
-                let sum = Arc::clone(&sum);
-                thread::spawn(format!("adder {n}"), move || (0..100).for_each(|_| _ = sum.fetch_add(1, SeqCst)))
-            })
-            .collect();
-        adders.into_iter().for_each(|adder| adder.join().unwrap());
+        let adders = spawn_many(4, &sum, move |_, sum| (0..100).for_each(|_| _ = sum.fetch_add(1, SeqCst)));
+        join_all(adders);
         assert_eq!(sum.load(SeqCst), 400);
     });
 }
 
-/// Each of the two is atomic, the pair is not.
+/// The load and the store are each atomic, but the pair is not.
 #[test]
 fn some_seed_comes_between_a_load_and_a_store() {
     let add = |word: &AtomicU32| word.store(word.load(SeqCst) + 1, SeqCst);
@@ -100,10 +96,9 @@ fn a_loop_that_only_loads_sees_a_timer_pass() {
         for seed in 0..SCENARIO_SEEDS / 10 {
             let scenario = || {
                 let done = Arc::new(AtomicBool::new(false));
-                let theirs = Arc::clone(&done);
-                thread::spawn("timer", move || {
+                spawn_with("timer", &done, move |done| {
                     thread::sleep(Duration::from_millis(10));
-                    theirs.store(true, SeqCst);
+                    done.store(true, SeqCst);
                 });
                 while !done.load(SeqCst) {}
             };

@@ -1,10 +1,11 @@
 //! Barriers: no thread leaves before all have arrived.
 
+use labsim::FailureKind;
 use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::sync::{Arc, Barrier, Mutex};
-use labsim::{FailureKind, thread};
 
 use super::{assert_failed, everywhere, failure_of};
+use crate::spawn_with;
 
 const THREADS: usize = 4;
 const ROUNDS: usize = 5;
@@ -15,9 +16,8 @@ fn all_threads_leave_a_barrier_together_and_one_leads() {
         let shared = Arc::new((Barrier::new(THREADS), AtomicUsize::new(0), AtomicUsize::new(0)));
         let threads: Vec<_> = (0..THREADS)
             .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("thread {n}"), move || {
-                    let (barrier, came, leaders) = &*shared;
+                spawn_with(format!("thread {n}"), &shared, move |shared| {
+                    let (barrier, came, leaders) = shared;
                     for round in 1..=ROUNDS {
                         came.fetch_add(1, SeqCst);
                         if barrier.wait().is_leader() {

@@ -9,6 +9,7 @@ use labsim::thread;
 use labsim::time::{Duration, Instant};
 
 use super::{LONG, SHORT, STEPS, everywhere, in_simulations, receive_all, timed, wait_until, waits};
+use crate::{spawn_many, spawn_with};
 
 #[test]
 fn messages_arrive_in_the_order_of_their_sender() {
@@ -67,11 +68,10 @@ fn a_full_channel_keeps_its_sender_waiting() {
     in_simulations(|| {
         let (tx, rx) = channel::bounded(2);
         let sent = Arc::new(AtomicUsize::new(0));
-        let count = Arc::clone(&sent);
-        thread::spawn("producer", move || {
+        spawn_with("producer", &sent, move |sent| {
             for n in 0..5 {
                 tx.send(n).unwrap();
-                count.fetch_add(1, SeqCst);
+                sent.fetch_add(1, SeqCst);
             }
         });
         for sent_by_then in 2..5 {
@@ -178,12 +178,7 @@ fn without_senders_the_sent_messages_still_arrive() {
 fn the_last_sender_to_go_ends_a_receive() {
     everywhere(|| {
         let (tx, rx) = channel::unbounded::<u32>();
-        let receivers: Vec<_> = (0..2)
-            .map(|n| {
-                let rx = rx.clone();
-                thread::spawn(format!("receiver {n}"), move || (rx.recv(), rx.recv_timeout(LONG)))
-            })
-            .collect();
+        let receivers = spawn_many(2, &rx, move |_, rx| (rx.recv(), rx.recv_timeout(LONG)));
         let last = tx.clone();
         drop(tx);
         thread::yield_now();
@@ -232,12 +227,7 @@ fn unread_messages_of_an_unbounded_channel_go_with_the_last_receiver() {
 fn each_message_goes_to_one_of_the_receivers() {
     everywhere(|| {
         let (tx, rx) = channel::bounded(3);
-        let receivers: Vec<_> = (0..3)
-            .map(|n| {
-                let rx = rx.clone();
-                thread::spawn(format!("receiver {n}"), move || rx.into_iter().collect::<Vec<u32>>())
-            })
-            .collect();
+        let receivers = spawn_many(3, &rx, move |_, rx| rx.into_iter().collect::<Vec<u32>>());
         drop(rx);
         (0..60).for_each(|n| tx.send(n).unwrap());
         drop(tx);
@@ -247,18 +237,13 @@ fn each_message_goes_to_one_of_the_receivers() {
     });
 }
 
-/// A message and a time-out meet. It was received, or it is still there.
+/// A message arrives just as a receive times out. The message must be received, or still be in the channel.
 #[test]
 fn a_time_out_does_not_swallow_a_message() {
     in_simulations(|| {
         let (tx, rx) = channel::unbounded();
         let span = Duration::from_millis(1);
-        let impatient: Vec<_> = (0..2)
-            .map(|n| {
-                let rx = rx.clone();
-                thread::spawn(format!("impatient {n}"), move || rx.recv_timeout(span).is_ok())
-            })
-            .collect();
+        let impatient = spawn_many(2, &rx, move |_, rx| rx.recv_timeout(span).is_ok());
         thread::sleep(span);
         tx.send(()).unwrap();
         let received = impatient.into_iter().filter_map(|thread| thread.join().unwrap().then_some(())).count();

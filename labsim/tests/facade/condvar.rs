@@ -1,4 +1,4 @@
-//! Conditions: every wait, which threads are woken, and what the calls return.
+//! Tests `Condvar`: every kind of wait, which threads are woken, and what the calls return.
 
 use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::sync::{Arc, Condvar, Mutex};
@@ -6,6 +6,7 @@ use labsim::thread::{self, JoinHandle};
 use labsim::time::{Duration, Instant};
 
 use super::{LONG, SHORT, STEPS, everywhere, in_a_real_world, in_both_worlds, in_simulations, timed, wait_until};
+use crate::{join_all, spawn_many, spawn_with};
 
 /// Threads that each wait once, with no condition of their own.
 struct Waiters {
@@ -28,8 +29,7 @@ impl Waiters {
         let shared = Arc::new(Shared::default());
         let handles = (0..count)
             .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("waiter {n}"), move || {
+                spawn_with(format!("waiter {n}"), &shared, move |shared| {
                     let mut begun = shared.begun.lock();
                     *begun += 1;
                     shared.called.wait(&mut begun);
@@ -46,11 +46,11 @@ impl Waiters {
     }
 
     fn join(self) {
-        self.handles.into_iter().for_each(|handle| handle.join().unwrap());
+        self.join_all(handles);
     }
 }
 
-/// In simulations and outside: there a wait is one wait, and its end is exact.
+/// Runs `scenario` in simulations and outside of worlds, where a wait never wakes up in between.
 fn in_simulations_and_outside(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     scenario();
@@ -69,7 +69,7 @@ fn notify_one_wakes_exactly_one() {
     });
 }
 
-/// The others have plenty of time to be woken by mistake.
+/// The other waiters get plenty of time in which they could be woken by mistake.
 #[test]
 fn notify_one_leaves_the_others_waiting() {
     in_simulations(|| {
@@ -98,11 +98,10 @@ fn notify_all_wakes_all_and_counts_them() {
 fn a_notified_thread_holds_the_lock_again() {
     in_both_worlds(|| {
         let shared = Arc::new((Mutex::new(0), Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || {
-            let mut number = theirs.0.lock();
-            theirs.1.wait_while(&mut number, |number| *number == 0);
-            assert!(theirs.0.is_locked());
+        let waiter = spawn_with("waiter", &shared, move |shared| {
+            let mut number = shared.0.lock();
+            shared.1.wait_while(&mut number, |number| *number == 0);
+            assert!(shared.0.is_locked());
             *number += 1;
         });
         *shared.0.lock() = 1;
@@ -160,13 +159,12 @@ fn a_deadline_that_has_passed_is_a_time_out() {
 fn a_notified_wait_has_not_timed_out() {
     everywhere(|| {
         let shared = Arc::new(Shared::default());
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || {
-            let mut begun = theirs.begun.lock();
+        let waiter = spawn_with("waiter", &shared, move |shared| {
+            let mut begun = shared.begun.lock();
             *begun = 1;
-            let by_span = theirs.called.wait_for(&mut begun, LONG);
+            let by_span = shared.called.wait_for(&mut begun, LONG);
             *begun = 2;
-            let by_deadline = theirs.called.wait_until(&mut begun, Instant::now() + LONG);
+            let by_deadline = shared.called.wait_until(&mut begun, Instant::now() + LONG);
             by_span.timed_out() || by_deadline.timed_out()
         });
         for turn in 1..=2 {
@@ -210,9 +208,8 @@ fn a_condition_that_holds_is_waited_for_until_the_time_is_up() {
 fn a_condition_that_still_holds_is_waited_for_again() {
     everywhere(|| {
         let shared = Arc::new((Mutex::new(0), Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || {
-            let (number, rose) = &*theirs;
+        let waiter = spawn_with("waiter", &shared, move |shared| {
+            let (number, rose) = shared;
             let mut number = number.lock();
             rose.wait_while(&mut number, |number| *number < 3);
             assert!(!rose.wait_while_for(&mut number, |number| *number < 6, LONG).timed_out());
@@ -235,15 +232,10 @@ fn a_time_out_does_not_swallow_a_notification() {
     in_simulations(|| {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
         let span = Duration::from_millis(1);
-        let waiters: Vec<_> = (0..2)
-            .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("waiter {n}"), move || {
-                    let result = shared.1.wait_for(&mut shared.0.lock(), span);
-                    usize::from(!result.timed_out())
-                })
-            })
-            .collect();
+        let waiters = spawn_many(2, &shared, move |_, shared| {
+            let result = shared.1.wait_for(&mut shared.0.lock(), span);
+            usize::from(!result.timed_out())
+        });
         thread::sleep(span);
         let called = usize::from(shared.1.notify_one());
         let woken: usize = waiters.into_iter().map(|waiter| waiter.join().unwrap()).sum();
@@ -251,19 +243,18 @@ fn a_time_out_does_not_swallow_a_notification() {
     });
 }
 
-/// The same in real time, where the two coincide by chance: notifiers and waiters must count the
-/// same number of wake-ups.
+/// In real time, a notification and a timeout coincide only by chance. Notifiers and waiters must count the same number
+/// of wake-ups.
 #[test]
 fn real_waiters_and_notifiers_count_the_same_wake_ups() {
     const WAITS: usize = 20_000;
     in_a_real_world(|| {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || {
+        let waiter = spawn_with("waiter", &shared, move |shared| {
             let is_notified =
-                |_: &usize| !theirs.1.wait_for(&mut theirs.0.lock(), Duration::from_micros(1)).timed_out();
+                |_: &usize| !shared.1.wait_for(&mut shared.0.lock(), Duration::from_micros(1)).timed_out();
             let woken = (0..WAITS).filter(is_notified).count();
-            *theirs.0.lock() = true;
+            *shared.0.lock() = true;
             woken
         });
         let mut called = 0;

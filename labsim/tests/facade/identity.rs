@@ -1,6 +1,4 @@
 //! What a thread has of its own: an id, a stack, thread-locals.
-//!
-//! Spawning and joining are in `thread.rs`.
 
 use std::cell::RefCell;
 

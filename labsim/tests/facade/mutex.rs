@@ -1,31 +1,27 @@
-//! Mutexes: holders, waiters, and threads that wait with a lock held.
+//! Mutexes: holders, waiters and timeouts.
 
 use labsim::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use labsim::sync::{Arc, Mutex, locks_held};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, simulate, thread};
 
-use super::{LONG, SEARCH_SEEDS, SHORT, assert_failed, everywhere, failure_of, in_simulations, timed, wait_until};
+use super::{LONG, SEARCH_SEEDS, SHORT, assert_failed, everywhere, in_simulations, timed, wait_until};
+use crate::{join_all, spawn_many, spawn_with};
 
 #[test]
 fn only_one_thread_is_inside_at_a_time() {
     everywhere(|| {
         let shared = Arc::new((Mutex::new(0), AtomicBool::new(false)));
-        let adders: Vec<_> = (0..4)
-            .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("adder {n}"), move || {
-                    for _ in 0..10 {
-                        let mut sum = shared.0.lock();
-                        assert!(!shared.1.swap(true, SeqCst), "somebody else is inside");
-                        thread::yield_now();
-                        *sum += 1;
-                        shared.1.store(false, SeqCst);
-                    }
-                })
-            })
-            .collect();
-        adders.into_iter().for_each(|adder| adder.join().unwrap());
+        let adders = spawn_many(4, &shared, move |_, shared| {
+            for _ in 0..10 {
+                let mut sum = shared.0.lock();
+                assert!(!shared.1.swap(true, SeqCst), "somebody else is inside");
+                thread::yield_now();
+                *sum += 1;
+                shared.1.store(false, SeqCst);
+            }
+        });
+        join_all(adders);
         assert_eq!(*shared.0.lock(), 40);
     });
 }
@@ -38,8 +34,7 @@ fn try_lock_takes_a_free_lock_and_no_other() {
         assert!(number.is_locked());
         assert!(number.try_lock().is_none());
 
-        let theirs = Arc::clone(&number);
-        let other = thread::spawn("other", move || theirs.try_lock().is_none());
+        let other = spawn_with("other", &number, move |number| number.try_lock().is_none());
         assert!(other.join().unwrap(), "two threads have one lock");
 
         drop(guard);
@@ -78,9 +73,8 @@ fn try_lock_for_gives_up_no_later_than_it_must() {
 fn try_lock_for_takes_the_lock_when_it_opens() {
     everywhere(|| {
         let shared = Arc::new((Mutex::new(7), AtomicBool::new(false), AtomicBool::new(false)));
-        let theirs = Arc::clone(&shared);
-        let holder = thread::spawn("holder", move || {
-            let (number, held, asked) = &*theirs;
+        let holder = spawn_with("holder", &shared, move |shared| {
+            let (number, held, asked) = shared;
             let mut number = number.lock();
             held.store(true, SeqCst);
             wait_until(|| asked.load(SeqCst));
@@ -124,9 +118,8 @@ fn an_owner_of_the_mutex_needs_no_lock() {
 #[test]
 fn a_lock_is_not_poisoned_by_a_panic() {
     let number = Arc::new(Mutex::new(7));
-    let theirs = Arc::clone(&number);
-    let holder = thread::spawn("holder", move || {
-        let _guard = theirs.lock();
+    let holder = spawn_with("holder", &number, move |number| {
+        let _guard = number.lock();
         panic!("with the lock held");
     });
     assert!(holder.join().is_err());
@@ -149,56 +142,15 @@ fn locks_held_returns_where_locks_were_taken() {
     });
 }
 
-#[test]
-fn a_thread_that_locks_twice_is_reported_at_once() {
-    let failure = failure_of(0, || {
-        let number = Mutex::new(7);
-        let _first = number.lock();
-        let _second = number.lock();
-    });
-    assert_failed(&failure, FailureKind::Deadlock, "`main` locks again");
-    assert!(failure.place.expect("a place is to blame").contains("mutex.rs"));
-}
-
-#[test]
-fn waiting_with_a_lock_held_is_reported() {
-    let sleeps = failure_of(0, || {
-        let number = Mutex::new(7);
-        let _guard = number.lock();
-        thread::sleep(SHORT);
-    });
-    assert_failed(&sleeps, FailureKind::LockHeld, "`main` sleeps while it holds a lock");
-
-    // Even if the message is there already.
-    let receives = failure_of(0, || {
-        let (tx, rx) = labsim::channel::unbounded();
-        tx.send(1).unwrap();
-        let number = Mutex::new(7);
-        let _guard = number.lock();
-        rx.recv()
-    });
-    assert_failed(&receives, FailureKind::LockHeld, "`main` receives while it holds a lock");
-
-    let sends = failure_of(0, || {
-        let (tx, _rx) = labsim::channel::bounded(1);
-        tx.send(1).unwrap();
-        let number = Mutex::new(7);
-        let _guard = number.lock();
-        tx.send(2)
-    });
-    assert_failed(&sends, FailureKind::LockHeld, "`main` waits to send while it holds a lock");
-}
-
 /// Two locks, taken in two orders.
 #[test]
 fn some_seed_shows_a_deadlock_and_names_the_holders() {
     let failure = (0..SEARCH_SEEDS).find_map(|seed| {
         let scenario = || {
             let locks = Arc::new((Mutex::new(()), Mutex::new(())));
-            let theirs = Arc::clone(&locks);
-            let other = thread::spawn("other", move || {
-                let _b = theirs.1.lock();
-                let _a = theirs.0.lock();
+            let other = spawn_with("other", &locks, move |locks| {
+                let _b = locks.1.lock();
+                let _a = locks.0.lock();
             });
             let a = locks.0.lock();
             let b = locks.1.lock();

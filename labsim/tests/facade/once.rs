@@ -7,26 +7,22 @@ use labsim::sync::{Arc, Once, OnceLock, OnceState};
 use labsim::{FailureKind, thread};
 
 use super::{LONG, SHORT, assert_failed, everywhere, failure_of, panic_of, wait_until};
+use crate::{join_all, spawn_many, spawn_with};
 
 #[test]
 fn one_initialiser_runs_and_all_threads_wait_for_it() {
     everywhere(|| {
         let shared = Arc::new((Once::new(), AtomicUsize::new(0), AtomicBool::new(false)));
-        let threads: Vec<_> = (0..4)
-            .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("thread {n}"), move || {
-                    let (once, runs, is_done) = &*shared;
-                    once.call_once(|| {
-                        runs.fetch_add(1, SeqCst);
-                        thread::sleep(SHORT);
-                        is_done.store(true, SeqCst);
-                    });
-                    assert!(is_done.load(SeqCst), "it did not wait");
-                })
-            })
-            .collect();
-        threads.into_iter().for_each(|thread| thread.join().unwrap());
+        let threads = spawn_many(4, &shared, move |_, shared| {
+            let (once, runs, is_done) = &*shared;
+            once.call_once(|| {
+                runs.fetch_add(1, SeqCst);
+                thread::sleep(SHORT);
+                is_done.store(true, SeqCst);
+            });
+            assert!(is_done.load(SeqCst), "it did not wait");
+        });
+        join_all(threads);
         assert_eq!(shared.1.load(SeqCst), 1);
         assert!(shared.0.is_completed());
     });
@@ -61,10 +57,9 @@ fn a_panic_outside_poisons_a_once() {
 #[test]
 fn a_waiter_panics_if_the_initialiser_panicked() {
     let shared = Arc::new((Once::new(), AtomicBool::new(false)));
-    let theirs = Arc::clone(&shared);
-    let panics = thread::spawn("panics", move || {
-        theirs.0.call_once(|| {
-            theirs.1.store(true, SeqCst);
+    let panics = spawn_with("panics", &shared, move |shared| {
+        shared.0.call_once(|| {
+            shared.1.store(true, SeqCst);
             thread::sleep(SHORT);
             panic!("on purpose");
         });
@@ -79,22 +74,17 @@ fn a_value_is_made_once() {
     everywhere(|| {
         let shared = Arc::new((OnceLock::new(), AtomicUsize::new(0)));
         assert_eq!(shared.0.get(), None);
-        let threads: Vec<_> = (0..4)
-            .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("thread {n}"), move || {
-                    let (value, makers) = &*shared;
-                    let made = *value.get_or_init(|| {
-                        thread::sleep(SHORT);
-                        makers.fetch_add(1, SeqCst);
-                        n
-                    });
-                    assert_eq!(value.get(), Some(&made));
-                    made
-                })
-            })
-            .collect();
-        let made: Vec<i32> = threads.into_iter().map(|thread| thread.join().unwrap()).collect();
+        let threads = spawn_many(4, &shared, move |n, shared| {
+            let (value, makers) = &*shared;
+            let made = *value.get_or_init(|| {
+                thread::sleep(SHORT);
+                makers.fetch_add(1, SeqCst);
+                n
+            });
+            assert_eq!(value.get(), Some(&made));
+            made
+        });
+        let made: Vec<u32> = threads.into_iter().map(|thread| thread.join().unwrap()).collect();
         assert!(made.iter().all(|value| *value == made[0]), "two values: {made:?}");
         assert_eq!(shared.1.load(SeqCst), 1);
     });
@@ -104,8 +94,7 @@ fn a_value_is_made_once() {
 fn a_value_is_set_once() {
     everywhere(|| {
         let value = Arc::new(OnceLock::new());
-        let theirs = Arc::clone(&value);
-        let other = thread::spawn("other", move || theirs.set(2).is_ok());
+        let other = spawn_with("other", &value, move |value| value.set(2).is_ok());
         let ours = value.set(1).is_ok();
         let theirs = other.join().unwrap();
         assert!(ours != theirs, "both or neither set it");
@@ -144,10 +133,9 @@ fn an_initialiser_that_needs_itself_is_reported_at_once() {
 fn a_deadlock_names_the_thread_that_initialises() {
     let failure = failure_of(0, || {
         let shared = Arc::new((Once::new(), AtomicBool::new(false)));
-        let theirs = Arc::clone(&shared);
-        thread::spawn("slow", move || {
-            theirs.0.call_once(|| {
-                theirs.1.store(true, SeqCst);
+        spawn_with("slow", &shared, move |shared| {
+            shared.0.call_once(|| {
+                shared.1.store(true, SeqCst);
                 thread::park();
             });
         });

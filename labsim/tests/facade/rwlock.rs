@@ -8,22 +8,18 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, channel, rand, simulate, thread};
 
 use super::{LONG, SEARCH_SEEDS, SHORT, assert_failed, everywhere, failure_of, in_simulations, timed, wait_until};
+use crate::{join_all, spawn_many, spawn_with};
 
 #[test]
 fn readers_are_inside_together() {
     everywhere(|| {
         let shared = Arc::new((RwLock::new(7), AtomicUsize::new(0)));
-        let readers: Vec<_> = (0..3)
-            .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("reader {n}"), move || {
-                    let number = shared.0.read();
-                    shared.1.fetch_add(1, SeqCst);
-                    wait_until(|| shared.1.load(SeqCst) == 3); // With the lock held.
-                    *number
-                })
-            })
-            .collect();
+        let readers = spawn_many(3, &shared, move |_, shared| {
+            let number = shared.0.read();
+            shared.1.fetch_add(1, SeqCst);
+            wait_until(|| shared.1.load(SeqCst) == 3); // With the lock held.
+            *number
+        });
         readers.into_iter().for_each(|reader| assert_eq!(reader.join().unwrap(), 7));
     });
 }
@@ -32,28 +28,23 @@ fn readers_are_inside_together() {
 fn a_writer_is_inside_alone() {
     everywhere(|| {
         let shared = Arc::new((RwLock::new(0), AtomicBool::new(false)));
-        let threads: Vec<_> = (0..4)
-            .map(|n| {
-                let shared = Arc::clone(&shared);
-                thread::spawn(format!("thread {n}"), move || {
-                    for _ in 0..10 {
-                        let mut sum = shared.0.write();
-                        assert!(!shared.1.swap(true, SeqCst), "two writers at once");
-                        thread::yield_now();
-                        *sum += 1;
-                        shared.1.store(false, SeqCst);
-                        drop(sum);
+        let threads = spawn_many(4, &shared, move |_, shared| {
+            for _ in 0..10 {
+                let mut sum = shared.0.write();
+                assert!(!shared.1.swap(true, SeqCst), "two writers at once");
+                thread::yield_now();
+                *sum += 1;
+                shared.1.store(false, SeqCst);
+                drop(sum);
 
-                        let sum = shared.0.read();
-                        let seen = *sum;
-                        thread::yield_now();
-                        assert!(!shared.1.load(SeqCst), "a writer and a reader at once");
-                        assert_eq!(*sum, seen);
-                    }
-                })
-            })
-            .collect();
-        threads.into_iter().for_each(|thread| thread.join().unwrap());
+                let sum = shared.0.read();
+                let seen = *sum;
+                thread::yield_now();
+                assert!(!shared.1.load(SeqCst), "a writer and a reader at once");
+                assert_eq!(*sum, seen);
+            }
+        });
+        join_all(threads);
         assert_eq!(*shared.0.read(), 40);
     });
 }
@@ -100,9 +91,8 @@ fn a_timed_try_takes_the_lock_when_it_opens() {
     everywhere(|| {
         let shared = Arc::new((RwLock::new(7), AtomicBool::new(false), AtomicBool::new(false)));
         for writes in [true, false] {
-            let theirs = Arc::clone(&shared);
-            let holder = thread::spawn("holder", move || {
-                let (number, held, asked) = &*theirs;
+            let holder = spawn_with("holder", &shared, move |shared| {
+                let (number, held, asked) = shared;
                 let mut number = number.write();
                 held.store(true, SeqCst);
                 wait_until(|| asked.swap(false, SeqCst));
@@ -141,11 +131,9 @@ fn a_reader_that_comes_while_a_writer_waits_lets_it_go_first() {
     everywhere(|| {
         let number = Arc::new(RwLock::new(7));
         let reading = number.read();
-        let theirs = Arc::clone(&number);
-        let writer = thread::spawn("writer", move || *theirs.write() += 1);
+        let writer = spawn_with("writer", &number, move |number| *number.write() += 1);
         wait_until(|| number.try_read().is_none()); // It waits.
-        let theirs = Arc::clone(&number);
-        let late = thread::spawn("late", move || *theirs.read());
+        let late = spawn_with("late", &number, move |number| *number.read());
         assert!(number.try_read().is_none());
         assert_eq!(*reading, 7);
         drop(reading);
@@ -159,10 +147,8 @@ fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
     everywhere(|| {
         let number = Arc::new(RwLock::new(7));
         let reading = number.read();
-        let theirs = Arc::clone(&number);
-        let writer = thread::spawn("writer", move || theirs.try_write_for(2 * SHORT).is_some());
-        let theirs = Arc::clone(&number);
-        let late = thread::spawn("late", move || *theirs.read());
+        let writer = spawn_with("writer", &number, move |number| number.try_write_for(2 * SHORT).is_some());
+        let late = spawn_with("late", &number, move |number| *number.read());
         // Whether it came before the writer or behind it.
         assert_eq!(late.join().unwrap(), 7);
         assert!(!writer.join().unwrap());
@@ -178,13 +164,11 @@ fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
         let number = Arc::new(RwLock::new(7));
         let mut writing = number.write();
         let (tx, rx) = channel::unbounded();
-        let theirs = Arc::clone(&number);
-        let reader = thread::spawn("reader", move || {
+        let reader = spawn_with("reader", &number, move |number| {
             tx.send(Instant::now() + SHORT).unwrap();
-            theirs.try_read_for(SHORT).map(|number| *number)
+            number.try_read_for(SHORT).map(|number| *number)
         });
-        let theirs = Arc::clone(&number);
-        let writer = thread::spawn("writer", move || *theirs.write() += 1);
+        let writer = spawn_with("writer", &number, move |number| *number.write() += 1);
         wait_until(|| !rx.is_empty());
         let up = rx.try_recv().unwrap();
         wait_until(|| Instant::now() >= up);
@@ -207,8 +191,7 @@ fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
         let writing = order.write();
         let (theirs, saw) = (Arc::clone(&order), Arc::clone(&seen));
         let reader = thread::spawn("reader", move || saw.store(theirs.read().len(), SeqCst));
-        let theirs = Arc::clone(&order);
-        let writer = thread::spawn("writer", move || theirs.write().push(1));
+        let writer = spawn_with("writer", &order, move |order| order.write().push(1));
         (0..100).for_each(|_| thread::yield_now()); // Both wait.
         drop(writing);
         writer.join().unwrap();
@@ -226,9 +209,8 @@ fn readers_that_keep_coming_do_not_keep_a_writer_out() {
     in_simulations(|| {
         let shared = Arc::new((RwLock::new(false), AtomicUsize::new(0)));
         let readers = ["tick", "tock"].map(|name| {
-            let shared = Arc::clone(&shared);
-            thread::spawn(name, move || {
-                let (stop, entries) = &*shared;
+            spawn_with(name, &shared, move |shared| {
+                let (stop, entries) = shared;
                 while let is_over = stop.read()
                     && !*is_over
                 {
@@ -240,7 +222,7 @@ fn readers_that_keep_coming_do_not_keep_a_writer_out() {
         });
         wait_until(|| shared.1.load(SeqCst) > 10);
         *shared.0.write() = true;
-        readers.into_iter().for_each(|reader| reader.join().unwrap());
+        join_all(readers);
     });
 }
 
@@ -283,8 +265,7 @@ fn reading_again_behind_a_writer_is_reported_as_a_deadlock() {
     let failure = failure_of(0, || {
         let number = Arc::new(RwLock::new(7));
         let first = number.read();
-        let theirs = Arc::clone(&number);
-        thread::spawn("writer", move || *theirs.write() += 1);
+        spawn_with("writer", &number, move |number| *number.write() += 1);
         wait_until(|| number.try_read().is_none());
         let second = number.read();
         drop((first, second));
@@ -298,9 +279,8 @@ fn a_deadlock_names_all_readers_that_hold_the_lock() {
     let failure = failure_of(0, || {
         let number = Arc::new(RwLock::new(7));
         for name in ["tick", "tock"] {
-            let theirs = Arc::clone(&number);
-            thread::spawn(name, move || {
-                let _reading = theirs.read();
+            spawn_with(name, &number, move |number| {
+                let _reading = number.read();
                 thread::park();
             });
         }

@@ -6,7 +6,8 @@ use labsim::sync::Mutex;
 use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use labsim::{Config, FailureKind, channel, run_real, thread};
 
-use super::{LONG, SHORT, assert_failed, everywhere, failure_of, in_both_worlds, panic_of, text_of, wait_until};
+use super::{LONG, SHORT, assert_failed, everywhere, failure_of, panic_of, text_of, wait_until};
+use crate::machines::scope::Frame;
 
 #[test]
 fn a_scoped_thread_borrows_and_returns_a_borrow() {
@@ -83,7 +84,7 @@ fn scopes_nest() {
     });
 }
 
-/// More than a scope keeps track of at first, of which few live at once.
+/// Spawns more threads than a scope has room for at first, of which only a few are alive at once.
 #[test]
 fn a_scope_has_room_for_many_threads() {
     everywhere(|| {
@@ -178,48 +179,27 @@ fn a_scope_whose_body_panics_outside_waits_for_its_threads() {
     assert!(ended.load(SeqCst));
 }
 
-/// Checks when it is dropped that no child uses it.
-struct Frame {
-    users: AtomicUsize,
-}
-
-impl Frame {
-    fn use_for_ever(&self) {
-        struct User<'a>(&'a Frame);
-        impl Drop for User<'_> {
-            fn drop(&mut self) {
-                self.0.users.fetch_sub(1, SeqCst);
-            }
-        }
-        self.users.fetch_add(1, SeqCst);
-        let _user = User(self);
-        thread::sleep(LONG);
-    }
-}
-
-impl Drop for Frame {
-    fn drop(&mut self) {
-        // No panic: this is a destructor, and a user would run on freed memory.
-        if self.users.load(SeqCst) > 0 {
-            std::process::abort();
-        }
+/// Spawns `count` scoped threads that use `frame` for ever.
+fn spawn_users<'scope>(scope: &'scope thread::Scope<'scope, '_>, frame: &'scope Frame, count: usize) {
+    for _ in 0..count {
+        scope.spawn("child", || frame.use_while(&channel::unbounded().0, || thread::sleep(LONG)));
     }
 }
 
 #[test]
 fn a_panic_in_a_world_fails_the_run_and_takes_the_children_first() {
     let in_the_body = || {
-        let frame = Frame { users: AtomicUsize::new(0) };
+        let frame = Frame::default();
         thread::scope(|scope| {
-            (0..3).for_each(|_| _ = scope.spawn("child", || frame.use_for_ever()));
+            spawn_users(scope, &frame, 3);
             wait_until(|| frame.users.load(SeqCst) > 0);
             panic!("out of luck");
         });
     };
     let in_a_child = || {
-        let frame = Frame { users: AtomicUsize::new(0) };
+        let frame = Frame::default();
         thread::scope(|scope| {
-            (0..3).for_each(|_| _ = scope.spawn("child", || frame.use_for_ever()));
+            spawn_users(scope, &frame, 3);
             scope.spawn("unlucky", || panic!("out of luck"));
         });
     };
@@ -256,24 +236,14 @@ fn a_deadlock_names_the_thread_that_the_scope_waits_for() {
 fn too_many_scoped_threads_are_a_failure() {
     let config = Config { thread_limit: 10, ..Config::seed(0) };
     let outcome = labsim::simulate(config, || {
-        let frame = Frame { users: AtomicUsize::new(0) };
-        thread::scope(|scope| (0..100).for_each(|_| _ = scope.spawn("child", || frame.use_for_ever())));
+        let frame = Frame::default();
+        thread::scope(|scope| spawn_users(scope, &frame, 100));
     });
     assert_failed(&outcome.result.unwrap_err(), FailureKind::Limit, "more than 10 threads at once");
 }
 
 #[test]
 fn a_body_that_catches_its_own_panic_still_waits() {
-    in_both_worlds(|| {
-        let ended = AtomicBool::new(false);
-        thread::scope(|scope| {
-            scope.spawn("slow", || {
-                thread::sleep(SHORT);
-                ended.store(true, SeqCst);
-            });
-        });
-        assert!(ended.load(SeqCst));
-    });
     let ended = AtomicBool::new(false);
     let caught = catch_unwind(AssertUnwindSafe(|| {
         thread::scope(|scope| {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use labsim::channel::{
     self, RecvError, RecvTimeoutError, Select, SendError, SendTimeoutError, TryRecvError, TrySendError,
 };
+use labsim::sync::Arc;
 use labsim::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use labsim::sync::{Arc, Mutex};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, select, simulate, thread};
 
@@ -14,6 +14,7 @@ use super::{
     LONG, SEARCH_SEEDS, SHORT, STEPS, assert_failed, everywhere, failure_of, in_simulations, panic_of, receive_all,
     timed, wait_until, waits,
 };
+use crate::spawn_with;
 
 // Rendezvous.
 
@@ -37,16 +38,15 @@ fn a_send_without_room_returns_when_its_message_is_taken() {
     everywhere(|| receive_all(0));
 }
 
-/// Nobody receives, however long it takes.
+/// The sender keeps waiting for as long as no thread receives.
 #[test]
 fn a_send_without_room_waits_for_a_receiver() {
     in_simulations(|| {
         let (tx, rx) = channel::bounded(0);
         let sent = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&sent);
-        thread::spawn("sender", move || {
+        spawn_with("sender", &sent, move |sent| {
             tx.send(7).unwrap();
-            theirs.store(true, SeqCst);
+            sent.store(true, SeqCst);
         });
         thread::sleep(LONG);
         assert!(!sent.load(SeqCst));
@@ -520,39 +520,6 @@ fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
             assert!(took < SHORT, "a message was there, and no waiter was woken for {took:?}");
         }
     });
-}
-
-#[test]
-fn a_selection_with_a_lock_held_is_reported() {
-    let selections: [fn(); 2] = [
-        || select! { recv(channel::after(SHORT)) -> _ => () },
-        || select! { recv(channel::never::<()>()) -> _ => (), default(SHORT) => () },
-    ];
-    for selection in selections {
-        let failure = failure_of(0, move || {
-            let lock = Mutex::new(());
-            let _held = lock.lock();
-            selection();
-        });
-        assert_failed(&failure, FailureKind::LockHeld, "selects while it holds a lock");
-    }
-    let waits: [fn(); 2] = [|| _ = channel::after(SHORT).recv(), || _ = channel::bounded(0).0.send(1)];
-    for (wait, doing) in waits.into_iter().zip(["receives while", "waits to send while"]) {
-        let failure = failure_of(0, move || {
-            let lock = Mutex::new(());
-            let _held = lock.lock();
-            wait();
-        });
-        // Reported although a send without a receiver fails at once.
-        assert_failed(&failure, FailureKind::LockHeld, doing);
-    }
-    simulate(Config::seed(0), || {
-        let lock = Mutex::new(());
-        let _held = lock.lock();
-        select! { recv(channel::never::<()>()) -> _ => (), default => () }
-    })
-    .result
-    .unwrap();
 }
 
 /// Arms may end in a comma or a block, patterns may take apart, bodies may

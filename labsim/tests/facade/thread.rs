@@ -9,6 +9,7 @@ use super::{
     LONG, SHORT, STEPS, assert_failed, everywhere, failure_of, in_both_worlds, in_simulations, text_of, timed,
     wait_until,
 };
+use crate::spawn_with;
 
 #[test]
 fn join_returns_what_the_thread_returned() {
@@ -23,10 +24,9 @@ fn join_returns_what_the_thread_returned() {
 fn join_waits_for_the_end_of_the_thread() {
     everywhere(|| {
         let done = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&done);
-        let slow = thread::spawn("slow", move || {
+        let slow = spawn_with("slow", &done, move |done| {
             thread::sleep(SHORT);
-            theirs.store(true, SeqCst);
+            done.store(true, SeqCst);
         });
         slow.join().unwrap();
         assert!(done.load(SeqCst));
@@ -112,11 +112,10 @@ fn a_panic_in_a_world_fails_the_run_and_names_the_thread() {
 fn unpark_ends_a_park() {
     everywhere(|| {
         let go = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&go);
         let (tx, rx) = channel::unbounded();
-        let parked = thread::spawn("parked", move || {
+        let parked = spawn_with("parked", &go, move |go| {
             tx.send(thread::current()).unwrap();
-            while !theirs.load(SeqCst) {
+            while !go.load(SeqCst) {
                 thread::park();
             }
         });
@@ -160,14 +159,6 @@ fn two_unparks_are_worth_one_park() {
 }
 
 #[test]
-fn a_park_without_an_unpark_times_out() {
-    in_both_worlds(|| {
-        let ((), took) = timed(|| thread::park_timeout(SHORT));
-        assert!(took >= SHORT, "parked for {took:?}");
-    });
-}
-
-#[test]
 fn a_virtual_park_ends_on_time_or_with_an_unpark() {
     in_simulations(|| {
         let ((), took) = timed(|| thread::park_timeout(LONG));
@@ -189,9 +180,8 @@ fn an_unpark_ends_nothing_but_a_park() {
     in_both_worlds(|| {
         let main = thread::current();
         let done = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&done);
-        let waker = thread::spawn("waker", move || {
-            while !theirs.load(SeqCst) {
+        let waker = spawn_with("waker", &done, move |done| {
+            while !done.load(SeqCst) {
                 main.unpark();
                 thread::yield_now();
             }
@@ -234,26 +224,9 @@ fn yield_lets_another_thread_run() {
     for seed in 0..super::SCENARIO_SEEDS {
         let scenario = || {
             let turns = Arc::new(AtomicUsize::new(0));
-            let theirs = Arc::clone(&turns);
-            thread::spawn("other", move || theirs.fetch_add(1, SeqCst));
+            spawn_with("other", &turns, move |turns| turns.fetch_add(1, SeqCst));
             wait_until(|| turns.load(SeqCst) == 1);
         };
         simulate(Config::seed(seed).preemption(Preemption::Never), scenario).result.unwrap();
     }
-}
-
-#[test]
-fn unlimited_spawning_is_a_failure() {
-    let config = Config { thread_limit: 10, ..Config::seed(0) };
-    let outcome = simulate(config, || {
-        for _ in 0..100 {
-            thread::spawn("sleeper", || thread::sleep(LONG));
-        }
-    });
-    assert_failed(&outcome.result.unwrap_err(), FailureKind::Limit, "more than 10 threads at once");
-    // Ten one after another are not too many.
-    let config = Config { thread_limit: 2, ..Config::seed(0) };
-    let outcome = simulate(config, || (0..10).for_each(|_| thread::spawn("short", || ()).join().unwrap()));
-    outcome.result.unwrap();
-    assert_eq!(outcome.threads, 11);
 }

@@ -1,4 +1,4 @@
-//! Moments, and time that passes only where it has to.
+//! Tests `Instant`, and how virtual time passes.
 
 use std::cmp::Ordering;
 
@@ -8,6 +8,7 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, run_real, simulate, thread};
 
 use super::{LONG, SHORT, STEPS, assert_failed, everywhere, in_simulations, panic_of, timed};
+use crate::spawn_with;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -103,7 +104,7 @@ fn a_virtual_sleep_takes_its_time_and_a_step_or_two() {
     });
 }
 
-/// They sleep beside each other, not one after another.
+/// The threads sleep at the same time, and not one after another.
 #[test]
 fn a_hundred_sleepers_take_as_long_as_one() {
     for seed in 0..5 {
@@ -134,7 +135,7 @@ fn sleepers_wake_in_the_order_of_their_moments() {
     });
 }
 
-/// A loop that reads the clock is all that moves it.
+/// Only the steps of the loop itself move the clock.
 #[test]
 fn a_loop_until_a_moment_ends_by_its_own_steps() {
     for seed in 0..5 {
@@ -148,13 +149,12 @@ fn a_loop_until_a_moment_ends_by_its_own_steps() {
     }
 }
 
-/// A thread that is busy keeps no timer from its moment.
+/// A busy thread does not delay another thread's timer.
 #[test]
 fn a_timer_comes_due_while_others_are_busy() {
     in_simulations(|| {
         let done = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&done);
-        let busy = thread::spawn("busy", move || while !theirs.load(SeqCst) {});
+        let busy = spawn_with("busy", &done, move |done| while !done.load(SeqCst) {});
         let ((), took) = timed(|| thread::sleep(SHORT));
         assert!(took >= SHORT && took < SHORT + STEPS, "slept for {took:?}");
         done.store(true, SeqCst);
@@ -181,19 +181,9 @@ fn a_run_does_not_outlive_its_time_limit() {
         }
     });
     assert_failed(&spun.result.unwrap_err(), FailureKind::TimeLimit, "past its limit of 0.005s");
-    let real = run_real(config, || thread::sleep(LONG)).result.unwrap_err();
-    assert_failed(&real, FailureKind::TimeLimit, "past its limit of 0.005s");
-}
-
-#[test]
-fn a_run_takes_no_more_steps_than_it_may() {
-    let config = Config { step_limit: 1_000, ..Config::seed(0) };
-    let outcome = simulate(config, || {
-        loop {
-            thread::yield_now();
-        }
-    });
-    assert_failed(&outcome.result.unwrap_err(), FailureKind::Limit, "more than 1000 steps");
+    let real = run_real(config, || thread::sleep(LONG));
+    assert!(real.elapsed >= SHORT);
+    assert_failed(&real.result.unwrap_err(), FailureKind::TimeLimit, "past its limit of 0.005s");
 }
 
 #[test]

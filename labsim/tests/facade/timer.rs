@@ -1,6 +1,4 @@
 //! The timer that can be reset and stopped.
-//!
-//! `after`, `at` and `tick` are in `select.rs`.
 
 use labsim::channel::{self, RecvTimeoutError, Select, Timer, TryRecvError};
 use labsim::node::Node;

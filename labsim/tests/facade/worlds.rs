@@ -13,53 +13,19 @@ use proptest::prelude::*;
 use proptest::test_runner::{RngSeed, TestRunner};
 
 use super::{LONG, SCENARIO_SEEDS, SEARCH_SEEDS, assert_failed, failure_of, panic_of, wait_until};
+use crate::spawn_with;
 
 // Objects of another world.
 
-#[test]
-fn a_mutex_of_one_simulation_fails_in_another() {
-    let number = Arc::new(Mutex::new(7));
-    let theirs = Arc::clone(&number);
-    simulate(Config::seed(0), move || *theirs.lock()).result.unwrap();
-
-    let theirs = Arc::clone(&number);
-    let failure = failure_of(0, move || *theirs.lock());
-    assert_failed(&failure, FailureKind::Panic, "belongs to another simulation");
-    let theirs = Arc::clone(&number);
-    let failure = failure_of(0, move || theirs.try_lock().is_some());
-    assert_failed(&failure, FailureKind::Panic, "belongs to another simulation");
-    assert!(panic_of(|| *number.lock()).contains("belongs to another simulation"));
-}
-
-#[test]
-fn a_mutex_of_os_threads_fails_in_a_simulation() {
-    let number = Arc::new(Mutex::new(7));
-    assert_eq!(*number.lock(), 7);
-    let theirs = Arc::clone(&number);
-    assert_eq!(run_real(Config::seed(0), move || *theirs.lock()).result.unwrap(), 7); // OS threads too.
-    let failure = failure_of(0, move || *number.lock());
-    assert_failed(&failure, FailureKind::Panic, "belongs to OS threads");
-}
-
-#[test]
-fn a_condition_of_one_world_fails_in_another() {
-    let changed = Arc::new(Condvar::new());
-    let theirs = Arc::clone(&changed);
-    simulate(Config::seed(0), move || theirs.notify_all()).result.unwrap();
-
-    let theirs = Arc::clone(&changed);
-    let failure = failure_of(0, move || theirs.notify_one());
-    assert_failed(&failure, FailureKind::Panic, "belongs to another simulation");
-    let theirs = Arc::clone(&changed);
-    let failure = failure_of(0, move || theirs.wait(&mut Mutex::new(()).lock()));
-    assert_failed(&failure, FailureKind::Panic, "belongs to another simulation");
-    assert!(panic_of(|| changed.notify_one()).contains("belongs to another simulation"));
-}
-
-/// The ways to use each of the other objects for the first time.
-fn uses() -> [Box<dyn Fn() + Send + Sync>; 4] {
+/// The ways to use each kind of object. The first use binds the object to its world.
+fn uses() -> [Box<dyn Fn() + Send + Sync>; 8] {
     let (lock, once, value, barrier) = (RwLock::new(7), Once::new(), OnceLock::from(7), Barrier::new(1));
+    let (locked, tried, notified, awaited) = (Mutex::new(7), Mutex::new(7), Condvar::new(), Condvar::new());
     [
+        Box::new(move || assert_eq!(*locked.lock(), 7)),
+        Box::new(move || _ = tried.try_lock()),
+        Box::new(move || _ = (notified.notify_one(), notified.notify_all())),
+        Box::new(move || _ = awaited.wait_for(&mut Mutex::new(()).lock(), super::SHORT)),
         Box::new(move || _ = (lock.read(), lock.try_read_for(LONG))),
         Box::new(move || once.call_once(|| ())),
         Box::new(move || _ = value.get()),
@@ -68,7 +34,7 @@ fn uses() -> [Box<dyn Fn() + Send + Sync>; 4] {
 }
 
 #[test]
-fn the_other_objects_of_one_simulation_fail_elsewhere() {
+fn the_objects_of_one_simulation_fail_elsewhere() {
     for each in uses().map(Arc::new) {
         let theirs = Arc::clone(&each);
         simulate(Config::seed(0), move || theirs()).result.unwrap();
@@ -79,7 +45,7 @@ fn the_other_objects_of_one_simulation_fail_elsewhere() {
 }
 
 #[test]
-fn the_other_objects_of_os_threads_fail_in_a_simulation() {
+fn the_objects_of_os_threads_fail_in_a_simulation() {
     for each in uses().map(Arc::new) {
         each();
         let theirs = Arc::clone(&each);
@@ -209,10 +175,9 @@ const ENDINGS: [Ending; 3] = [
 /// Calls `wait` while another thread runs an initialiser that does not end.
 fn wait_for_another(wait: fn(&Once)) {
     let shared = Arc::new((Once::new(), AtomicBool::new(false)));
-    let theirs = Arc::clone(&shared);
-    thread::spawn("initialiser", move || {
-        theirs.0.call_once(|| {
-            theirs.1.store(true, SeqCst);
+    spawn_with("initialiser", &shared, move |shared| {
+        shared.0.call_once(|| {
+            shared.1.store(true, SeqCst);
             thread::sleep(FOR_EVER);
         });
     });
@@ -235,10 +200,9 @@ fn send(wait: fn(channel::Sender<u32>)) {
 /// dropped with the waiting thread's stack.
 fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     let begun = Arc::new(AtomicBool::new(false));
-    let theirs = Arc::clone(&begun);
-    thread::spawn("waiting", move || {
+    spawn_with("waiting", &begun, move |begun| {
         let _gone = gone;
-        theirs.store(true, SeqCst);
+        begun.store(true, SeqCst);
         wait();
         labsim::fail("the wait came to an end", ());
     });
@@ -280,7 +244,7 @@ fn a_waiting_thread_ends_with_the_real_world() {
     }
 }
 
-/// The other way round: the body waits, and another thread fails.
+/// Here the body of the run waits, and another thread fails.
 #[test]
 fn the_body_ends_where_it_waits_when_another_thread_fails() {
     for (wait_name, wait) in WAITS {
@@ -305,10 +269,9 @@ fn a_thread_that_waits_for_a_lock_ends_with_the_real_world() {
     let (gone_tx, gone_rx) = mpsc::channel::<()>();
     let outcome = run_real(Config::seed(0), || {
         let shared = Arc::new((Mutex::new(()), AtomicBool::new(false)));
-        let theirs = Arc::clone(&shared);
-        thread::spawn("holder", move || {
-            let _guard = theirs.0.lock();
-            theirs.1.store(true, SeqCst);
+        spawn_with("holder", &shared, move |shared| {
+            let _guard = shared.0.lock();
+            shared.1.store(true, SeqCst);
             thread::sleep(FOR_EVER);
         });
         wait_until(|| shared.1.load(SeqCst));
@@ -336,30 +299,6 @@ fn a_run_reports_its_first_failure() {
             rx.recv().expect("a consequence");
         });
         assert_failed(&failure, FailureKind::Panic, "the cause");
-    }
-}
-
-#[test]
-fn a_deadlock_report_has_every_thread() {
-    let failure = failure_of(0, || {
-        let (_tx, rx) = channel::unbounded::<()>();
-        thread::spawn("parked", thread::park);
-        let idle = thread::spawn("idle", || Condvar::new().wait(&mut Mutex::new(()).lock()));
-        thread::spawn("joining", || idle.join());
-        let _ = rx.recv();
-    });
-    for what in [
-        "`main` waits",
-        "for a message",
-        "`parked` waits",
-        "for an unpark",
-        "`idle` waits",
-        "for a condition to be notified",
-        "`joining` waits",
-        "for the end of thread `idle`",
-        "worlds.rs",
-    ] {
-        assert_failed(&failure, FailureKind::Deadlock, what);
     }
 }
 
@@ -398,12 +337,11 @@ fn no_update_is_lost_without_preemption() {
 /// One thread waits for a flag that another one sets and announces.
 fn wait_for_flag(check_under_the_lock: bool) {
     let shared = Arc::new((Mutex::new(()), Condvar::new(), AtomicBool::new(false)));
-    let theirs = Arc::clone(&shared);
-    thread::spawn("setter", move || {
-        let guard = theirs.0.lock();
-        theirs.2.store(true, SeqCst);
+    spawn_with("setter", &shared, move |shared| {
+        let guard = shared.0.lock();
+        shared.2.store(true, SeqCst);
         drop(guard);
-        theirs.1.notify_one();
+        shared.1.notify_one();
     });
     let (lock, changed, flag) = &*shared;
     if check_under_the_lock {
@@ -574,7 +512,7 @@ fn random_programs_keep_their_invariants_and_their_hash() {
         .unwrap();
 }
 
-/// Otherwise the equal hashes above would prove little.
+/// Different seeds must give different hashes, or equal hashes for equal seeds would prove little.
 #[test]
 fn another_seed_is_another_run() {
     let scripts = [vec![Act::Add(0, 1), Act::Move { from: 0 }, Act::Send], vec![Act::Send, Act::TryAdd(1, 5)]];

@@ -5,7 +5,8 @@ use labsim::sync::{Arc, Condvar, Mutex, RwLock};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, channel, links, note, rand, simulate, thread};
 
-use crate::{MS, OnDrop, SEEDS, failure, run, run_seeds};
+use super::{MS, OnDrop, SEEDS, failure, run, run_seeds};
+use crate::spawn_with;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -37,10 +38,9 @@ const WAITS: [(&str, fn()); 11] = [
     }),
     ("try_lock_for", || {
         let lock = Arc::new(Mutex::new(()));
-        let theirs = Arc::clone(&lock);
         let (tx, rx) = channel::unbounded();
-        thread::spawn("holder", move || {
-            let _held = theirs.lock();
+        spawn_with("holder", &lock, move |lock| {
+            let _held = lock.lock();
             tx.send(()).unwrap();
             Condvar::new().wait(&mut Mutex::new(()).lock());
         });

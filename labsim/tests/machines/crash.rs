@@ -1,6 +1,4 @@
 //! Crashes and restarts of nodes.
-//!
-//! Threads that waited for a dead one are in `waits.rs`, destructors of dead threads in `dying.rs`.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -8,7 +6,8 @@ use labsim::node::Node;
 use labsim::sync::Arc;
 use labsim::{FailureKind, channel, thread};
 
-use crate::{MS, count_steps, failure, run, run_seeds};
+use super::{MS, count_steps, failure, run, run_seeds};
+use crate::spawn_on;
 
 // Crashes.
 
@@ -29,18 +28,19 @@ fn a_crashed_node_takes_not_one_more_step() {
 
 #[test]
 fn a_thread_that_crashes_its_own_node_does_not_return() {
-    run_seeds(|| {
+    let body = || {
         let node = Node::new("suicidal");
         let survived = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&survived);
-        let ended = node.spawn("crasher", move || {
+        let ended = spawn_on(node, "crasher", &survived, move |survived| {
             node.crash();
-            theirs.store(true, Ordering::Relaxed);
+            survived.store(true, Ordering::Relaxed);
         });
         assert!(ended.join().is_err());
         assert!(!survived.load(Ordering::Relaxed));
         assert!(!node.is_up());
-    });
+    };
+    run_seeds(body);
+    labsim::run_real(labsim::Config::seed(1), body).result.unwrap();
 }
 
 #[test]

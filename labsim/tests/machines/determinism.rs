@@ -8,7 +8,7 @@ use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::time::Instant;
 use labsim::{Config, Outcome, channel, links, rand, simulate, thread};
 
-use crate::{MS, run};
+use super::{MS, run};
 
 /// A bit of everything that could differ from run to run.
 fn busy(seed: u64) -> Outcome<Vec<u64>> {
@@ -82,7 +82,7 @@ fn different_seeds_are_different_runs() {
 #[test]
 fn a_failure_is_reproduced_to_the_letter() {
     let fail = |seed| {
-        let failure = crate::failure(seed, || {
+        let failure = super::failure(seed, || {
             for _ in 0..5 {
                 thread::spawn("racer", || {
                     thread::sleep(rand::between(MS..9 * MS));

@@ -225,7 +225,7 @@ fn only_the_owner_can_use_a_new_folder_and_an_old_folder_stays_as_it_is() {
     assert_eq!((Disk::open(&folder).unwrap().len("snapshot"), mode(&folder)), (LARGE, 0o755));
 }
 
-/// It runs itself in a process of its own, whose descriptors it can use up.
+/// The test runs in a process of its own, whose file descriptors it can use up.
 #[cfg(unix)]
 #[test]
 fn a_disk_waits_for_a_free_file_descriptor() {

@@ -10,7 +10,8 @@ use labsim::time::Instant;
 use labsim::{Config, simulate, thread};
 use proptest::prelude::*;
 
-use crate::{MS, run, run_seeds};
+use super::{MS, run, run_seeds};
+use crate::spawn_on;
 
 /// Crashes the node and brings it up again.
 fn reboot(node: Node) {
@@ -55,7 +56,7 @@ fn an_observer_sees_each_step_and_may_crash_its_node() {
 
 #[test]
 fn unsynced_writes_are_lost() {
-    run(1, || {
+    let body = || {
         let node = Node::new("server");
         let disk = node.disk();
         disk.append("log", b"kept");
@@ -68,7 +69,9 @@ fn unsynced_writes_are_lost() {
         reboot(node);
         assert_eq!(node.disk().read("log"), b"kept");
         assert_eq!(node.disk().len("vote"), 0);
-    });
+    };
+    run(1, body);
+    labsim::run_real(Config::seed(1), body).result.unwrap();
 }
 
 #[test]
@@ -214,7 +217,7 @@ fn a_sync_of_a_dead_life_does_not_sync_for_the_next_one() {
 
 #[test]
 fn the_disk_of_a_node_that_is_down_is_not_available() {
-    let failure = crate::failure(1, || {
+    let failure = super::failure(1, || {
         let node = Node::new("server");
         node.crash();
         node.disk()
@@ -240,10 +243,9 @@ fn a_save_cut_short_leaves_the_old_pair_or_the_new_one() {
         let node = Node::new("server");
         node.disk().save(vec![0], vec![0]);
         let done = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&done);
-        node.spawn("saver", move || {
+        spawn_on(node, "saver", &done, move |done| {
             node.disk().save(vec![1], vec![1]);
-            theirs.store(true, Ordering::Relaxed);
+            done.store(true, Ordering::Relaxed);
         });
         for _ in 0..labsim::rand::below(6) {
             thread::yield_now();

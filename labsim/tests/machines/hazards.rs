@@ -8,6 +8,8 @@ use labsim::sync::{self, Condvar, Mutex};
 use labsim::watch::{self, HazardKind, WaitReason};
 use labsim::{Config, FailureKind, channel, run_real, simulate, thread};
 
+use crate::spawn_on;
+
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// Runs `body` with a listener that gives this answer. Returns the hazards with their lines, and how the run failed.
@@ -64,9 +66,10 @@ fn a_holder_whose_wait_has_no_end_still_leaves_others_stuck() {
 fn a_thread_that_has_missed_its_notification_goes_on_waiting() {
     let program = || {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
-        let theirs = Arc::clone(&shared);
         let node = Node::new("server");
-        let waiter = node.spawn("waiter", move || theirs.1.wait_while(&mut theirs.0.lock(), |is_set| !*is_set));
+        let waiter = spawn_on(node, "waiter", &shared, move |shared| {
+            shared.1.wait_while(&mut shared.0.lock(), |is_set| !*is_set)
+        });
         thread::sleep(Duration::from_secs(1));
         *shared.0.lock() = true;
         (0..60).for_each(|_| thread::sleep(Duration::from_secs(1)));

@@ -1,6 +1,4 @@
 //! Images: what a crash would leave of a disk, without the crash.
-//!
-//! Single writes are in `disk.rs`.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Mutex as Plain;
@@ -10,7 +8,7 @@ use labsim::node::Node;
 use labsim::sync::Arc;
 use labsim::{Config, rand, run_real, simulate, thread};
 
-use crate::{OnDrop, run, run_seeds};
+use super::{OnDrop, run, run_seeds};
 
 fn image(files: &[(&str, &[u8])]) -> Image {
     files.iter().copied().collect()
@@ -94,7 +92,7 @@ fn images_share_what_has_not_changed() {
     });
 }
 
-/// From the thread of another node, in an observer, which must not wait.
+/// The image is taken in an observer on another node's thread, which must not wait.
 #[test]
 fn an_image_is_no_step() {
     let steps = |takes_image: bool| {
@@ -156,7 +154,7 @@ fn a_dying_thread_restores_nothing() {
             let _restores = OnDrop(move || disk.restore(&image(&[("a", b"by the dead")])));
             thread::park();
         });
-        thread::sleep(crate::MS);
+        thread::sleep(super::MS);
         dead.crash();
         assert!(alive.disk().image().is_empty());
     });

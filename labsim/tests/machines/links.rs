@@ -7,7 +7,8 @@ use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::time::Duration;
 use labsim::{channel, thread};
 
-use crate::{MS, run, run_seeds};
+use super::{MS, run, run_seeds};
+use crate::spawn_with;
 
 const AT_ONCE: Fate = Fate::Arrives { after: Duration::ZERO, again_after: None };
 
@@ -224,11 +225,10 @@ fn a_change_by_another_thread_is_seen_at_once() {
     run_seeds(|| {
         let (a, b) = (Node::new("a"), Node::new("b"));
         let cut = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&cut);
-        thread::spawn("cutter", move || {
+        spawn_with("cutter", &cut, move |cut| {
             thread::sleep(MS);
             links::change(a, b, |link| link.up = false);
-            theirs.store(true, Ordering::SeqCst);
+            cut.store(true, Ordering::SeqCst);
         });
         let mut sent = 0;
         while links::send(a, b) != Fate::Cut {

@@ -1,6 +1,4 @@
 //! What a crash does to read-write locks, initialisers and barriers.
-//!
-//! Mutexes and conditions are in `waits.rs`.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -8,7 +6,8 @@ use labsim::node::Node;
 use labsim::sync::{Arc, Barrier, Once, OnceLock, OnceState, RwLock};
 use labsim::{FailureKind, thread};
 
-use crate::{MS, OnDrop, failure, let_others_run, must_hit, run_seeds};
+use super::{MS, OnDrop, at_a_crash, failure, let_others_run, must_hit, run_seeds};
+use crate::{spawn_on, spawn_with};
 
 // Read-write locks.
 
@@ -16,9 +15,8 @@ use crate::{MS, OnDrop, failure, let_others_run, must_hit, run_seeds};
 fn read_by_three(node: Node) -> Arc<RwLock<u32>> {
     let number = Arc::new(RwLock::new(7));
     for _ in 0..3 {
-        let theirs = Arc::clone(&number);
-        node.spawn("reader", move || {
-            let _reading = theirs.read();
+        spawn_on(node, "reader", &number, move |number| {
+            let _reading = number.read();
             thread::park();
         });
     }
@@ -31,8 +29,7 @@ fn a_writer_gets_the_lock_of_dead_readers() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let number = read_by_three(doomed);
-        let theirs = Arc::clone(&number);
-        let writer = thread::spawn("writer", move || *theirs.write() += 1);
+        let writer = spawn_with("writer", &number, move |number| *number.write() += 1);
         thread::sleep(MS);
         assert!(!writer.is_finished());
 
@@ -54,10 +51,7 @@ fn readers_get_the_lock_of_a_dead_writer() {
             thread::park();
         });
         thread::sleep(MS);
-        let readers = ["tick", "tock"].map(|name| {
-            let theirs = Arc::clone(&number);
-            thread::spawn(name, move || *theirs.read())
-        });
+        let readers = ["tick", "tock"].map(|name| spawn_with(name, &number, move |number| *number.read()));
         thread::sleep(MS);
         doomed.crash();
         readers.into_iter().for_each(|reader| assert_eq!(reader.join().unwrap(), 8));
@@ -70,11 +64,9 @@ fn a_reader_behind_a_writer_goes_on_when_the_writer_dies() {
         let doomed = Node::new("doomed");
         let number = Arc::new(RwLock::new(7));
         let reading = number.read();
-        let theirs = Arc::clone(&number);
-        doomed.spawn("writer", move || *theirs.write() += 1);
+        spawn_on(doomed, "writer", &number, move |number| *number.write() += 1);
         let_others_run();
-        let theirs = Arc::clone(&number);
-        let late = thread::spawn("late", move || *theirs.read());
+        let late = spawn_with("late", &number, move |number| *number.read());
         let_others_run();
         assert!(!late.is_finished());
 
@@ -89,13 +81,9 @@ fn the_turn_to_write_is_passed_on_when_the_chosen_writer_is_killed() {
     must_hit(|| {
         let doomed = Node::new("doomed");
         let number = Arc::new(RwLock::new(0));
-        let writing = |number: &Arc<RwLock<i32>>| {
-            let number = Arc::clone(number);
-            move || *number.write() += 1
-        };
         let held = number.write();
-        let dead = doomed.spawn("to be killed", writing(&number));
-        let live = thread::spawn("to go on", writing(&number));
+        let dead = spawn_on(doomed, "to be killed", &number, |number| *number.write() += 1);
+        let live = spawn_with("to go on", &number, |number| *number.write() += 1);
         let_others_run();
         drop(held);
         let chosen_is_next = !dead.is_finished() && !live.is_finished();
@@ -118,10 +106,8 @@ fn kill_one_sort(reader_dies: bool) -> bool {
     let (readers, writers) = if reader_dies { (doomed, other) } else { (other, doomed) };
     let number = Arc::new(RwLock::new(7));
     let held = number.write();
-    let theirs = Arc::clone(&number);
-    let reader = readers.spawn("reader", move || drop(theirs.read()));
-    let theirs = Arc::clone(&number);
-    let writer = writers.spawn("writer", move || drop(theirs.write()));
+    let reader = spawn_on(readers, "reader", &number, move |number| drop(number.read()));
+    let writer = spawn_on(writers, "writer", &number, move |number| drop(number.write()));
     let_others_run();
     drop(held);
     let chosen_is_next = !reader.is_finished() && !writer.is_finished();
@@ -136,9 +122,8 @@ fn a_dying_destructor_writes_under_a_lock_that_other_dead_threads_read() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let number = read_by_three(doomed);
-        let theirs = Arc::clone(&number);
-        doomed.spawn("writer", move || {
-            let _last = OnDrop(|| *theirs.write() += 1);
+        spawn_on(doomed, "writer", &number, move |number| {
+            let _last = OnDrop(|| *number.write() += 1);
             thread::park();
         });
         thread::sleep(MS);
@@ -161,8 +146,7 @@ fn a_dying_destructor_reads_though_a_writer_waits() {
         });
         thread::sleep(MS);
         let reading = number.read();
-        let theirs = Arc::clone(&number);
-        let writer = thread::spawn("writer", move || *theirs.write() += 1);
+        let writer = spawn_with("writer", &number, move |number| *number.write() += 1);
         let_others_run();
         doomed.crash();
         assert_eq!(seen.load(Ordering::Relaxed), 7);
@@ -176,9 +160,8 @@ fn a_dying_destructor_that_needs_a_lock_that_a_live_thread_reads_fails_the_run()
     let failure = failure(1, || {
         let doomed = Node::new("doomed");
         let number = Arc::new(RwLock::new(7));
-        let theirs = Arc::clone(&number);
-        doomed.spawn("wanter", move || {
-            let _last = OnDrop(|| drop(theirs.write()));
+        spawn_on(doomed, "wanter", &number, move |number| {
+            let _last = OnDrop(|| drop(number.write()));
             thread::park();
         });
         thread::sleep(MS);
@@ -196,21 +179,19 @@ fn another_takes_over_when_the_initialiser_dies() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let shared = Arc::new((Once::new(), AtomicU32::new(0), OnceLock::new()));
-        let theirs = Arc::clone(&shared);
-        doomed.spawn("first", move || theirs.0.call_once(thread::park));
+        spawn_on(doomed, "first", &shared, move |shared| shared.0.call_once(thread::park));
         let theirs = Arc::clone(&shared);
         doomed.spawn("first", move || _ = theirs.2.get_or_init(|| thread::sleep(3 * MS)));
         thread::sleep(MS);
         let others = ["tick", "tock"].map(|name| {
-            let theirs = Arc::clone(&shared);
-            thread::spawn(name, move || {
-                theirs.0.call_once_force(|state| {
+            spawn_with(name, &shared, move |shared| {
+                shared.0.call_once_force(|state| {
                     assert_eq!(state, OnceState::New, "a crash is no panic");
                     thread::sleep(MS);
-                    theirs.1.fetch_add(1, Ordering::Relaxed);
+                    shared.1.fetch_add(1, Ordering::Relaxed);
                 });
-                theirs.2.get_or_init(|| ());
-                theirs.1.load(Ordering::Relaxed)
+                shared.2.get_or_init(|| ());
+                shared.1.load(Ordering::Relaxed)
             })
         });
         thread::sleep(MS);
@@ -227,11 +208,9 @@ fn a_thread_that_waits_for_an_initialiser_may_die() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let once = Arc::new(Once::new());
-        let theirs = Arc::clone(&once);
-        let slow = thread::spawn("slow", move || theirs.call_once(|| thread::sleep(5 * MS)));
+        let slow = spawn_with("slow", &once, move |once| once.call_once(|| thread::sleep(5 * MS)));
         thread::sleep(MS);
-        let theirs = Arc::clone(&once);
-        let dead = doomed.spawn("waits", move || theirs.call_once(|| panic!("once more")));
+        let dead = spawn_on(doomed, "waits", &once, move |once| once.call_once(|| panic!("once more")));
         thread::sleep(MS);
         doomed.crash();
         assert!(dead.join().is_err());
@@ -245,12 +224,10 @@ fn a_dying_destructor_takes_over_the_initialiser_of_a_dead_thread() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let shared = Arc::new((Once::new(), AtomicBool::new(false)));
-        let theirs = Arc::clone(&shared);
-        doomed.spawn("began", move || theirs.0.call_once(thread::park));
+        spawn_on(doomed, "began", &shared, move |shared| shared.0.call_once(thread::park));
         thread::sleep(MS);
-        let theirs = Arc::clone(&shared);
-        doomed.spawn("does", move || {
-            let _last = OnDrop(|| theirs.0.call_once(|| theirs.1.store(true, Ordering::Relaxed)));
+        spawn_on(doomed, "does", &shared, move |shared| {
+            let _last = OnDrop(|| shared.0.call_once(|| shared.1.store(true, Ordering::Relaxed)));
             thread::park();
         });
         thread::sleep(MS);
@@ -262,18 +239,11 @@ fn a_dying_destructor_takes_over_the_initialiser_of_a_dead_thread() {
 #[test]
 fn a_dying_destructor_that_waits_for_a_live_initialiser_fails_the_run() {
     let failure = failure(1, || {
-        let doomed = Node::new("doomed");
         let once = Arc::new(Once::new());
-        let theirs = Arc::clone(&once);
-        thread::spawn("slow", move || theirs.call_once(thread::park));
-        doomed.spawn("wanter", move || {
-            let _last = OnDrop(|| once.call_once(|| ()));
-            thread::park();
-        });
-        thread::sleep(MS);
-        doomed.crash();
+        spawn_with("slow", &once, move |once| once.call_once(thread::park));
+        at_a_crash(move || once.call_once(|| ()));
     });
-    assert!(failure.message.contains("`wanter` waits in a destructor for an initialisation"), "{failure}");
+    assert!(failure.message.contains("`dying` waits in a destructor for an initialisation"), "{failure}");
 }
 
 // Barriers.
@@ -306,13 +276,11 @@ fn a_dying_destructor_does_not_count_at_a_barrier() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let barrier = Arc::new(Barrier::new(2));
-        let theirs = Arc::clone(&barrier);
-        doomed.spawn("dead", move || {
-            let _last = OnDrop(|| assert!(!theirs.wait().is_leader()));
+        spawn_on(doomed, "dead", &barrier, move |barrier| {
+            let _last = OnDrop(|| assert!(!barrier.wait().is_leader()));
             thread::park();
         });
-        let theirs = Arc::clone(&barrier);
-        let live = thread::spawn("live", move || theirs.wait().is_leader());
+        let live = spawn_with("live", &barrier, move |barrier| barrier.wait().is_leader());
         thread::sleep(MS);
         doomed.crash();
         thread::sleep(MS);

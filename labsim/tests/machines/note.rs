@@ -3,7 +3,7 @@
 use labsim::node::Node;
 use labsim::{Config, channel, note, simulate, thread};
 
-use crate::MS;
+use super::MS;
 
 #[test]
 fn notes_come_in_order_with_time_node_and_thread() {

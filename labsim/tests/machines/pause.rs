@@ -10,7 +10,8 @@ use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::time::Instant;
 use labsim::{Config, FailureKind, channel, rand, simulate, thread, watch};
 
-use crate::{MS, OnDrop, count_steps, failure, run, run_seeds};
+use super::{MS, OnDrop, count_steps, failure, run, run_seeds};
+use crate::spawn_on;
 
 // Nothing runs.
 
@@ -91,11 +92,10 @@ fn an_observer_that_pauses_its_node_stops_it_with_the_lock_open() {
             }
         });
         let lock = Arc::new(Mutex::observed(false, |elected, watch| watch.publish(|| *elected)));
-        let theirs = Arc::clone(&lock);
         let went_on = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&went_on);
-        let leader = node.spawn("leader", move || {
-            *theirs.lock() = true;
+        let leader = spawn_on(node, "leader", &lock, move |lock| {
+            *lock.lock() = true;
             flag.store(true, Ordering::Relaxed);
         });
         thread::sleep(5 * MS);
@@ -337,9 +337,8 @@ fn a_run_with_pauses_and_wrong_clocks_is_the_same_twice() {
         let nodes = ["a", "b", "c"].map(Node::new);
         let lock = Arc::new(Mutex::new(0_u32));
         for (node, rate_ppm) in nodes.into_iter().zip([-200_000, 0, 300_000]) {
-            let lock = Arc::clone(&lock);
             node.set_clock_rate(rate_ppm);
-            node.spawn("worker", move || {
+            spawn_on(node, "worker", &lock, move |lock| {
                 loop {
                     thread::sleep(MS);
                     *lock.lock() += 1;

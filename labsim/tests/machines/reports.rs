@@ -7,7 +7,8 @@ use labsim::sync::{Arc, Condvar, Mutex, assert_no_lock_held, locks_held};
 use labsim::time::Duration;
 use labsim::{Config, Failure, FailureKind, channel, simulate, thread};
 
-use crate::{MS, alone, failure, failure_of};
+use super::{MS, alone, failure, failure_of};
+use crate::spawn_on;
 
 /// This file's name and `line`, as reports show them.
 fn at(line: u32) -> String {
@@ -29,10 +30,9 @@ fn a_deadlock_names_each_thread_with_its_node_its_place_and_the_lock_holder() {
     let failure = failure(1, || {
         let locks: Arc<[Mutex<()>; 2]> = Arc::default();
         for (name, first, second) in [("S0", 0, 1), ("S1", 1, 0)] {
-            let locks = Arc::clone(&locks);
             let node = Node::new(name);
             node.disk().set_sync_delay(MS..2 * MS);
-            node.spawn(format!("applier {first}"), move || {
+            spawn_on(node, format!("applier {first}"), &locks, move |locks| {
                 let _held = locks[first].lock();
                 node.disk().sync();
                 let _never = locks[second].lock();
@@ -166,47 +166,22 @@ fn held(wait: impl FnOnce() + Send + 'static, doing: &str) {
 }
 
 #[test]
-fn a_sleep_with_a_lock_held_is_reported() {
+fn every_wait_with_a_lock_held_is_reported() {
+    /// Returns a channel that has a message, and no room for another.
+    fn full() -> (channel::Sender<u32>, channel::Receiver<u32>) {
+        let (tx, rx) = channel::bounded(1);
+        tx.send(0).unwrap();
+        (tx, rx)
+    }
     held(|| thread::sleep(MS), "sleeps");
-}
-
-#[test]
-fn a_receive_with_a_lock_held_is_reported_even_if_a_message_is_there() {
-    held(
-        || {
-            let (tx, rx) = channel::unbounded();
-            tx.send(()).unwrap();
-            rx.recv().unwrap();
-        },
-        "receives",
-    );
-}
-
-#[test]
-fn a_receive_with_a_time_out_and_a_lock_held_is_reported() {
-    held(
-        || {
-            let (_tx, rx) = channel::unbounded::<()>();
-            let _ = rx.recv_timeout(MS);
-        },
-        "receives",
-    );
-}
-
-#[test]
-fn a_send_into_a_full_channel_with_a_lock_held_is_reported() {
-    held(
-        || {
-            let (tx, _rx) = channel::bounded(1);
-            (0..2).for_each(|n| tx.send(n).unwrap());
-        },
-        "waits to send",
-    );
-}
-
-#[test]
-fn a_caller_may_forbid_locks_too() {
+    held(|| _ = full().1.recv(), "receives"); // Even though a message is there.
+    held(|| _ = channel::unbounded::<()>().1.recv_timeout(MS), "receives");
+    held(|| _ = full().0.send(1), "waits to send");
     held(|| assert_no_lock_held("makes a call"), "makes a call");
+    held(|| labsim::select! { recv(channel::after(MS)) -> _ => () }, "selects");
+    held(|| labsim::select! { recv(channel::never::<()>()) -> _ => (), default(MS) => () }, "selects");
+    held(|| _ = channel::after(MS).recv(), "receives");
+    held(|| _ = channel::bounded(0).0.send(1), "waits to send"); // Even though it fails at once.
 }
 
 #[test]
@@ -223,6 +198,7 @@ fn a_lock_that_was_released_is_not_held() {
         let (tx, rx) = channel::bounded(1);
         let lock = a.lock();
         tx.send(1).unwrap(); // There is room: it does not wait.
+        labsim::select! { recv(channel::never::<()>()) -> _ => (), default => () }
         drop(lock);
         rx.recv().unwrap();
     });
@@ -377,9 +353,9 @@ fn a_panic_that_is_caught_fails_the_run_all_the_same() {
 
 #[test]
 fn a_destructor_that_panics_during_a_panic_does_not_hide_the_first() {
-    alone("reports::a_destructor_that_panics_during_a_panic_does_not_hide_the_first", || {
+    alone(|| {
         let failure = failure(1, || {
-            let _last = crate::OnDrop(|| panic!("the second"));
+            let _last = super::OnDrop(|| panic!("the second"));
             panic!("the first");
         });
         assert_says(&failure, FailureKind::Panic, &["the first"]);
@@ -389,7 +365,7 @@ fn a_destructor_that_panics_during_a_panic_does_not_hide_the_first() {
 #[test]
 fn a_destructor_that_waits_during_a_panic_does_not_hang() {
     let failure = failure(1, || {
-        let _last = crate::OnDrop(thread::park);
+        let _last = super::OnDrop(thread::park);
         panic!("the first");
     });
     assert_says(&failure, FailureKind::Panic, &["the first"]);
@@ -398,7 +374,7 @@ fn a_destructor_that_waits_during_a_panic_does_not_hang() {
 /// The hook belongs to the process, so this runs in a process of its own.
 #[test]
 fn a_panic_outside_of_any_world_goes_to_the_previous_hook() {
-    alone("reports::a_panic_outside_of_any_world_goes_to_the_previous_hook", panic_outside);
+    alone(panic_outside);
 }
 
 fn panic_outside() {

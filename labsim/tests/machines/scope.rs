@@ -8,12 +8,13 @@ use labsim::sync::{Arc, Mutex};
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, simulate, thread};
 
-use crate::{MS, OnDrop, SEEDS, failure, run_seeds};
+use super::{MS, OnDrop, SEEDS, failure, run_seeds};
+use crate::spawn_on;
 
 /// A value that scoped threads borrow. Its destructor checks that no thread still does.
 #[derive(Default)]
 pub(crate) struct Frame {
-    users: AtomicU32,
+    pub(crate) users: AtomicU32,
 }
 
 impl Frame {
@@ -77,7 +78,7 @@ fn a_crash_takes_the_children_and_then_the_frame_they_borrow_from() {
     }
 }
 
-/// At any moment, so also while children are made and end.
+/// The crash may also come while scoped threads start or end.
 #[test]
 fn a_crash_at_any_moment_leaves_no_child() {
     let mut caught = 0;
@@ -213,9 +214,8 @@ fn take_children_first(wait: fn()) {
         });
     });
     (0..2).for_each(|_| begins.recv().unwrap());
-    let theirs = Arc::clone(&number);
-    node.spawn("youngest", move || {
-        let _last = OnDrop(|| *theirs.lock() += 1);
+    spawn_on(node, "youngest", &number, move |number| {
+        let _last = OnDrop(|| *number.lock() += 1);
         thread::park();
     });
     thread::sleep(MS);
@@ -223,7 +223,7 @@ fn take_children_first(wait: fn()) {
     assert_eq!(*number.lock(), 8);
 }
 
-/// As above, but the child itself needs the lock: neither thread can be unwound before the other.
+/// The child's destructor needs a lock that its parent holds, so neither thread can be unwound before the other.
 #[test]
 fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
     let needs_it: [fn(&Mutex<u32>); 2] = [

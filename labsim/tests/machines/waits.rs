@@ -1,13 +1,12 @@
 //! What a crash does to waiting threads: locks become free, wake-ups and messages are passed on,
 //! channels lose an end.
-//!
-//! Read-write locks, initialisers and barriers are in `locks.rs`.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::{channel, select, thread};
 
-use crate::{MS, let_others_run, must_hit, run_seeds};
+use super::{MS, let_others_run, must_hit, run_seeds};
+use crate::{spawn_on, spawn_with};
 
 // Locks and waits.
 
@@ -16,9 +15,8 @@ fn a_lock_held_by_a_dead_thread_goes_to_a_waiter_on_another_node() {
     run_seeds(|| {
         let (doomed, other) = (Node::new("doomed"), Node::new("other"));
         let lock = Arc::new(Mutex::new(0));
-        let theirs = Arc::clone(&lock);
-        doomed.spawn("holder", move || {
-            let mut number = theirs.lock();
+        spawn_on(doomed, "holder", &lock, move |lock| {
+            let mut number = lock.lock();
             *number = 1;
             let never = Condvar::new();
             let unrelated = Mutex::new(());
@@ -26,12 +24,7 @@ fn a_lock_held_by_a_dead_thread_goes_to_a_waiter_on_another_node() {
             *number = 2;
         });
         thread::sleep(MS);
-        let waiters: Vec<_> = (0..3)
-            .map(|_| {
-                let lock = Arc::clone(&lock);
-                other.spawn("waiter", move || *lock.lock())
-            })
-            .collect();
+        let waiters: Vec<_> = (0..3).map(|_| spawn_on(other, "waiter", &lock, move |lock| *lock.lock())).collect();
         thread::sleep(MS);
         assert!(lock.is_locked() && waiters.iter().all(|waiter| !waiter.is_finished()));
 
@@ -47,13 +40,9 @@ fn the_turn_at_a_lock_is_passed_on_when_the_chosen_waiter_is_killed() {
     must_hit(|| {
         let doomed = Node::new("doomed");
         let lock = Arc::new(Mutex::new(()));
-        let waiting = |lock: &Arc<Mutex<()>>| {
-            let lock = Arc::clone(lock);
-            move || drop(lock.lock())
-        };
         let held = lock.lock();
-        let dead = doomed.spawn("to be killed", waiting(&lock));
-        let live = thread::spawn("to go on", waiting(&lock));
+        let dead = spawn_on(doomed, "to be killed", &lock, |lock| drop(lock.lock()));
+        let live = spawn_with("to go on", &lock, |lock| drop(lock.lock()));
         let_others_run();
         drop(held);
         let chosen_is_next = !dead.is_finished() && !live.is_finished();
@@ -93,26 +82,31 @@ fn a_notification_is_passed_on_when_the_chosen_waiter_is_killed() {
 }
 
 #[test]
-fn a_message_is_passed_on_when_the_chosen_receiver_is_killed() {
-    must_hit(|| {
-        let doomed = Node::new("doomed");
-        let (tx, rx) = channel::unbounded();
-        let receiving = |rx: &channel::Receiver<i32>| {
-            let rx = rx.clone();
-            move || rx.recv().unwrap()
-        };
-        let dead = doomed.spawn("to be killed", receiving(&rx));
-        let live = thread::spawn("to go on", receiving(&rx));
-        thread::sleep(MS);
-        tx.send(1).unwrap();
-        let chosen_is_next = !dead.is_finished() && !live.is_finished();
-        doomed.crash();
-        if rx.len() == 1 || live.is_finished() {
-            assert_eq!(live.join().expect("there is a message, and no waiter was woken"), 1);
-            return chosen_is_next;
+fn a_message_is_passed_on_when_the_chosen_receiver_or_selection_is_killed() {
+    let selects: fn(&channel::Receiver<i32>) -> i32 = |rx| {
+        select! {
+            recv(channel::after(1000 * MS)) -> _ => 0,
+            recv(rx) -> message => message.unwrap(),
+            recv(rx) -> message => message.unwrap(),
         }
-        false
-    });
+    };
+    for receive in [selects, |rx| rx.recv().unwrap()] {
+        must_hit(move || {
+            let (doomed, (tx, rx)) = (Node::new("doomed"), channel::unbounded());
+            let rx = Arc::new(rx);
+            let dead = spawn_on(doomed, "to be killed", &rx, receive);
+            let live = spawn_with("to go on", &rx, receive);
+            thread::sleep(MS);
+            tx.send(1).unwrap();
+            let chosen_is_next = !dead.is_finished() && !live.is_finished();
+            doomed.crash();
+            if rx.len() == 1 || live.is_finished() {
+                assert_eq!(live.join().unwrap(), 1, "there is a message, and no waiter was woken");
+                return chosen_is_next;
+            }
+            false
+        });
+    }
 }
 
 #[test]
@@ -139,37 +133,8 @@ fn room_in_a_channel_is_passed_on_when_the_chosen_sender_is_killed() {
     });
 }
 
-#[test]
-fn a_message_is_passed_on_when_the_chosen_selection_is_killed() {
-    must_hit(|| {
-        let doomed = Node::new("doomed");
-        let (tx, rx) = channel::unbounded();
-        let selecting = |rx: &channel::Receiver<i32>| {
-            let rx = rx.clone();
-            move || {
-                select! {
-                    recv(channel::after(1000 * MS)) -> _ => 0,
-                    recv(rx) -> message => message.unwrap(),
-                    recv(rx) -> message => message.unwrap(),
-                }
-            }
-        };
-        let dead = doomed.spawn("to be killed", selecting(&rx));
-        let live = thread::spawn("to go on", selecting(&rx));
-        thread::sleep(MS);
-        tx.send(1).unwrap();
-        let chosen_is_next = !dead.is_finished() && !live.is_finished();
-        doomed.crash();
-        if rx.len() == 1 || live.is_finished() {
-            assert_eq!(live.join().unwrap(), 1, "there is a message, and no waiter was woken");
-            return chosen_is_next;
-        }
-        false
-    });
-}
-
 /// Lets the threads run for a random number of steps, before some of them are killed.
-fn a_moment(steps: u64) {
+fn run_a_moment(steps: u64) {
     (0..labsim::rand::below(steps)).for_each(|_| thread::yield_now());
 }
 
@@ -210,12 +175,12 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
                 let sender = thread::spawn("sender", move || {
                     let sent = |n: &u64| {
                         let sent = send(&tx, *n);
-                        a_moment(3);
+                        run_a_moment(3);
                         sent
                     };
                     (0..10).filter(sent).collect::<Vec<u64>>()
                 });
-                a_moment(60);
+                run_a_moment(60);
                 let before = taken.lock().unwrap().len();
                 doomed.crash();
                 let sent = sender.join().unwrap();
@@ -228,8 +193,8 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
     }
 }
 
-/// The other way round: senders are killed. Every message that is received was sent, and comes
-/// once; a receiver whose sender is killed goes on with another one.
+/// Senders are killed at any moment. Every message that is received was sent, and comes once; a receiver whose sender
+/// is killed goes on with another one.
 #[test]
 fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
     let fell = run_seeds(|| {
@@ -268,7 +233,7 @@ fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
                 }
             })
         });
-        a_moment(100);
+        run_a_moment(100);
         doomed.crash();
         let mut received: Vec<u32> = receivers.into_iter().flat_map(|receiver| receiver.join().unwrap()).collect();
         received.sort_unstable();

@@ -7,7 +7,8 @@ use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, simulate, thread, watch};
 
-use crate::{MS, failure, run, run_seeds};
+use super::{MS, failure, run, run_seeds};
+use crate::{join_all, spawn_many, spawn_on, spawn_with};
 
 /// An observed number, and all of its values that were published.
 fn observed() -> (Arc<Mutex<u32>>, Arc<Plain<Vec<u32>>>) {
@@ -24,8 +25,7 @@ fn an_observed_lock_publishes_at_each_unlock() {
         *lock.lock() = 1;
         *lock.try_lock().unwrap() = 2;
         *lock.try_lock_for(MS).unwrap() = 3;
-        let theirs = Arc::clone(&lock);
-        thread::spawn("other", move || *theirs.lock() = 4).join().unwrap();
+        spawn_with("other", &lock, move |lock| *lock.lock() = 4).join().unwrap();
         assert_eq!(*heard.lock().unwrap(), [1, 2, 3, 4]);
     });
 }
@@ -34,18 +34,13 @@ fn an_observed_lock_publishes_at_each_unlock() {
 fn half_a_change_is_never_published() {
     run_seeds(|| {
         let (lock, heard) = observed();
-        let threads: Vec<_> = (0..3)
-            .map(|_| {
-                let lock = Arc::clone(&lock);
-                thread::spawn("changer", move || {
-                    let mut number = lock.lock();
-                    *number += 1;
-                    thread::yield_now();
-                    *number += 1;
-                })
-            })
-            .collect();
-        threads.into_iter().for_each(|thread| thread.join().unwrap());
+        let threads = spawn_many(3, &lock, move |_, lock| {
+            let mut number = lock.lock();
+            *number += 1;
+            thread::yield_now();
+            *number += 1;
+        });
+        join_all(threads);
         assert_eq!(*heard.lock().unwrap(), [2, 4, 6]);
     });
 }
@@ -105,7 +100,7 @@ fn a_half_made_change_is_not_published_after_a_crash() {
     });
 }
 
-/// It is in no critical section then, since the lock was open.
+/// A thread that waits on a `Condvar` has released the lock, so it is in no critical section.
 #[test]
 fn a_thread_killed_in_a_condition_wait_leaves_no_half_made_change() {
     fn check() {
@@ -175,8 +170,7 @@ fn published_values_carry_time_and_node() {
         drop(lock.lock());
         let (_, node) = (Node::new("S0"), Node::new("S1"));
         thread::sleep(5 * MS);
-        let theirs = Arc::clone(&lock);
-        node.spawn("publisher", move || drop(theirs.lock())).join().unwrap();
+        spawn_on(node, "publisher", &lock, move |lock| drop(lock.lock())).join().unwrap();
         let seen = seen.lock().unwrap();
         seen.clone()
     });
@@ -239,14 +233,13 @@ fn fail_stops_the_run_at_once_with_its_payload() {
 #[test]
 fn fail_does_not_return_and_stops_all_threads() {
     let went_on = Arc::new(Plain::new(Vec::new()));
-    for seed in 0..crate::SEEDS {
+    for seed in 0..super::SEEDS {
         let theirs = Arc::clone(&went_on);
         failure(seed, move || {
-            let others = Arc::clone(&theirs);
-            thread::spawn("other", move || {
+            spawn_with("other", &theirs, move |theirs| {
                 loop {
                     thread::sleep(2 * MS);
-                    others.lock().unwrap().push("another thread");
+                    theirs.lock().unwrap().push("another thread");
                 }
             });
             thread::sleep(MS);
@@ -260,8 +253,8 @@ fn fail_does_not_return_and_stops_all_threads() {
 #[test]
 fn the_first_failure_wins() {
     let failure = failure(1, || {
-        let _last = crate::OnDrop(|| labsim::fail("the second", 2));
-        let theirs = crate::OnDrop(|| labsim::fail("the third", 3));
+        let _last = super::OnDrop(|| labsim::fail("the second", 2));
+        let theirs = super::OnDrop(|| labsim::fail("the third", 3));
         thread::spawn("other", move || {
             let _theirs = theirs;
             thread::park();

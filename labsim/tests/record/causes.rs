@@ -6,7 +6,8 @@ use labsim::record::{self, Event};
 use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::{links, thread, watch};
 
-use crate::{MS, SEEDS, only, recorded, say};
+use super::{MS, SEEDS, only, recorded, say};
+use crate::spawn_with;
 
 /// Asserts under many seeds that `cause` is the only cause of `effect`.
 #[track_caller]
@@ -53,10 +54,9 @@ fn a_reused_slot_inherits_nothing() {
 fn a_notified_thread_takes_over_the_cause() {
     assert_caused(Some("changes"), "sees", || {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || {
+        let waiter = spawn_with("waiter", &shared, move |shared| {
             say("begins");
-            theirs.1.wait_while(&mut theirs.0.lock(), |is_set| !*is_set);
+            shared.1.wait_while(&mut shared.0.lock(), |is_set| !*is_set);
             say("sees");
         });
         thread::sleep(MS);
@@ -80,10 +80,9 @@ fn a_notification_with_a_lock_held_takes_effect_at_the_unlock() {
         });
         let lock = Mutex::observed(false, |is_set: &bool, watch| watch.publish(|| *is_set));
         let shared = Arc::new((lock, Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || {
-            let mut is_set = theirs.0.lock();
-            theirs.1.wait_while(&mut is_set, |is_set| !*is_set);
+        let waiter = spawn_with("waiter", &shared, move |shared| {
+            let mut is_set = shared.0.lock();
+            shared.1.wait_while(&mut is_set, |is_set| !*is_set);
             say("sees");
             *is_set = false;
         });

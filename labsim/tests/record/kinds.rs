@@ -6,7 +6,7 @@ use labsim::record::{self, Event, Record, Value};
 use labsim::sync::{Arc, Mutex};
 use labsim::{Config, FailureKind, Preemption, links, note, simulate, thread};
 
-use crate::{MS, SEEDS, only, recorded, say};
+use super::{MS, SEEDS, only, recorded, say};
 
 fn kinds(record: &Record) -> Vec<&str> {
     let is_aside = |kind: &&str| !matches!(*kind, "thread" | "thread_end" | "preempt");
@@ -168,7 +168,7 @@ fn a_failure_has_the_threads_and_their_locks() {
     assert_eq!(failing["holds"][0]["place"].as_str(), wait.text_of("holder_place"));
 }
 
-/// At every step, and then never.
+/// Runs a program once with a preemption at every step, and once without preemptions.
 #[test]
 fn a_preemption_is_an_event() {
     let count = |preemption| {
@@ -210,8 +210,7 @@ fn a_failure_is_the_last_event_and_has_its_cause() {
     }
 }
 
-/// By the run itself, at its root and within a panic; and by the watchdog, when the
-/// run can't.
+/// The run records a failure itself, also during a panic. If the run cannot, the watchdog records the failure.
 #[test]
 fn every_failure_is_an_event() {
     fn naps() {

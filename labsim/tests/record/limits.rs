@@ -6,7 +6,7 @@ use labsim::record::{self, Class, Event, Record, Value};
 use labsim::{Config, links, note, simulate, thread};
 use serde_json::json;
 
-use crate::{MS, only, recorded};
+use super::{MS, only, recorded};
 
 const LIMIT: usize = 100;
 
@@ -104,7 +104,7 @@ fn an_event_can_be_found_and_amended() {
     assert_eq!(record.event(u64::MAX), None);
 }
 
-/// Some later events were dropped, so its position cannot be computed from its number.
+/// Some events were dropped, so the position of an event cannot be computed from its number.
 #[test]
 fn an_event_is_found_where_some_were_dropped() {
     let record = limited(|| {

@@ -8,7 +8,8 @@ use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::{Config, FailureKind, channel, note, select, simulate, thread};
 
-use crate::{MS, OnDrop, alone, failure, run, run_seeds};
+use super::{MS, OnDrop, alone, at_a_crash, failure, run, run_seeds};
+use crate::{spawn_on, spawn_with};
 
 // Destructors.
 
@@ -18,8 +19,7 @@ fn destructors_run_youngest_thread_first_before_the_crash_returns() {
         let node = Node::new("doomed");
         let order = Arc::new(std::sync::Mutex::new(Vec::new()));
         for age in 0..5 {
-            let order = Arc::clone(&order);
-            node.spawn("with a destructor", move || {
+            spawn_on(node, "with a destructor", &order, move |order| {
                 let _last = OnDrop(|| order.lock().unwrap().push(age));
                 thread::park();
             });
@@ -33,17 +33,10 @@ fn destructors_run_youngest_thread_first_before_the_crash_returns() {
 #[test]
 fn a_send_in_a_dying_destructor_fails() {
     run_seeds(|| {
-        let node = Node::new("doomed");
         let (tx, rx) = channel::unbounded();
         let failed = Arc::new(AtomicBool::new(false));
         let (theirs, sender) = (Arc::clone(&failed), tx.clone());
-        node.spawn("sender", move || {
-            let _last =
-                OnDrop(|| theirs.store(sender.send(1).is_err() && sender.try_send(2).is_err(), Ordering::Relaxed));
-            thread::park();
-        });
-        thread::sleep(MS);
-        node.crash();
+        at_a_crash(move || theirs.store(sender.send(1).is_err() && sender.try_send(2).is_err(), Ordering::Relaxed));
         assert!(failed.load(Ordering::Relaxed));
         assert!(rx.is_empty());
     });
@@ -52,24 +45,18 @@ fn a_send_in_a_dying_destructor_fails() {
 #[test]
 fn a_selection_in_a_dying_destructor_exchanges_nothing() {
     run_seeds(|| {
-        let node = Node::new("doomed");
         let ((tx, rx), (giving, hand)) = (channel::unbounded(), channel::bounded(0));
         let receiver = thread::spawn("receiver", move || hand.recv_timeout(10 * MS).is_err());
         tx.send(1).unwrap();
         let (last_words, theirs) = (Arc::new(AtomicU32::new(9)), rx.clone());
         let heard = Arc::clone(&last_words);
-        node.spawn("selecting", move || {
-            let _last = OnDrop(|| {
-                let received = select! { recv(theirs) -> message => message.is_ok() };
-                let given = select! { send(giving, 1) -> sent => sent.is_ok() };
-                let handed = giving.try_send(2).is_ok() || giving.send(3).is_ok();
-                let timed = channel::at(labsim::time::Instant::now()).recv().is_ok();
-                heard.store([received, given, handed, timed].map(u32::from).iter().sum(), Ordering::Relaxed);
-            });
-            thread::park();
+        at_a_crash(move || {
+            let received = select! { recv(theirs) -> message => message.is_ok() };
+            let given = select! { send(giving, 1) -> sent => sent.is_ok() };
+            let handed = giving.try_send(2).is_ok() || giving.send(3).is_ok();
+            let timed = channel::at(labsim::time::Instant::now()).recv().is_ok();
+            heard.store([received, given, handed, timed].map(u32::from).iter().sum(), Ordering::Relaxed);
         });
-        thread::sleep(MS);
-        node.crash();
         assert_eq!(last_words.load(Ordering::Relaxed), 0);
         assert_eq!(rx.len(), 1);
         assert!(receiver.join().unwrap());
@@ -101,10 +88,9 @@ fn a_spawn_in_a_dying_destructor_starts_nothing() {
 #[test]
 fn a_notify_and_an_unpark_in_a_dying_destructor_wake_no_thread() {
     run_seeds(|| {
-        let node = Node::new("doomed");
         let shared = Arc::new((Mutex::new(()), Condvar::new()));
-        let theirs = Arc::clone(&shared);
-        let waiter = thread::spawn("waiter", move || theirs.1.wait_for(&mut theirs.0.lock(), 10 * MS).timed_out());
+        let waiter =
+            spawn_with("waiter", &shared, move |shared| shared.1.wait_for(&mut shared.0.lock(), 10 * MS).timed_out());
         let (tx, rx) = channel::unbounded();
         let parked = thread::spawn("parked", move || {
             tx.send(thread::current()).unwrap();
@@ -115,17 +101,12 @@ fn a_notify_and_an_unpark_in_a_dying_destructor_wake_no_thread() {
         let parked_thread = rx.recv().unwrap();
         let woken = Arc::new(AtomicU32::new(99));
         let theirs = (Arc::clone(&shared), Arc::clone(&woken));
-        node.spawn("notifier", move || {
-            let _last = OnDrop(|| {
-                let (shared, woken) = &theirs;
-                parked_thread.unpark();
-                let count = u32::from(shared.1.notify_one()) + shared.1.notify_all() as u32;
-                woken.store(count, Ordering::Relaxed);
-            });
-            thread::park();
+        at_a_crash(move || {
+            let (shared, woken) = &theirs;
+            parked_thread.unpark();
+            let count = u32::from(shared.1.notify_one()) + shared.1.notify_all() as u32;
+            woken.store(count, Ordering::Relaxed);
         });
-        thread::sleep(MS);
-        node.crash();
         assert_eq!(woken.load(Ordering::Relaxed), 0);
         assert!(waiter.join().unwrap(), "a dead thread's notify woke somebody");
         assert!(parked.join().unwrap(), "a dead thread's unpark woke somebody");
@@ -202,9 +183,8 @@ fn a_dying_destructor_that_needs_a_lock_of_a_live_node_fails_the_run() {
     let failure = failure(1, || {
         let (doomed, other) = (Node::new("doomed"), Node::new("other"));
         let lock = Arc::new(Mutex::new(()));
-        let theirs = Arc::clone(&lock);
-        other.spawn("holder", move || {
-            let _held = theirs.lock();
+        spawn_on(other, "holder", &lock, move |lock| {
+            let _held = lock.lock();
             thread::park();
         });
         thread::sleep(MS);
@@ -221,7 +201,7 @@ fn a_dying_destructor_that_needs_a_lock_of_a_live_node_fails_the_run() {
         failure.message.contains("`wanter` needs in a destructor the lock that thread `holder` took at"),
         "{failure}"
     );
-    assert!(failure.message.contains("dying.rs:"), "{failure}");
+    assert!(failure.message.contains("destructors.rs:"), "{failure}");
 }
 
 #[test]
@@ -230,8 +210,7 @@ fn dying_destructors_that_need_each_others_locks_fail_the_run() {
         let node = Node::new("doomed");
         let locks: Arc<[Mutex<()>; 2]> = Arc::default();
         for at in 0..2 {
-            let locks = Arc::clone(&locks);
-            node.spawn("holder", move || {
+            spawn_on(node, "holder", &locks, move |locks| {
                 let _held = locks[at].lock();
                 let _last = OnDrop(|| drop(locks[1 - at].lock()));
                 thread::park();
@@ -260,7 +239,7 @@ fn a_dying_destructor_that_waits_for_a_condition_fails_the_run() {
 
 #[test]
 fn a_destructor_that_panics_while_its_thread_dies_fails_the_run() {
-    alone("dying::a_destructor_that_panics_while_its_thread_dies_fails_the_run", || {
+    alone(|| {
         let failure = failure(1, || {
             let node = Node::new("doomed");
             node.spawn("panicker", || {
@@ -279,7 +258,7 @@ fn a_destructor_that_panics_while_its_thread_dies_fails_the_run() {
 
 #[test]
 fn what_is_unwound_when_the_run_is_over_cannot_fail_it() {
-    alone("dying::what_is_unwound_when_the_run_is_over_cannot_fail_it", || {
+    alone(|| {
         let ends: [fn(); 2] = [|| panic!("from a destructor"), || std::process::abort()];
         for end in ends {
             labsim::check(move || {
@@ -299,11 +278,10 @@ fn catching_the_unwinding_once_does_not_keep_a_thread_alive() {
     run_seeds(|| {
         let node = Node::new("doomed");
         let survived = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&survived);
-        let ended = node.spawn("catcher", move || {
+        let ended = spawn_on(node, "catcher", &survived, move |survived| {
             let _ = catch_unwind(thread::park);
             thread::sleep(MS);
-            theirs.store(true, Ordering::Relaxed);
+            survived.store(true, Ordering::Relaxed);
         });
         thread::sleep(MS);
         node.crash();
@@ -313,6 +291,7 @@ fn catching_the_unwinding_once_does_not_keep_a_thread_alive() {
 }
 
 /// A thread that catches whatever `wait` throws and calls it again, for ever.
+#[track_caller]
 fn catches_for_ever(wait: impl Fn() + Send + 'static) {
     let failure = failure(1, move || {
         let node = Node::new("doomed");
@@ -328,56 +307,24 @@ fn catches_for_ever(wait: impl Fn() + Send + 'static) {
 }
 
 #[test]
-fn catching_in_a_loop_around_a_sleep_is_reported() {
+fn catching_in_a_loop_around_any_call_is_reported() {
     catches_for_ever(|| thread::sleep(MS));
-}
-
-#[test]
-fn catching_in_a_loop_around_a_park_is_reported() {
     catches_for_ever(thread::park);
-}
-
-#[test]
-fn catching_in_a_loop_around_a_yield_is_reported() {
     catches_for_ever(thread::yield_now);
-}
-
-#[test]
-fn catching_in_a_loop_around_a_lock_is_reported() {
     catches_for_ever(|| drop(Mutex::new(()).lock()));
-}
-
-#[test]
-fn catching_in_a_loop_around_a_receive_is_reported() {
     catches_for_ever(|| {
         let (_tx, rx) = channel::unbounded::<()>();
         let _ = rx.recv();
     });
-}
-
-#[test]
-fn catching_in_a_loop_around_a_full_send_is_reported() {
     catches_for_ever(|| {
         let (tx, _rx) = channel::bounded(1);
         let _ = (tx.send(1), tx.send(2));
     });
-}
-
-#[test]
-fn catching_in_a_loop_around_a_condition_is_reported() {
     catches_for_ever(|| {
         let lock = Mutex::new(());
         Condvar::new().wait(&mut lock.lock());
     });
-}
-
-#[test]
-fn catching_in_a_loop_around_a_join_is_reported() {
     catches_for_ever(|| drop(thread::spawn("never ends", thread::park).join()));
-}
-
-#[test]
-fn catching_in_a_loop_around_a_selection_is_reported() {
     catches_for_ever(|| select! { recv(channel::never::<()>()) -> _ => () });
     catches_for_ever(|| select! { recv(channel::never::<()>()) -> _ => (), default => () });
     catches_for_ever(|| {

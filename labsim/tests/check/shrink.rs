@@ -2,7 +2,7 @@
 
 use labsim::decision::{self, Decider, Kept, Kind, Name, Taken};
 use labsim::node::Node;
-use labsim::shrink::{RunFile, Runner, Shrunk, Trial, Tried, Verdict, shrink};
+use labsim::shrink::{RunFile, Runner, ShrinkResult, Trial, TrialResult, Verdict, shrink};
 use labsim::sync::Mutex;
 use labsim::time::Duration;
 use labsim::{Check, Config, Outcome, Preemption, rand, simulate, thread};
@@ -109,14 +109,14 @@ struct Losses {
 }
 
 impl Runner for Losses {
-    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
         self.trials_left = self.trials_left.checked_sub(trials.len())?;
         let make = |trial: &Trial| {
             let names = Vec::from_iter((0..150).map(|n| Name(Kind::Loss, 0, n)).filter(|name| trial.kept.has(*name)));
             let fails = [5, 60, 61].iter().all(|n| trial.kept.has(Name(Kind::Loss, 0, *n)));
             let taken = Taken { counts: [(Kind::Loss, names.len())].into(), names, ..Taken::default() };
             let verdict = if fails { Verdict::Same } else { Verdict::Passed };
-            Tried { verdict, taken, elapsed: Duration::ZERO, steps: 10_000, overhead: 0 }
+            TrialResult { verdict, taken, elapsed: Duration::ZERO, steps: 10_000, overhead: 0 }
         };
         Some(trials.iter().map(make).collect())
     }
@@ -126,7 +126,7 @@ impl Runner for Losses {
     }
 }
 
-fn search(width: usize, budget: u64, trials_left: usize) -> Shrunk {
+fn search(width: usize, budget: u64, trials_left: usize) -> ShrinkResult {
     let mut runner = Losses { width, trials_left };
     let first = runner.run(&[Trial::whole(Kept::all())]).unwrap().remove(0);
     shrink(Kept::all(), first, budget, &mut runner)

@@ -20,9 +20,8 @@ use labsim::sync::atomic::{AtomicU64, Ordering};
 use labsim::sync::{Barrier, Condvar, Mutex, Once, RwLock};
 use labsim::{Config, Outcome, note, rand, select, simulate, thread, time};
 
-labsim::interpose!();
+use crate::common::MS;
 
-const MS: Duration = Duration::from_millis(1);
 const STEPS_MAX: u64 = 60_000;
 const DEPTH_MAX: u32 = 3;
 

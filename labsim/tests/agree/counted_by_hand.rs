@@ -1,13 +1,11 @@
 //! Programs whose outcomes were counted by hand: the model must have as many, and the seeds must
 //! reach them all.
-//!
-//! Random ones are in `main.rs`.
 
 use super::check::{Effort, Tally, examine};
 use super::model::{Grain, explore};
 use super::program::{EACH, Op, Program};
 
-/// Enough for every outcome of these programs.
+/// Enough runs to reach every outcome of these programs.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 300, seeds: 300, seeds_more: 3000, outside_runs: 30, real_world_runs: 10 };
 

@@ -4,7 +4,7 @@
 //!
 //! | file | is about |
 //! |---|---|
-//! | `main.rs` | that a record is complete, and changes nothing |
+//! | `mod.rs` | that a record is complete, and changes nothing |
 //! | `causes.rs` | the causes of events |
 //! | `kinds.rs` | the events that labsim itself emits |
 //! | `limits.rs` | what is dropped, what is added later, and how it is serialized |
@@ -17,12 +17,12 @@ use labsim::channel::bounded;
 use labsim::node::Node;
 use labsim::record::{self, Class, Event, Record};
 use labsim::sync::{Arc, Condvar, Mutex};
-use labsim::time::Duration;
 use labsim::{Config, Outcome, links, note, run_real, simulate, thread, watch};
 
-const SEEDS: u64 = 50;
-const MS: Duration = Duration::from_millis(1);
+use crate::common::MS;
+use crate::spawn_with;
 
+const SEEDS: u64 = 50;
 /// The record of `body`, which must not fail.
 #[track_caller]
 fn recorded(seed: u64, body: impl FnOnce() + Send + 'static) -> Record {
@@ -43,7 +43,7 @@ fn say(kind: &'static str) -> u64 {
     record::emit(kind, Vec::new)
 }
 
-/// Something of everything, with a crash in between.
+/// A program that uses locks, channels, disks, links and notes, with a crash in between.
 fn busy() -> usize {
     let nodes = [Node::new("a"), Node::new("b")];
     let total = Arc::new((Mutex::observed(0, |sum: &usize, watch| watch.publish(|| *sum)), Condvar::new()));
@@ -63,10 +63,9 @@ fn busy() -> usize {
             }
         });
     }
-    let other = Arc::clone(&total);
-    let waiter = thread::spawn("waiter", move || {
-        let mut sum = other.0.lock();
-        other.1.wait_while(&mut sum, |sum| *sum < 30);
+    let waiter = spawn_with("waiter", &total, move |total| {
+        let mut sum = total.0.lock();
+        total.1.wait_while(&mut sum, |sum| *sum < 30);
         *sum
     });
     links::change(nodes[0], nodes[1], |link| link.up = false);

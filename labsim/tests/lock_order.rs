@@ -6,11 +6,12 @@
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex, RwLock};
-use labsim::{Config, Failure, FailureKind, simulate, thread, time::Duration};
+use labsim::{Config, Failure, FailureKind, simulate, thread};
+
+use crate::common::MS;
+use crate::spawn_with;
 
 const SEEDS: u64 = 50;
-const MS: Duration = Duration::from_millis(1);
-
 type Locks = Arc<[Mutex<u32>; 4]>;
 
 fn watched(seed: u64) -> Config {
@@ -18,10 +19,10 @@ fn watched(seed: u64) -> Config {
 }
 
 /// Runs each of `scenarios` on a thread of its own, one after the other.
-fn one_after_another(scenarios: &[fn(&Locks)]) {
-    let locks = Locks::default();
+fn one_after_another<L: Clone + Default + Send + 'static>(scenarios: &[fn(&L)]) {
+    let locks = L::default();
     for (number, scenario) in scenarios.iter().enumerate() {
-        let (locks, scenario) = (Arc::clone(&locks), *scenario);
+        let (locks, scenario) = (locks.clone(), *scenario);
         thread::spawn(format!("thread {number}"), move || {
             thread::sleep((number as u32 + 1) * MS);
             scenario(&locks);
@@ -63,7 +64,7 @@ fn take(first: &Mutex<u32>, second: &Mutex<u32>) {
 #[test]
 fn two_locks_in_opposite_orders() {
     let failure = assert_reported(|| {
-        one_after_another(&[|locks| take(&locks[0], &locks[1]), |locks| take(&locks[1], &locks[0])])
+        one_after_another::<Locks>(&[|locks| take(&locks[0], &locks[1]), |locks| take(&locks[1], &locks[0])])
     });
     assert_eq!(failure.thread, "thread 1");
     let lines: Vec<&str> = failure.message.lines().collect();
@@ -74,13 +75,13 @@ fn two_locks_in_opposite_orders() {
          under another schedule they wait for each other for ever"
     );
     let line = |text: &str| {
-        let row = text.split("labsim/tests/order.rs:").nth(1).expect(text).split(':').next().expect(text);
+        let row = text.split("labsim/tests/lock_order.rs:").nth(1).expect(text).split(':').next().expect(text);
         row.parse::<u32>().expect(text)
     };
     let (at_first, at_second) = (line(first), line(second));
     assert_eq!(at_first, at_second, "both in `take`");
     assert!(second.starts_with("  `thread 1` took the first one at ") && second.ends_with(", at 0.002s"), "{second}");
-    assert!(second.contains(" and then the second one at labsim/tests/order.rs:"), "{second}");
+    assert!(second.contains(" and then the second one at labsim/tests/lock_order.rs:"), "{second}");
     assert!(first.starts_with("  `thread 0` took the second one at ") && first.ends_with(", at 0.001s"), "{first}");
     assert!(first.contains(" and then the first one at "), "{first}");
 }
@@ -88,7 +89,7 @@ fn two_locks_in_opposite_orders() {
 #[test]
 fn three_locks_in_a_cycle() {
     let failure = assert_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[
             |locks| take(&locks[1], &locks[2]),
             |locks| take(&locks[0], &locks[1]),
             |locks| take(&locks[2], &locks[0]),
@@ -120,10 +121,10 @@ fn the_report_names_nodes() {
 #[test]
 fn one_order_is_not_reported() {
     assert_not_reported(|| {
-        one_after_another(&[|locks| take(&locks[0], &locks[1]), |locks| take(&locks[0], &locks[1])])
+        one_after_another::<Locks>(&[|locks| take(&locks[0], &locks[1]), |locks| take(&locks[0], &locks[1])])
     });
     assert_not_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[
             |locks| take(&locks[0], &locks[1]),
             |locks| take(&locks[1], &locks[2]),
             |locks| take(&locks[0], &locks[2]),
@@ -134,14 +135,14 @@ fn one_order_is_not_reported() {
 #[test]
 fn one_thread_alone_is_not_reported() {
     assert_not_reported(|| {
-        one_after_another(&[|locks| {
+        one_after_another::<Locks>(&[|locks| {
             take(&locks[0], &locks[1]);
             take(&locks[1], &locks[0]);
         }]);
     });
     // A deadlock would take three threads at the same time.
     assert_not_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[
             |locks| {
                 take(&locks[0], &locks[1]);
                 take(&locks[1], &locks[2]);
@@ -158,16 +159,22 @@ fn take_guarded(locks: &Locks, first: usize, second: usize) {
 
 #[test]
 fn a_common_guard_lock_prevents_the_deadlock() {
-    assert_not_reported(|| one_after_another(&[|locks| take_guarded(locks, 0, 1), |locks| take_guarded(locks, 1, 0)]));
     assert_not_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[|locks| take_guarded(locks, 0, 1), |locks| take_guarded(locks, 1, 0)])
+    });
+    assert_not_reported(|| {
+        one_after_another::<Locks>(&[
             |locks| take_guarded(locks, 0, 1),
             |locks| take(&locks[1], &locks[2]),
             |locks| take_guarded(locks, 2, 0),
         ]);
     });
-    assert_reported(|| one_after_another(&[|locks| take_guarded(locks, 0, 1), |locks| take(&locks[1], &locks[0])]));
-    assert_reported(|| one_after_another(&[|locks| take(&locks[1], &locks[0]), |locks| take_guarded(locks, 0, 1)]));
+    assert_reported(|| {
+        one_after_another::<Locks>(&[|locks| take_guarded(locks, 0, 1), |locks| take(&locks[1], &locks[0])])
+    });
+    assert_reported(|| {
+        one_after_another::<Locks>(&[|locks| take(&locks[1], &locks[0]), |locks| take_guarded(locks, 0, 1)])
+    });
 }
 
 #[test]
@@ -175,16 +182,14 @@ fn a_thread_started_later_is_not_reported() {
     assert_not_reported(|| {
         let locks = Locks::default();
         take(&locks[0], &locks[1]);
-        let theirs = Arc::clone(&locks);
-        thread::spawn("later", move || take(&theirs[1], &theirs[0])).join().unwrap();
+        spawn_with("later", &locks, move |locks| take(&locks[1], &locks[0])).join().unwrap();
     });
     // Now the first thread takes them again while the second one exists.
     assert_reported(|| {
         let locks = Locks::default();
         take(&locks[0], &locks[1]);
-        let theirs = Arc::clone(&locks);
-        thread::spawn("later", move || {
-            take(&theirs[1], &theirs[0]);
+        spawn_with("later", &locks, move |locks| {
+            take(&locks[1], &locks[0]);
             thread::sleep(5 * MS);
         });
         thread::sleep(MS);
@@ -195,7 +200,7 @@ fn a_thread_started_later_is_not_reported() {
 #[test]
 fn a_tried_lock_is_not_reported() {
     assert_not_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[
             |locks| take(&locks[0], &locks[1]),
             |locks| {
                 let _first = locks[1].lock();
@@ -205,7 +210,7 @@ fn a_tried_lock_is_not_reported() {
         ]);
     });
     assert_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[
             |locks| take(&locks[0], &locks[1]),
             |locks| {
                 let _tried = locks[1].try_lock().unwrap();
@@ -219,7 +224,7 @@ fn a_tried_lock_is_not_reported() {
 #[test]
 fn a_wait_takes_its_lock_again() {
     assert_reported(|| {
-        one_after_another(&[
+        one_after_another::<Locks>(&[
             |locks| {
                 let mut first = locks[0].lock();
                 let _second = locks[1].lock();
@@ -233,18 +238,6 @@ fn a_wait_takes_its_lock_again() {
 /// Two read-write locks, and a guard lock.
 type Shared = Arc<[RwLock<u32>; 3]>;
 
-fn shared_one_after_another(scenarios: [fn(&Shared); 2]) {
-    let locks = Shared::default();
-    for (number, scenario) in scenarios.into_iter().enumerate() {
-        let locks = Arc::clone(&locks);
-        thread::spawn(format!("thread {number}"), move || {
-            thread::sleep((number as u32 + 1) * MS);
-            scenario(&locks);
-        });
-    }
-    thread::sleep(10 * MS);
-}
-
 #[test]
 fn readers_do_not_block_each_other() {
     fn reads(locks: &Shared, first: usize, second: usize) -> u32 {
@@ -255,16 +248,18 @@ fn readers_do_not_block_each_other() {
         let first = locks[first].read();
         *locks[second].write() += *first;
     }
-    assert_not_reported(|| shared_one_after_another([|locks| _ = reads(locks, 0, 1), |locks| _ = reads(locks, 1, 0)]));
     assert_not_reported(|| {
-        shared_one_after_another([|locks| _ = reads(locks, 0, 1), |locks| reads_and_writes(locks, 1, 0)])
+        one_after_another::<Shared>(&[|locks| _ = reads(locks, 0, 1), |locks| _ = reads(locks, 1, 0)])
+    });
+    assert_not_reported(|| {
+        one_after_another::<Shared>(&[|locks| _ = reads(locks, 0, 1), |locks| reads_and_writes(locks, 1, 0)])
     });
     assert_reported(|| {
-        shared_one_after_another([|locks| reads_and_writes(locks, 0, 1), |locks| reads_and_writes(locks, 1, 0)])
+        one_after_another::<Shared>(&[|locks| reads_and_writes(locks, 0, 1), |locks| reads_and_writes(locks, 1, 0)])
     });
     // Reading one lock twice makes no difference.
     assert_not_reported(|| {
-        shared_one_after_another([
+        one_after_another::<Shared>(&[
             |locks| {
                 let first = locks[0].read();
                 let _again = locks[0].read();
@@ -283,10 +278,10 @@ fn a_guard_lock_that_both_read_does_not_count() {
         *locks[second].write() += 1;
     }
     assert_reported(|| {
-        shared_one_after_another([|locks| read_guarded(locks, 0, 1), |locks| read_guarded(locks, 1, 0)])
+        one_after_another::<Shared>(&[|locks| read_guarded(locks, 0, 1), |locks| read_guarded(locks, 1, 0)])
     });
     assert_not_reported(|| {
-        shared_one_after_another([
+        one_after_another::<Shared>(&[
             |locks| read_guarded(locks, 0, 1),
             |locks| {
                 let _guard = locks[2].write();
@@ -303,10 +298,9 @@ fn a_repeated_acquisition_counts_again() {
     assert_reported(|| {
         let locks = Locks::default();
         take(&locks[0], &locks[1]);
-        let theirs = Arc::clone(&locks);
-        let later = thread::spawn("later", move || {
+        let later = spawn_with("later", &locks, move |locks| {
             thread::sleep(2 * MS);
-            take(&theirs[1], &theirs[0]);
+            take(&locks[1], &locks[0]);
         });
         take(&locks[0], &locks[1]);
         later.join().unwrap();
@@ -319,8 +313,7 @@ fn the_latest_acquisitions_are_remembered() {
     assert_reported(|| {
         let locks = Locks::default();
         for _ in 0..20 {
-            let locks = Arc::clone(&locks);
-            thread::spawn("former", move || take(&locks[0], &locks[1])).join().unwrap();
+            spawn_with("former", &locks, move |locks| take(&locks[0], &locks[1])).join().unwrap();
         }
         let scenarios: [fn(&Locks); 3] =
             [|locks| take(&locks[0], &locks[1]), |locks| take_guarded(locks, 0, 1), |locks| take_guarded(locks, 1, 0)];
@@ -341,11 +334,10 @@ fn old_locks_and_threads_are_forgotten() {
     fn many(opposite: bool) {
         let locks = Locks::default();
         for number in 0..500 {
-            let theirs = Arc::clone(&locks);
-            let request = thread::spawn("request", move || {
-                let state = theirs[0].lock();
+            let request = spawn_with("request", &locks, move |locks| {
+                let state = locks[0].lock();
                 (0..20).for_each(|_| *Mutex::new(0).lock() += *state);
-                *theirs[1].lock() += 1;
+                *locks[1].lock() += 1;
             });
             if opposite && number == 450 {
                 take(&locks[1], &locks[0]);

@@ -3,14 +3,14 @@
 //!
 //! A test states one guarantee in its name. Where it depends on the seed whether the interesting
 //! case occurs at all, the test runs many seeds and asserts that some of them had it. Times are
-//! virtual, except in `real.rs`, where nothing depends on how long the machine takes.
+//! virtual, except in `os_threads.rs`, where nothing depends on how long the machine takes.
 //!
 //! | file | is about |
 //! |---|---|
 //! | `crash.rs` | dead at once, and the lives of a node |
 //! | `waits.rs` | what a crash does to locks, conditions and channels |
 //! | `locks.rs` | the same for read-write locks, initialisers and barriers |
-//! | `dying.rs` | destructors of dying threads, and code that catches the unwinding |
+//! | `destructors.rs` | destructors of dying threads, and code that catches the unwinding |
 //! | `pause.rs` | what a pause delays, and what it does not |
 //! | `clock.rs` | nodes whose clocks go wrong |
 //! | `scope.rs` | scoped threads, and the frames they borrow from |
@@ -21,39 +21,36 @@
 //! | `watch.rs` | observed locks, listeners, and `fail` |
 //! | `note.rs` | notes |
 //! | `determinism.rs` | one seed is one run, and streams are independent |
-//! | `real.rs` | the same machines on OS threads |
+//! | `os_threads.rs` | the same machines on OS threads |
 
 mod clock;
 mod crash;
+mod destructors;
 mod determinism;
 mod directory;
 mod disk;
-mod dying;
 mod hazards;
 mod image;
 mod links;
 mod locks;
 mod note;
+mod os_threads;
 mod pause;
-mod real;
 mod reports;
-mod scope;
+pub(crate) mod scope;
 mod waits;
 mod watch;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use labsim::node::Node;
 use labsim::sync::Arc;
-use labsim::time::Duration;
 use labsim::{Config, Failure, simulate, thread};
+
+use crate::common::{MS, alone};
 
 /// How many seeds run each scenario. They differ in the order of the threads.
 const SEEDS: u64 = 200;
-
-const MS: Duration = Duration::from_millis(1);
 
 /// What `body` returns under `seed`. No failure is expected.
 #[track_caller]
@@ -80,7 +77,7 @@ fn let_others_run() {
     (0..100).for_each(|_| thread::yield_now());
 }
 
-/// Three threads of `node` that take steps for ever, and the count of these.
+/// Starts three threads on `node` that take steps for ever, and returns the counter of their steps.
 fn count_steps(node: &Node) -> Arc<AtomicU32> {
     let steps = Arc::new(AtomicU32::new(0));
     for _ in 0..3 {
@@ -110,30 +107,18 @@ fn failure_of<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send
     }
 }
 
-/// Set to the name of the test in the process that [`alone`] starts.
-const ALONE: &str = "LABSIM_TEST_ALONE";
-
-/// The exit code of that process if the test passed.
-const PASSED: i32 = 99;
-
-/// Runs the scenario of `test` in a process of its own.
-///
-/// The panic hook belongs to the process. A scenario that replaces it would touch
-/// other tests, and one that panics in a destructor leaves an OS thread parked
-/// within it, so that libtest waits for ever when it takes its own hook back.
-fn alone(test: &str, scenario: impl FnOnce()) {
-    if std::env::var_os(ALONE).is_some_and(|name| name == test) {
-        let ended = catch_unwind(AssertUnwindSafe(scenario));
-        std::process::exit(if ended.is_ok() { PASSED } else { 1 });
-    }
-    let this = std::env::current_exe().expect("a test knows its own file");
-    let inner = Command::new(this).args([test, "--exact", "--nocapture"]).env(ALONE, test).output();
-    let inner = inner.expect("a test can be started again");
-    let output = [inner.stdout, inner.stderr].concat();
-    assert_eq!(inner.status.code(), Some(PASSED), "{}", String::from_utf8_lossy(&output));
+/// Runs `destructor` on a thread named `dying` of the node `doomed`, while that node crashes.
+fn at_a_crash(destructor: impl FnMut() + Send + 'static) {
+    let node = Node::new("doomed");
+    node.spawn("dying", move || {
+        let _last = OnDrop(destructor);
+        thread::park();
+    });
+    thread::sleep(MS);
+    node.crash();
 }
 
-/// Acts when it is dropped.
+/// Calls its function when it is dropped.
 struct OnDrop<F: FnMut()>(F);
 
 impl<F: FnMut()> Drop for OnDrop<F> {

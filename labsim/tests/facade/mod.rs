@@ -8,7 +8,7 @@
 //!
 //! | file | is about |
 //! |---|---|
-//! | `mutex.rs` | locks, and reports on a thread that waits with one held |
+//! | `mutex.rs` | locks |
 //! | `rwlock.rs` | readers and writers, and which of them goes first |
 //! | `guards.rs` | guards that map, upgrade or give way; fair and reentrant locks |
 //! | `identity.rs` | ids, builders, thread-locals |
@@ -18,7 +18,7 @@
 //! | `condvar.rs` | every wait, which threads are woken, and what the calls return |
 //! | `atomic.rs` | single words, and that each operation is a step |
 //! | `channel.rs` | messages, room, and ends that are gone |
-//! | `unread.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
+//! | `unread_messages.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
 //! | `select.rs` | channels without room, timers, and one of several channels |
 //! | `thread.rs` | spawn, join, park, names |
 //! | `scope.rs` | threads that borrow |
@@ -41,7 +41,7 @@ mod select;
 mod thread;
 mod time;
 mod timer;
-mod unread;
+mod unread_messages;
 mod worlds;
 
 use std::any::Any;
@@ -59,10 +59,10 @@ const SCENARIO_SEEDS: u64 = 50;
 /// How many seeds are searched for a bug that some of them must show.
 const SEARCH_SEEDS: u64 = 200;
 
-/// A time-out that is meant to pass. Short, since it is real in a real world.
+/// A timeout that is meant to expire. It is short, since it takes real time in a real world.
 const SHORT: Duration = Duration::from_millis(5);
 
-/// A time-out that is not meant to pass, however slow the machine is.
+/// A timeout that is never meant to expire, however slow the machine is.
 const LONG: Duration = Duration::from_secs(60);
 
 /// What a handful of steps may add to a time in a simulation.

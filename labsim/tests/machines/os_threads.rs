@@ -1,4 +1,4 @@
-//! The same machines on OS threads, in real time.
+//! Tests nodes, crashes, pauses and clocks on OS threads, in real time.
 //!
 //! Nothing here depends on how long the machine takes: a test joins threads that must end, and
 //! waits for events that must happen. Only a test that would hang reaches `TIMEOUT`.
@@ -11,13 +11,14 @@ use labsim::sync::{Arc, Barrier, Condvar, Mutex, Once, OnceState, RwLock};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Failure, FailureKind, channel, links, note, run_real, thread, watch};
 
-use crate::scope::Frame;
-use crate::{MS, OnDrop};
+use super::scope::Frame;
+use super::{MS, OnDrop};
+use crate::{spawn_on, spawn_with};
 
-/// A run that takes longer hangs.
+/// The time after which a run is taken to hang.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Longer than any run may take.
+/// A time that is longer than any run may take.
 const FOR_EVER: Duration = Duration::from_secs(3600);
 
 #[track_caller]
@@ -33,16 +34,23 @@ fn failure<T: Send + 'static>(body: impl FnOnce() -> T + Send + 'static) -> Fail
     }
 }
 
+/// Sleeps until `condition` holds.
+fn wait_until(condition: impl Fn() -> bool) {
+    while !condition() {
+        thread::sleep(MS);
+    }
+}
+
 /// A crash must end a thread that is in `wait`, before and while it waits.
+#[track_caller]
 fn ends_in(wait: impl Fn() + Clone + Send + 'static) {
     run(move || {
         for pause in [Duration::ZERO, 20 * MS] {
             let node = Node::new("doomed");
             let (tx, rx) = channel::unbounded();
             let (wait, dropped) = (wait.clone(), Arc::new(AtomicBool::new(false)));
-            let theirs = Arc::clone(&dropped);
-            let ended = node.spawn("waiter", move || {
-                let _last = OnDrop(|| theirs.store(true, Ordering::SeqCst));
+            let ended = spawn_on(node, "waiter", &dropped, move |dropped| {
+                let _last = OnDrop(|| dropped.store(true, Ordering::SeqCst));
                 tx.send(()).unwrap();
                 wait();
             });
@@ -56,41 +64,37 @@ fn ends_in(wait: impl Fn() + Clone + Send + 'static) {
 }
 
 #[test]
-fn a_crash_ends_a_sleep() {
+fn a_crash_ends_every_kind_of_wait() {
     ends_in(|| thread::sleep(FOR_EVER));
-}
-
-#[test]
-fn a_crash_ends_a_receive() {
-    ends_in(|| {
-        let (_tx, rx) = channel::unbounded::<()>();
-        let _ = rx.recv();
-    });
-}
-
-#[test]
-fn a_crash_ends_a_receive_with_a_time_out() {
-    ends_in(|| {
-        let (_tx, rx) = channel::unbounded::<()>();
-        let _ = rx.recv_timeout(FOR_EVER);
-    });
-}
-
-#[test]
-fn a_crash_ends_a_send_into_a_full_channel() {
+    let (_tx, rx) = channel::unbounded::<()>();
+    let rx_too = rx.clone();
+    ends_in(move || _ = rx.recv());
+    ends_in(move || _ = rx_too.recv_timeout(FOR_EVER));
     ends_in(|| {
         let (tx, _rx) = channel::bounded(1);
         let _ = (tx.send(1), tx.send(2));
     });
-}
-
-#[test]
-fn a_crash_ends_a_send_without_room_and_a_receive_without_end() {
     ends_in(|| _ = channel::never::<u32>().recv());
     let (tx, _rx) = channel::bounded(0);
     ends_in(move || _ = tx.send(1));
     ends_in(|| _ = channel::after(FOR_EVER).recv());
     ends_in(|| _ = channel::tick(FOR_EVER).recv_timeout(FOR_EVER));
+    ends_in(|| Condvar::new().wait(&mut Mutex::new(()).lock()));
+    ends_in(|| assert!(!Condvar::new().wait_for(&mut Mutex::new(()).lock(), FOR_EVER).timed_out()));
+    ends_in(thread::park);
+    ends_in(|| thread::park_timeout(FOR_EVER));
+    ends_in(|| drop(thread::spawn_off_node("sleeper", || thread::sleep(FOR_EVER)).join()));
+    ends_in(|| _ = Barrier::new(2).wait());
+    ends_in(|| {
+        loop {
+            thread::yield_now();
+        }
+    });
+    ends_in(|| {
+        let (a, b) = (Node::new("a"), Node::new("b"));
+        links::change(a, b, |link| link.held = true);
+        links::wait_until_released(a, b);
+    });
 }
 
 #[test]
@@ -128,9 +132,7 @@ fn a_dead_thread_finishes_what_it_has_selected() {
             thread::yield_now();
         });
         let receiver = thread::spawn("receiver", move || rx.recv());
-        while !selected.load(Ordering::SeqCst) {
-            thread::yield_now();
-        }
+        wait_until(|| selected.load(Ordering::SeqCst));
         node.crash();
         crashed.store(true, Ordering::SeqCst);
         assert_eq!(receiver.join().unwrap(), Ok(7));
@@ -150,36 +152,6 @@ fn a_selection_in_a_dying_destructor_does_not_wait() {
         });
         thread::sleep(FOR_EVER);
     });
-}
-
-#[test]
-fn a_crash_ends_a_wait_for_a_condition() {
-    ends_in(|| Condvar::new().wait(&mut Mutex::new(()).lock()));
-}
-
-#[test]
-fn a_crash_ends_a_wait_for_a_condition_with_a_time_out() {
-    ends_in(|| assert!(!Condvar::new().wait_for(&mut Mutex::new(()).lock(), FOR_EVER).timed_out()));
-}
-
-#[test]
-fn a_crash_ends_a_park() {
-    ends_in(thread::park);
-}
-
-#[test]
-fn a_crash_ends_a_park_with_a_time_out() {
-    ends_in(|| thread::park_timeout(FOR_EVER));
-}
-
-#[test]
-fn a_crash_ends_a_join() {
-    ends_in(|| drop(thread::spawn_off_node("sleeper", || thread::sleep(FOR_EVER)).join()));
-}
-
-#[test]
-fn a_crash_ends_a_wait_at_a_barrier() {
-    ends_in(|| _ = Barrier::new(2).wait());
 }
 
 #[test]
@@ -205,17 +177,15 @@ fn another_takes_over_when_the_initialiser_dies() {
         let node = Node::new("doomed");
         let once = Arc::new(Once::new());
         let (tx, rx) = channel::unbounded();
-        let theirs = Arc::clone(&once);
-        node.spawn("first", move || {
-            theirs.call_once(|| {
+        spawn_on(node, "first", &once, move |once| {
+            once.call_once(|| {
                 tx.send(()).unwrap();
                 thread::sleep(FOR_EVER);
             });
         });
         rx.recv().unwrap();
-        let theirs = Arc::clone(&once);
-        let second = thread::spawn("second", move || {
-            theirs.call_once_force(|state| assert_eq!(state, OnceState::New, "a crash is no panic"));
+        let second = spawn_with("second", &once, move |once| {
+            once.call_once_force(|state| assert_eq!(state, OnceState::New, "a crash is no panic"));
         });
         thread::sleep(10 * MS);
         node.crash();
@@ -229,18 +199,16 @@ fn dead_threads_do_not_count_at_a_barrier() {
     run(|| {
         let node = Node::new("doomed");
         let barrier = Arc::new(Barrier::new(2));
-        let theirs = Arc::clone(&barrier);
         let (tx, rx) = channel::unbounded();
-        let dead = node.spawn("dead", move || {
+        let dead = spawn_on(node, "dead", &barrier, move |barrier| {
             tx.send(()).unwrap();
-            theirs.wait();
+            barrier.wait();
         });
         rx.recv().unwrap();
         thread::sleep(10 * MS);
         node.crash();
         assert!(dead.join().is_err());
-        let theirs = Arc::clone(&barrier);
-        let live = thread::spawn("live", move || theirs.wait().is_leader());
+        let live = spawn_with("live", &barrier, move |barrier| barrier.wait().is_leader());
         thread::sleep(10 * MS);
         assert!(!live.is_finished(), "the dead one was counted");
         assert!(barrier.wait().is_leader() != live.join().unwrap());
@@ -290,9 +258,7 @@ fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
                 thread::sleep(FOR_EVER);
             });
         });
-        while !is_past_calls.load(Ordering::SeqCst) {
-            thread::sleep(MS);
-        }
+        wait_until(|| is_past_calls.load(Ordering::SeqCst));
         node.crash();
         thread::sleep(20 * MS);
         assert!(!is_gone.load(Ordering::SeqCst), "the frame has gone, and the child has not");
@@ -303,60 +269,25 @@ fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
 }
 
 #[test]
-fn a_crash_ends_a_loop_of_calls() {
-    ends_in(|| {
-        loop {
-            thread::yield_now();
-        }
-    });
-}
-
-#[test]
-fn a_crash_ends_a_wait_at_a_held_link() {
-    ends_in(|| {
-        let (a, b) = (Node::new("a"), Node::new("b"));
-        links::change(a, b, |link| link.held = true);
-        links::wait_until_released(a, b);
-    });
-}
-
-#[test]
 fn a_thread_that_waits_for_the_lock_of_another_dead_one_ends_too() {
     run(|| {
         let node = Node::new("doomed");
         let lock = Arc::new(Mutex::new(()));
         let (tx, rx) = channel::unbounded();
-        let theirs = Arc::clone(&lock);
-        let holder = node.spawn("holder", move || {
-            let _held = theirs.lock();
+        let holder = spawn_on(node, "holder", &lock, move |lock| {
+            let _held = lock.lock();
             tx.send(()).unwrap();
             thread::sleep(FOR_EVER);
         });
         rx.recv().unwrap();
-        let theirs = Arc::clone(&lock);
-        let waiter = node.spawn("waiter", move || {
-            let _held = theirs.lock();
+        let waiter = spawn_on(node, "waiter", &lock, move |lock| {
+            let _held = lock.lock();
             thread::sleep(FOR_EVER);
         });
         thread::sleep(10 * MS);
         node.crash();
         assert!(holder.join().is_err() && waiter.join().is_err());
         drop(lock.lock());
-    });
-}
-
-#[test]
-fn a_thread_that_crashes_its_own_node_does_not_return() {
-    run(|| {
-        let node = Node::new("suicidal");
-        let survived = Arc::new(AtomicBool::new(false));
-        let theirs = Arc::clone(&survived);
-        let ended = node.spawn("crasher", move || {
-            node.crash();
-            theirs.store(true, Ordering::SeqCst);
-        });
-        assert!(ended.join().is_err());
-        assert!(!survived.load(Ordering::SeqCst));
     });
 }
 
@@ -411,19 +342,6 @@ fn a_dead_life_cannot_change_its_disk() {
 }
 
 #[test]
-fn unsynced_writes_are_lost() {
-    run(|| {
-        let node = Node::new("server");
-        node.disk().append("log", b"kept");
-        node.disk().sync();
-        node.disk().append("log", b" lost");
-        node.crash();
-        node.restart();
-        assert_eq!(node.disk().read("log"), b"kept");
-    });
-}
-
-#[test]
 fn a_panic_fails_the_run_and_ends_the_others() {
     let failure = failure(|| {
         Node::new("S2").spawn("applier", || panic!("S2 commits {}", 7));
@@ -431,22 +349,13 @@ fn a_panic_fails_the_run_and_ends_the_others() {
     });
     assert_eq!((failure.kind, failure.message.as_str()), (FailureKind::Panic, "panicked: S2 commits 7"));
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("S2"), "applier"));
-    assert!(failure.place.as_ref().unwrap().contains("real.rs:"), "{failure}");
+    assert!(failure.place.as_ref().unwrap().contains("os_threads.rs:"), "{failure}");
 }
 
 #[test]
 fn a_panic_of_the_first_thread_fails_the_run() {
     let failure = failure(|| panic!("at once"));
     assert_eq!((failure.message.as_str(), failure.thread.as_str()), ("panicked: at once", "main"));
-}
-
-#[test]
-fn a_run_past_its_time_limit_fails() {
-    let outcome = run_real(Config::seed(1).time_limit(50 * MS), || thread::sleep(FOR_EVER));
-    let failure = outcome.result.unwrap_err();
-    assert_eq!(failure.kind, FailureKind::TimeLimit);
-    assert!(failure.message.contains("limit of 0.050s"), "{failure}");
-    assert!(outcome.elapsed >= 50 * MS);
 }
 
 #[test]
@@ -511,7 +420,7 @@ fn draws_and_fates_of_a_real_run_are_those_of_its_seed() {
         let drawn = a.spawn("draws", labsim::rand::next_u64).join().unwrap();
         (drawn, (0..50).map(|_| links::send(a, b)).collect::<Vec<_>>())
     };
-    assert_eq!(run(scenario), crate::run(1, scenario));
+    assert_eq!(run(scenario), super::run(1, scenario));
 }
 
 // Pauses.
@@ -520,10 +429,9 @@ fn draws_and_fates_of_a_real_run_are_those_of_its_seed() {
 fn stays_after(wait: impl FnOnce() + Send + 'static, end: impl FnOnce()) {
     let node = Node::new("paused");
     let went_on = Arc::new(AtomicBool::new(false));
-    let theirs = Arc::clone(&went_on);
-    let waiter = node.spawn("waiter", move || {
+    let waiter = spawn_on(node, "waiter", &went_on, move |went_on| {
         wait();
-        theirs.store(true, Ordering::SeqCst);
+        went_on.store(true, Ordering::SeqCst);
     });
     thread::sleep(20 * MS);
     node.pause();
@@ -589,18 +497,13 @@ fn a_paused_thread_stays_at_its_next_call() {
     run(|| {
         let node = Node::new("counter");
         let calls = Arc::new(AtomicU32::new(0));
-        let theirs = Arc::clone(&calls);
-        node.spawn("counter", move || {
+        spawn_on(node, "counter", &calls, move |calls| {
             loop {
-                theirs.fetch_add(1, Ordering::SeqCst);
+                calls.fetch_add(1, Ordering::SeqCst);
                 thread::yield_now();
             }
         });
-        let wait_past = |count: u32| {
-            while calls.load(Ordering::SeqCst) <= count {
-                thread::sleep(MS);
-            }
-        };
+        let wait_past = |count: u32| wait_until(|| calls.load(Ordering::SeqCst) > count);
         wait_past(0);
         node.pause();
         let at_pause = calls.load(Ordering::SeqCst);
@@ -622,19 +525,14 @@ fn a_thread_that_pauses_its_own_node_stays_until_it_is_resumed_or_crashed() {
     run(|| {
         let node = Node::new("sleepy");
         let goes_on = node.spawn("own", move || node.pause());
-        let wait_for_pause = || {
-            while !node.is_paused() {
-                thread::sleep(MS);
-            }
-        };
-        wait_for_pause();
+        wait_until(|| node.is_paused());
         thread::sleep(20 * MS);
         assert!(!goes_on.is_finished());
         node.resume();
         goes_on.join().unwrap();
 
         let dies = node.spawn("own", move || node.pause());
-        wait_for_pause();
+        wait_until(|| node.is_paused());
         node.crash();
         assert!(dies.join().is_err() && !node.is_paused());
         node.restart();
@@ -658,9 +556,7 @@ fn a_listener_that_pauses_the_node_of_its_publisher_is_free_for_others() {
             publish(true);
             thread::yield_now();
         });
-        while !node.is_paused() {
-            thread::sleep(MS);
-        }
+        wait_until(|| node.is_paused());
         publish(false);
         assert!(!leader.is_finished());
         node.resume();
@@ -678,9 +574,7 @@ fn a_paused_thread_ends_with_the_run() {
             let _last = OnDrop(|| theirs.store(true, Ordering::SeqCst));
             node.pause();
         });
-        while !node.is_paused() {
-            thread::sleep(MS);
-        }
+        wait_until(|| node.is_paused());
     });
     assert!(dropped.load(Ordering::SeqCst));
 }

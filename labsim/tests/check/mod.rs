@@ -1,10 +1,10 @@
-//! labsim as a crate for programs that were written for OS threads.
+//! `labsim::check` and `std_like`, for programs that were written for OS threads.
 
 mod report;
 mod rules;
 mod run_file;
 mod search;
-mod smaller;
+mod shrink;
 #[cfg(target_os = "linux")]
 mod statics;
 

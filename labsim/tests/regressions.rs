@@ -4,13 +4,13 @@
 
 use std::panic::resume_unwind;
 use std::sync::Arc;
-use std::time::Duration;
 
 use labsim::node::Node;
 use labsim::sync::{Condvar, Mutex};
 use labsim::{Config, FailureKind, Preemption, channel, run_real, simulate, thread, time, watch};
 
-const MS: Duration = Duration::from_millis(1);
+use crate::common::MS;
+use crate::{spawn_on, spawn_with};
 
 fn every_step(seed: u64) -> Config {
     Config::seed(seed).preemption(Preemption::OneIn(1))
@@ -73,10 +73,9 @@ fn a_listener_that_takes_steps_loses_no_wake_up() {
             });
             let number = Mutex::observed(0, |number: &u32, watch| watch.publish(|| *number));
             let shared = Arc::new((number, Condvar::new()));
-            let theirs = Arc::clone(&shared);
-            let adder = thread::spawn("adder", move || {
-                *theirs.0.lock() += 1;
-                theirs.1.notify_one();
+            let adder = spawn_with("adder", &shared, move |shared| {
+                *shared.0.lock() += 1;
+                shared.1.notify_one();
             });
             shared.1.wait_while(&mut shared.0.lock(), |number| *number == 0);
             adder.join().unwrap();
@@ -92,11 +91,10 @@ fn a_listener_may_crash_the_node_that_publishes() {
             let node = Node::new("n");
             watch::subscribe(move |_, _: &u32| node.crash());
             let shared = Arc::new(Mutex::observed(0, |number: &u32, watch| watch.publish(|| *number)));
-            let theirs = Arc::clone(&shared);
             let went_on = Arc::new(Mutex::new(false));
             let marker = Arc::clone(&went_on);
-            let publisher = node.spawn("publisher", move || {
-                *theirs.lock() += 1;
+            let publisher = spawn_on(node, "publisher", &shared, move |shared| {
+                *shared.lock() += 1;
                 *marker.lock() = true;
             });
             assert!(publisher.join().is_err());
@@ -161,10 +159,8 @@ fn a_notification_outlives_the_thread_it_was_meant_for() {
         let outcome = simulate(Config::seed(seed), || {
             let (doomed, living) = (Node::new("doomed"), Node::new("living"));
             let shared = Arc::new((Mutex::new(0u32), Condvar::new()));
-            let waiter = |node: Node| {
-                let shared = Arc::clone(&shared);
-                node.spawn("waiter", move || shared.1.wait(&mut shared.0.lock()))
-            };
+            let waiter =
+                |node: Node| spawn_on(node, "waiter", &shared, move |shared| shared.1.wait(&mut shared.0.lock()));
             let (first, second) = (waiter(doomed), waiter(living));
             thread::sleep(MS);
 

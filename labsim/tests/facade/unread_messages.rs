@@ -9,7 +9,7 @@ use labsim::{Check, FailureKind, channel, thread};
 
 use super::{assert_failed, everywhere, failure_of, in_a_real_world, wait_until};
 
-/// Unbounded, without room, and bounded.
+/// The capacities that are tested: unbounded, zero, and two bounded capacities.
 const CAPACITIES: [Option<usize>; 4] = [None, Some(0), Some(1), Some(3)];
 
 type Log = Arc<Mutex<Vec<String>>>;
@@ -27,7 +27,7 @@ impl Drop for Message {
 /// Both describe the result.
 type End = Box<dyn Fn(Message) -> String>;
 
-/// Two senders, and then one or two receivers.
+/// A function that makes the ends of a channel: two senders, and then one or two receivers.
 type Ends = fn(Option<usize>) -> Vec<End>;
 
 macro_rules! as_in_crossbeam {
