@@ -46,7 +46,7 @@ impl Waiters {
     }
 
     fn join(self) {
-        self.join_all(handles);
+        join_all(self.handles);
     }
 }
 
