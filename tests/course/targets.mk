@@ -21,8 +21,8 @@ UNITS := labsim linear grading
 thorough: $(UNITS:%=unit-%)
 	cargo test --no-fail-fast --package runner --package course --lib
 	cargo test --package kvraft --test clerk -- --ignored
-	cargo test --workspace --no-fail-fast --test agree --test docs --test hostile --test hostile_under_cargo \
-		--test machines --test nested --test outside --test project
+	cargo test --workspace --no-fail-fast --test agree --test interposed --test hostile --test hostile_under_cargo \
+		--test main --test project
 
 $(UNITS:%=unit-%):
 	cargo test --package $(@:unit-%=%) --lib --config profile.dev.package.$(@:unit-%=%).opt-level=0

@@ -157,10 +157,11 @@ fn named_below(root: &str, text: &str) -> Vec<String> {
 
 #[test]
 fn modules_of_labsim_know_only_those_below_them() {
-    /// Exported macros are at the crate's root, wherever they are defined.
-    const MACROS: [(&str, &str); 3] = [("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
+    /// Exported macros are at the crate's root, wherever they are defined. `compat` has former names of `shrink`.
+    const ALIASES: [(&str, &str); 4] =
+        [("compat", "shrink"), ("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
     let level = |name: &str| {
-        let name = MACROS.iter().find(|(exported, _)| *exported == name).map_or(name, |(_, module)| module);
+        let name = ALIASES.iter().find(|(exported, _)| *exported == name).map_or(name, |(_, module)| module);
         LAYERS.iter().flat_map(|(_, modules)| *modules).position(|module| *module == name)
     };
     let (src, mut dependencies) = (root().join("labsim/src"), 0);
