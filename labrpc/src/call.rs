@@ -74,9 +74,41 @@ impl Route {
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
+        match self.try_call(method, args) {
+            Ok(result) => result,
+            Err(wait) => {
+                links::travel(wait);
+                Err(CallError::Lost)
+            }
+        }
+    }
+
+    /// Makes a call as the whole work of a thread, and passes its result to `then`.
+    pub(crate) fn call_then<A, R>(&self, method: &'static str, args: &A, then: impl FnOnce(&A, Result<R, CallError>))
+    where
+        A: Serialize + Message,
+        R: DeserializeOwned + Message,
+    {
+        let result = match self.try_call(method, args) {
+            Ok(result) => result,
+            // A leader that is cut off has hundreds of threads that wait here, and a crash ends them all.
+            Err(wait) if links::travel_unless_killed(wait) => Err(CallError::Lost),
+            Err(_) => return,
+        };
+        then(args, result);
+    }
+
+    /// Returns the result of a call. If a message is lost, returns how long the caller has to wait until it learns of
+    /// that. It waits afterwards, so that nothing is left to clean up if its node crashes meanwhile.
+    #[track_caller]
+    fn try_call<A, R>(&self, method: &'static str, args: &A) -> Result<Result<R, CallError>, Duration>
+    where
+        A: Serialize + Message,
+        R: DeserializeOwned + Message,
+    {
         sync::assert_no_lock_held("makes a call");
         let Some(network) = self.network.upgrade() else {
-            return Err(CallError::Lost); // The network itself is gone.
+            return Ok(Err(CallError::Lost)); // The network itself is gone.
         };
 
         // 1. The call is counted, whatever becomes of it.
@@ -85,19 +117,15 @@ impl Route {
         let bytes = encode(args);
         let trace = CallTrace::begin(call, bytes.len());
         network.show(call, trace.event(), CallPhase::RequestLeaves, args);
-        let wait = match self.call_bytes(&network, call, trace, bytes, |bytes| decode::<R>(bytes).is_ok()) {
+        match self.call_bytes(&network, call, trace, bytes, |bytes| decode::<R>(bytes).is_ok()) {
             Ok((event, reply)) => {
                 let reply = decode_reply(method, &reply);
                 network.show(call, event, CallPhase::ReplyArrives, &reply);
-                return Ok(reply);
+                Ok(Ok(reply))
             }
-            Err(NoReply::Refused) => return Err(CallError::Refused),
-            Err(NoReply::LostAfter(wait)) => wait,
-        };
-        // The caller waits here, and not where the loss was decided, so that nothing is left to clean up if its node
-        // crashes meanwhile. A leader that is cut off has hundreds of calls that end here.
-        links::travel(wait);
-        Err(CallError::Lost)
+            Err(NoReply::Refused) => Ok(Err(CallError::Refused)),
+            Err(NoReply::LostAfter(wait)) => Err(wait),
+        }
     }
 
     /// Carries out steps 2 to 8. Returns the event of the reply's arrival, and the encoded reply.

@@ -1,6 +1,6 @@
 //! The client end, with which a program makes calls, in a simulation or over TCP.
 
-use std::fmt;
+use std::fmt::{self, Write as _};
 use std::sync::Arc;
 
 use labsim::node::Node;
@@ -136,7 +136,9 @@ impl ClientEnd {
         match &self.transport {
             Transport::Simulated(route) => {
                 let route = route.clone();
-                thread::spawn(thread.to_string(), move || then(&args, route.call(method, &args)));
+                let mut name = String::with_capacity(32); // So that it need not grow part by part.
+                write!(name, "{thread}").expect("a thread's name can be written");
+                thread::spawn(name, move || route.call_then(method, &args, then));
             }
             Transport::Remote(caller) => caller.call(
                 method,

@@ -77,6 +77,13 @@ class Lab(gdb.Command):
         super().__init__("lab", gdb.COMMAND_STATUS)
 
     def invoke(self, argument, from_tty):
+        try:
+            gdb.lookup_type(CORE)
+        except gdb.error:
+            raise gdb.GdbError(
+                "labsim was built without debug information: add `debug = true` to the line of `labsim` in "
+                "[profile.dev.package] of Cargo.toml, and build again"
+            ) from None
         frame = gdb.newest_frame()
         # As `Core::switch_to`, or `<labsim::sim::core::Core>::switch_to`.
         while frame and not (frame.name() or "").replace(">", "").endswith("Core::switch_to"):
@@ -100,7 +107,7 @@ class Lab(gdb.Command):
             name = name_of(slot, of_slot)
             life = str(load(slot, "life", of_slot))
             node = life.split("NodeId (")[1].split(")")[0] if "NodeId (" in life else "-"
-            why = str(load(slot, "why", of_slot)).split("Why::", 1)[-1]
+            why = str(load(slot, "why", of_slot)).split("WaitKind::", 1)[-1]
             what = f"waits ({why})" if status == "Waiting" else status.lower()
             what = "has not begun" if what == "waits (Ready)" else what
             since = int(load(slot, "since", of_slot)) / 1e9

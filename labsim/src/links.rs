@@ -160,6 +160,26 @@ pub fn travel(duration: Duration) {
     }
 }
 
+/// Waits as [`travel`] does, and returns true. If a simulated thread is killed meanwhile, this may return false instead of
+/// unwinding the thread, which is much faster. The caller must then return from the thread's body at once: it may drop
+/// its values, and do nothing else. Joining the thread gives the value that its body has returned.
+#[must_use = "a thread that was killed has to return"]
+#[track_caller]
+pub fn travel_unless_killed(duration: Duration) -> bool {
+    let place = Location::caller();
+    if mode() != Mode::Simulated {
+        travel(duration);
+        return true;
+    }
+    sim::with(|core| {
+        if core.is_muted(place) {
+            return false;
+        }
+        core.no_lock_held("waits for a message on its way", place);
+        core.sleep_unless_killed(duration, place)
+    })
+}
+
 /// Waits until the link is not held, as a message does at its far end.
 #[track_caller]
 pub fn wait_until_released(from: Node, to: Node) {

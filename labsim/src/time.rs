@@ -150,6 +150,7 @@ impl Instant {
         self.moved(-(duration.as_nanos() as i128))
     }
 
+    #[inline]
     fn signed(&self) -> i128 {
         if self.is_before { -i128::from(self.nanos) } else { self.nanos.into() }
     }
@@ -160,16 +161,21 @@ impl Instant {
         Some(Self { nanos: moved.unsigned_abs().try_into().ok()?, is_before: moved < 0, clock: self.clock })
     }
 
+    #[inline]
     #[track_caller]
     fn same_clock(&self, other: &Instant) {
-        assert!(
-            self.clock == other.clock,
-            "an Instant of the {:?} clock met one of the {:?} clock; \
-             do not carry moments into or out of a simulation",
-            self.clock,
-            other.clock
-        );
+        if self.clock != other.clock {
+            panic_for_two_clocks(self.clock, other.clock);
+        }
     }
+}
+
+#[cold]
+#[track_caller]
+fn panic_for_two_clocks(one: Clock, other: Clock) -> ! {
+    panic!(
+        "an Instant of the {one:?} clock met one of the {other:?} clock; do not carry moments into or out of a simulation"
+    );
 }
 
 /// Nanoseconds on the machine's monotonic clock since the first call in this process.
@@ -184,6 +190,7 @@ fn machine_origin() -> std::time::Instant {
 
 impl PartialEq for Instant {
     #[track_caller]
+    #[inline]
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other) == Ordering::Equal
     }
@@ -199,6 +206,7 @@ impl Hash for Instant {
 
 impl PartialOrd for Instant {
     #[track_caller]
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
@@ -206,6 +214,7 @@ impl PartialOrd for Instant {
 
 impl Ord for Instant {
     #[track_caller]
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         self.same_clock(other);
         self.signed().cmp(&other.signed())

@@ -50,7 +50,7 @@ pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'stati
     subscribe_with_owner(move |seen, _, value| listener(seen, value));
 }
 
-/// As [`subscribe`], and tells `listener` which node owns each value.
+/// Subscribes as [`subscribe`] does, and tells `listener` which node owns each value.
 ///
 /// The owner of an observed lock is the node on which the lock was made, whichever thread releases it. The owner of a
 /// value that is given to [`publish`] is the [current](crate::node::Node::current) node.
@@ -114,29 +114,15 @@ impl Watch {
 
     /// Shows `view` to all listeners for its type. Does not call `view` if there are none.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
-        let (mut view, mut value) = (Some(view), None);
-        show_to_listeners(TypeId::of::<V>(), self.owner, &mut |show| {
-            show(value.get_or_insert_with(|| view.take().expect("it is made once")()))
-        });
+        if let Some(first) = find_listener(TypeId::of::<V>(), 0) {
+            self.show(first, &view());
+        }
     }
-}
 
-/// Passes a published value to a function.
-type WithValue<'a> = &'a mut dyn FnMut(&dyn Fn(&dyn Any));
-
-fn show_to_listeners(wanted: TypeId, owner: Option<NodeId>, with_value: WithValue<'_>) {
-    let mut next = Some(0);
-    while let Some(from) = next {
-        // Each listener is taken out, so that the table is free while its code runs.
-        let mut among = |listeners: &[(TypeId, Listener)]| {
-            let mut found = (from..listeners.len()).filter(|at| listeners[*at].0 == wanted);
-            let listener = Arc::clone(&listeners[found.next()?].1);
-            next = found.next();
-            Some(listener)
-        };
-        let found = dispatch::with_world(|world| among(&world.watchers.lock().listeners));
-        let Some(listener) = found.unwrap_or_else(|| among(&OUTSIDE.lock())) else { return };
-        with_value(&|value| {
+    /// Shows `value` to the first listener for its type, and then to the others.
+    fn show(&self, first: FoundListener, value: &dyn Any) {
+        let mut found = Some(first);
+        while let Some(FoundListener { listener, next }) = found {
             let seen = Seen { at: dispatch::elapsed(), node: dispatch::life().map(|life| life.node) };
             // In a simulation no other thread runs while an observer does. So a locked listener
             // means that it has published itself.
@@ -144,9 +130,26 @@ fn show_to_listeners(wanted: TypeId, owner: Option<NodeId>, with_value: WithValu
                 Mode::Simulated => listener.try_lock().expect("a listener publishes; it must only listen"),
                 Mode::Real | Mode::Outside => listener.lock(),
             };
-            listener(&seen, owner, value);
-        });
+            listener(&seen, self.owner, value);
+            found = next.and_then(|next| find_listener(value.type_id(), next));
+        }
     }
+}
+
+/// A listener that is taken out of its table, so that the table is free while the listener runs.
+struct FoundListener {
+    listener: Listener,
+    /// The position of the next listener for the same type.
+    next: Option<usize>,
+}
+
+/// The first listener for the type `wanted`, from the position `from` on.
+fn find_listener(wanted: TypeId, from: usize) -> Option<FoundListener> {
+    let among = |listeners: &[(TypeId, Listener)]| {
+        let mut found = (from..listeners.len()).filter(|at| listeners[*at].0 == wanted);
+        Some(FoundListener { listener: Arc::clone(&listeners[found.next()?].1), next: found.next() })
+    };
+    dispatch::with_world(|world| among(&world.watchers.lock().listeners)).unwrap_or_else(|| among(&OUTSIDE.lock()))
 }
 
 /// What the threads of `node` wait for, a line each, except those whose wait has a time-out. Costs

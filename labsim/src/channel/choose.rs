@@ -11,7 +11,7 @@
 
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, WaitList, Waiter, Why};
+use crate::sim::{Core, WaitKind, WaitList, Waiter};
 
 /// Which end of a channel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -91,7 +91,7 @@ pub(super) fn choose(
     operations: &[Operation<'_>],
     is_biased: bool,
     until: Option<u64>,
-    why: Why,
+    why: WaitKind,
     place: CallSite,
 ) -> Option<(usize, Claim)> {
     let since = core.clock_now();
@@ -162,7 +162,7 @@ pub(super) fn await_ready(
         let waiter = core.next_wait();
         lists().for_each(|list| _ = list.add(core));
         let _leave = OnDrop(|| lists().for_each(|list| _ = list.remove(waiter)));
-        core.wait(Why::Select, place, wakes_at(operations, until));
+        core.wait(WaitKind::Select, place, wakes_at(operations, until));
     }
 }
 

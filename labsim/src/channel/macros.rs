@@ -156,7 +156,7 @@ macro_rules! select {
     };
 }
 
-/// As [`select!`](crate::select), but of several arms that are ready it takes the first one.
+/// Selects as [`select!`](crate::select) does, but takes the first arm if several are ready.
 #[macro_export]
 macro_rules! select_biased {
     ($($arms:tt)+) => {

@@ -190,7 +190,7 @@ impl<T> Sender<T> {
         self.send_within(message, Timeout::After(timeout))
     }
 
-    /// As [`send_timeout`](Self::send_timeout), until `deadline` at most.
+    /// Sends a message, and waits for room until `deadline` at most. See [`send_timeout`](Self::send_timeout).
     #[track_caller]
     pub fn send_deadline(&self, message: T, deadline: Instant) -> Result<(), SendTimeoutError<T>> {
         self.send_timeout(message, deadline.saturating_duration_since(Instant::now()))
@@ -272,7 +272,7 @@ impl<T> Receiver<T> {
         self.receive(Timeout::After(timeout))
     }
 
-    /// As [`recv_timeout`](Self::recv_timeout), until `deadline` at most.
+    /// Receives a message, and waits for one until `deadline` at most. See [`recv_timeout`](Self::recv_timeout).
     #[track_caller]
     pub fn recv_deadline(&self, deadline: Instant) -> Result<T, RecvTimeoutError> {
         self.recv_timeout(deadline.saturating_duration_since(Instant::now()))

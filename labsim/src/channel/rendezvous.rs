@@ -20,7 +20,7 @@ use super::choose::{Claim, Selectable, Side};
 use super::simulated::{Channel, Queue};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Waiter, Why};
+use crate::sim::{Core, WaitKind, Waiter};
 use crate::sync::Timeout;
 
 /// A sender and a receiver that exchange a message. It exists until the message is taken.
@@ -188,7 +188,7 @@ impl<T> Channel<T> {
         let mut queue = self.queue.lock();
         queue.meeting(ticket).expect("a meeting ends only when this thread leaves it").waiting = Some(waiter);
         drop(queue);
-        core.wait(if side == Side::Send { Why::HandOver } else { Why::Receive }, place, until);
+        core.wait(if side == Side::Send { WaitKind::HandOver } else { WaitKind::Receive }, place, until);
         unwound.cancel();
     }
 

@@ -15,7 +15,7 @@ use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::OnDrop;
-use crate::sim::{self, Core, Why};
+use crate::sim::{self, Core, WaitKind};
 use crate::sync::Timeout;
 use crate::time::Instant;
 use crate::{dispatch, real};
@@ -71,7 +71,7 @@ impl<'a> Select<'a> {
         Self::default()
     }
 
-    /// The same, but of several operations that are ready the first one is taken.
+    /// An empty selection that takes the first operation if several are ready.
     pub fn new_biased() -> Self {
         Self { machine: crossbeam_channel::Select::new_biased(), is_biased: true, ..Self::default() }
     }
@@ -138,13 +138,13 @@ impl<'a> Select<'a> {
         self.run(Timeout::Never, Location::caller()).expect("a wait without end ends with an operation")
     }
 
-    /// As [`select`](Self::select), but waits for `timeout` at most; then fails.
+    /// Waits until an operation is ready and selects it, or fails after `timeout`.
     #[track_caller]
     pub fn select_timeout(&mut self, timeout: Duration) -> Result<SelectedOperation<'a>, SelectTimeoutError> {
         self.run(Timeout::After(timeout), Location::caller()).ok_or(SelectTimeoutError)
     }
 
-    /// As [`select_timeout`](Self::select_timeout), until `deadline` at most.
+    /// Waits until an operation is ready and selects it, or fails at `deadline`.
     #[track_caller]
     pub fn select_deadline(&mut self, deadline: Instant) -> Result<SelectedOperation<'a>, SelectTimeoutError> {
         self.select_timeout(deadline.saturating_duration_since(Instant::now()))
@@ -156,20 +156,20 @@ impl<'a> Select<'a> {
         self.find_ready(Timeout::Zero).ok_or(TryReadyError)
     }
 
-    /// As [`try_ready`](Self::try_ready), but waits for one. Panics if the list is empty.
+    /// Waits until an operation is ready, and returns its index without claiming it. Panics if the list is empty.
     #[track_caller]
     pub fn ready(&mut self) -> usize {
         assert!(!self.ends.is_empty(), "{EMPTY}");
         self.find_ready(Timeout::Never).expect("a wait without end ends with an operation")
     }
 
-    /// As [`ready`](Self::ready), but waits for `timeout` at most; then fails.
+    /// Waits until an operation is ready and returns its index, or fails after `timeout`.
     #[track_caller]
     pub fn ready_timeout(&mut self, timeout: Duration) -> Result<usize, ReadyTimeoutError> {
         self.find_ready(Timeout::After(timeout)).ok_or(ReadyTimeoutError)
     }
 
-    /// As [`ready_timeout`](Self::ready_timeout), until `deadline` at most.
+    /// Waits until an operation is ready and returns its index, or fails at `deadline`.
     #[track_caller]
     pub fn ready_deadline(&mut self, deadline: Instant) -> Result<usize, ReadyTimeoutError> {
         self.find_ready(Timeout::at(deadline)).ok_or(ReadyTimeoutError)
@@ -201,7 +201,8 @@ impl<'a> Select<'a> {
         let (index, state) = if mode() == Mode::Simulated {
             sim::with(|core| {
                 let operations = self.operations(core, timeout, place);
-                let (at, claim) = choose(core, &operations, self.is_biased, timeout.until(core), Why::Select, place)?;
+                let (at, claim) =
+                    choose(core, &operations, self.is_biased, timeout.until(core), WaitKind::Select, place)?;
                 let (index, end) = self.ends[at];
                 Some((index, State::Simulated(end, operations[at], claim)))
             })?

@@ -15,7 +15,7 @@ use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
-use crate::sim::{self, Core, Owner, WaitList, Waiter, Why};
+use crate::sim::{self, Core, Owner, WaitKind, WaitList, Waiter};
 use crate::sync::{Timeout, wait_in};
 use crate::time::Instant;
 
@@ -51,12 +51,12 @@ pub(super) struct Queue<T> {
     // Set aside by selections that are not finished yet.
     pub(super) claimed: Vec<(u64, T)>,
     pub(super) rooms_claimed: usize,
-    /// What sends the messages of a timer.
+    /// The clock that makes the messages, if the channel is a timer.
     clock: Option<Clock<T>>,
     /// In a channel without room: the messages that are being handed over.
     pub(super) meetings: Vec<Meeting<T>>,
     pub(super) tickets: u64,
-    /// It was made by `never`.
+    /// The channel was made by `never`.
     pub(super) is_never: bool,
 }
 
@@ -256,7 +256,7 @@ impl<T> Channel<T> {
                 return Err(SendTimeoutError::Timeout(message));
             }
             core.no_lock_held("waits to send", place);
-            wait_in(&self.senders_waiting, core, Why::Send, place, until);
+            wait_in(&self.senders_waiting, core, WaitKind::Send, place, until);
         }
     }
 
@@ -264,7 +264,7 @@ impl<T> Channel<T> {
     pub(super) fn receive(&self, core: &Core, until: Option<u64>, place: CallSite) -> Result<T, RecvTimeoutError> {
         if self.is_rendezvous() {
             let operation = Operation { target: self, side: Side::Receive };
-            let chosen = choose(core, &[operation], false, until, Why::Receive, place);
+            let chosen = choose(core, &[operation], false, until, WaitKind::Receive, place);
             let (_, claim) = chosen.ok_or(RecvTimeoutError::Timeout)?;
             return self.finish_receive(core, claim, until, place);
         }
@@ -286,7 +286,7 @@ impl<T> Channel<T> {
             if until.is_some_and(|until| core.clock_now() >= until) {
                 return Err(RecvTimeoutError::Timeout);
             }
-            wait_in(&self.receivers_waiting, core, Why::Receive, place, due.into_iter().chain(until).min());
+            wait_in(&self.receivers_waiting, core, WaitKind::Receive, place, due.into_iter().chain(until).min());
         }
     }
 

@@ -25,7 +25,7 @@ pub(crate) fn step(place: CallSite) {
     }
 }
 
-/// As [`step`], for calls that are no steps: does nothing in a simulation.
+/// Checks that a thread of a real world is still alive, for calls that are no steps. Does nothing in a simulation.
 #[inline]
 pub(crate) fn check() {
     if mode() == Mode::Real {
@@ -44,7 +44,7 @@ pub(crate) fn with_world<R>(f: impl FnOnce(&World) -> R) -> Option<R> {
     }
 }
 
-/// As [`with_world`], for calls that make no sense without one.
+/// Runs `f` on the tables of the calling thread's world. Panics outside of a world.
 #[inline]
 #[track_caller]
 pub(crate) fn on_world<R>(f: impl FnOnce(&World) -> R) -> R {
@@ -58,6 +58,7 @@ pub(crate) fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
 }
 
 /// The life that the calling thread belongs to, if it belongs to a node.
+#[inline]
 pub(crate) fn life() -> Option<Life> {
     match mode() {
         Mode::Simulated => sim::with(sim::Core::life),

@@ -46,7 +46,7 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     })
 }
 
-/// As [`visit`], and threads that `call` spawns belong to `host`.
+/// Runs `call` as a [`visit`], in which the threads that `call` spawns belong to `host`.
 pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer = set_host(Some(host));
     let _restore = OnDrop(|| {

@@ -2,7 +2,7 @@
 
 use super::causes::Causes;
 use super::core::Core;
-use super::slot::{Held, Slot, Status, Why};
+use super::slot::{Held, Slot, Status, WaitKind};
 use crate::base::event::{Class, Field, Value};
 use crate::base::failure::Failure;
 use crate::base::ids::Life;
@@ -51,15 +51,15 @@ impl Core {
         }
         let mut fields = self.recorded_thread(&thread.name, thread.life, thread.since, &thread.held);
         let waits_for = match thread.why {
-            Why::Lock(serial) | Why::BehindWriter(serial) => {
+            WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
                 fields.push(("lock", serial.into()));
                 "lock"
             }
-            Why::Condvar | Why::Condition => "condvar",
-            Why::Receive | Why::Select => "receive",
-            Why::Send | Why::HandOver => "send",
-            Why::Once(_) | Why::Barrier | Why::Park | Why::Join(_) => "thread",
-            Why::Sleep | Why::World | Why::Ready | Why::Failed => "time",
+            WaitKind::Condvar | WaitKind::Condition => "condvar",
+            WaitKind::Receive | WaitKind::Select => "receive",
+            WaitKind::Send | WaitKind::HandOver => "send",
+            WaitKind::Once(_) | WaitKind::Barrier | WaitKind::Park | WaitKind::Join(_) => "thread",
+            WaitKind::Sleep | WaitKind::World | WaitKind::Ready | WaitKind::Failed => "time",
         };
         fields.extend([("waits_for", waits_for.into()), ("place", self.recorded_place(thread.place))]);
         fields

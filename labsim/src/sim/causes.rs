@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::core::Core;
-use super::slot::{Notified, Waiter, Why};
+use super::slot::{Notified, WaitKind, Waiter};
 use super::table::Schedule;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
 use crate::base::ids::{CallSite, Life};
@@ -85,9 +85,9 @@ impl Core {
 
     /// Returns the number of the event; 0 if this wait has none.
     #[inline]
-    pub(super) fn record_wait(&self, why: Why, place: CallSite) -> u64 {
+    pub(super) fn record_wait(&self, why: WaitKind, place: CallSite) -> u64 {
         if self.config.record
-            && let Why::Lock(serial) | Why::BehindWriter(serial) = why
+            && let WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) = why
             && !self.is_quiet()
         {
             let mut fields = vec![("place", self.recorded_place(place)), ("lock", serial.into())];
@@ -110,8 +110,8 @@ impl Core {
 
     /// The running thread goes on because its wait has timed out.
     #[cold]
-    pub(super) fn record_timer(&self, why: Why, since: u64, place: CallSite) {
-        if why != Why::World && self.life().is_some() && !self.is_quiet() {
+    pub(super) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
+        if why != WaitKind::World && self.life().is_some() && !self.is_quiet() {
             let waited_us = (self.now.get() - since) / 1000;
             let fields = vec![("waited_us", waited_us.into()), ("place", self.recorded_place(place))];
             self.emit(Class::Detail, "timer", Causes::Last, fields);
@@ -157,14 +157,14 @@ impl Schedule {
         let (cause, holds_lock) = (waker.cause, !waker.held.is_empty());
         let woken = &mut self.slots[to as usize];
         let (serial, why) = (woken.serial, woken.why);
-        if matches!(why, Why::Lock(_) | Why::BehindWriter(_)) {
+        if matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
             return;
         }
         if cause != 0 {
             woken.cause = cause;
         }
         let notified = Notified { slot: to, serial, cause: woken.cause };
-        if holds_lock && matches!(why, Why::Condvar | Why::Condition) {
+        if holds_lock && matches!(why, WaitKind::Condvar | WaitKind::Condition) {
             self.slots[from as usize].notified.push(notified);
         }
     }

@@ -77,7 +77,7 @@ pub(crate) struct Core {
     pub(super) turn_began: Cell<u64>,
     /// No timer is due before this.
     pub(super) next_due: Cell<u64>,
-    /// Those of the running thread.
+    /// The random numbers of the running thread.
     pub(super) draws: Cell<Draws>,
     pub(super) hash: Cell<u64>,
     pub(super) current: Cell<u32>,
@@ -202,7 +202,7 @@ impl Core {
         self.now.get()
     }
 
-    /// What the running thread's clock shows: that of its node, if there is one.
+    /// The reading of the running thread's clock, which is its node's clock if the node has one.
     #[inline]
     pub(crate) fn clock_now(&self) -> u64 {
         let now = self.now.get();

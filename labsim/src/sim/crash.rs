@@ -9,9 +9,15 @@
 //! never switches while a panic is under way, because Rust counts panics per OS thread), and to
 //! panic (Rust would abort the process). In both cases the run ends right there: that thread sends
 //! the outcome, and its OS thread sleeps for ever.
+//!
+//! Unwinding one stack costs as much as fifty steps. So two kinds of threads, of which there can be hundreds, return
+//! from their bodies instead: those that have not begun, and those in `links::travel_unless_killed`. They do so while
+//! the root is in a panic, so their destructors see `std::thread::panicking()` like those of any other dying thread.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use super::core::Core;
-use super::slot::{Status, ThreadKey, Why};
+use super::slot::{Status, ThreadKey, WaitKind};
 use super::table::Schedule;
 use crate::base::ids::{CallSite, Life};
 use crate::base::unwinding::{Dying, OnDrop};
@@ -22,6 +28,14 @@ const UNWINDING_STEPS_MAX: u32 = 100_000;
 /// How often dying threads may be kept alive by `catch_unwind` before the run
 /// is given up. Code that catches panics in a loop would go on for ever.
 const REVIVAL_LIMIT: u32 = 1000;
+
+/// Calls `f` from a destructor, while the calling stack unwinds.
+fn while_panicking(f: impl FnMut()) {
+    let _ = catch_unwind(AssertUnwindSafe(|| {
+        let _call = OnDrop(f);
+        resume_unwind(Box::new(Dying))
+    }));
+}
 
 impl Core {
     /// Kills the threads of `life` and, if one of them is the caller, does not
@@ -50,15 +64,30 @@ impl Core {
     }
 
     /// Unwinds every thread that is marked as dying, youngest first.
+    #[inline]
     pub(super) fn unwind_dying_threads(&self) {
-        if !self.kills_pending.replace(false) {
-            return;
+        if self.kills_pending.replace(false) {
+            self.unwind_youngest_first();
         }
-        let alive = self.schedule.borrow().alive();
-        for slot in alive.into_iter().rev() {
-            let is_dying = self.schedule.borrow().slots[slot as usize].status == Status::Dying;
-            if is_dying {
-                self.unwind(slot);
+    }
+
+    #[cold]
+    fn unwind_youngest_first(&self) {
+        let is_dying = |slot: u32| self.schedule.borrow().slots[slot as usize].status == Status::Dying;
+        let returns = |slot: u32| self.schedule.borrow().slots[slot as usize].returns_if_killed;
+        let mut threads = self.schedule.borrow().alive();
+        while let Some(first) = threads.pop() {
+            match (is_dying(first), returns(first)) {
+                (false, _) => {}
+                (true, false) => self.unwind(first),
+                (true, true) => while_panicking(|| {
+                    self.unwind(first);
+                    while let Some(next) = threads.pop_if(|next| !is_dying(*next) || returns(*next)) {
+                        if is_dying(next) {
+                            self.unwind(next);
+                        }
+                    }
+                }),
             }
         }
     }
@@ -110,14 +139,14 @@ impl Core {
             self.unwind_out_of_turn(*holder);
         }
         if holders.is_empty() || self.holder(serial).is_some() {
-            self.refuse_to_wait(Why::Lock(serial), place);
+            self.refuse_to_wait(WaitKind::Lock(serial), place);
         }
     }
 
     /// As [`lock_while_unwinding`](Self::lock_while_unwinding), for a wait that ends with the
     /// thread `serial`, or with its initialiser.
     #[cold]
-    pub(crate) fn await_while_unwinding(&self, serial: u32, why: Why, place: CallSite) {
+    pub(crate) fn await_while_unwinding(&self, serial: u32, why: WaitKind, place: CallSite) {
         let slot = self.schedule.borrow().slot_of(serial);
         let Some(slot) = slot else { return };
         self.unwind_out_of_turn(slot);
@@ -169,6 +198,7 @@ impl Core {
     }
 
     /// False if a critical section ends unfinished, or within an observer.
+    #[inline]
     pub(crate) fn may_observe(&self) -> bool {
         !self.must_not_switch() && !self.is_unwinding()
     }
@@ -197,6 +227,7 @@ impl Core {
 
     /// Counts the calls of destructors while their thread unwinds. No other limit would end a loop
     /// in a destructor.
+    #[cold]
     pub(super) fn count_unwinding(&self, place: CallSite) {
         if self.observing.get() && !self.dying.get() && !std::thread::panicking() {
             return;
@@ -210,6 +241,7 @@ impl Core {
     /// True if a call of the running thread must have no effect, because it
     /// comes from a destructor of a dying thread. If instead `catch_unwind` has
     /// kept the thread alive, unwinds it again.
+    #[inline]
     pub(crate) fn is_muted(&self, place: CallSite) -> bool {
         if self.dying.get() {
             self.throw_if_revived(place);
@@ -219,6 +251,7 @@ impl Core {
     }
 
     /// Unwinds a dying thread again, if `catch_unwind` has stopped the first unwinding.
+    #[cold]
     pub(super) fn throw_if_revived(&self, place: CallSite) {
         if self.dying.get() && !std::thread::panicking() {
             self.revivals.set(self.revivals.get() + 1);
@@ -229,14 +262,23 @@ impl Core {
         }
     }
 
+    /// Unwinds a dying thread that could return from its body, unless its destructors would see a panic anyway.
+    pub(super) fn throw_unless_panicking(&self) {
+        if !std::thread::panicking() {
+            self.throw();
+        }
+    }
+
+    /// Unwinds the running thread, which is dying.
+    #[inline(always)]
     pub(super) fn throw(&self) -> ! {
-        std::panic::resume_unwind(Box::new(Dying))
+        resume_unwind(Box::new(Dying))
     }
 
     /// Ends the run, or the observer: the running thread must not wait, but its call cannot return
     /// otherwise.
     #[cold]
-    pub(super) fn refuse_to_wait(&self, why: Why, place: CallSite) -> ! {
+    pub(super) fn refuse_to_wait(&self, why: WaitKind, place: CallSite) -> ! {
         self.throw_if_revived(place);
         if self.observing.get() && !self.dying.get() && !std::thread::panicking() {
             panic!(
@@ -244,18 +286,70 @@ impl Core {
             );
         }
         let what = match why {
-            Why::Lock(serial) => match self.holder(serial) {
+            WaitKind::Lock(serial) => match self.holder(serial) {
                 Some((holder, taken)) => {
                     let name = self.schedule.borrow().name(holder);
                     format!("needs in a destructor the lock that thread `{name}` took at {taken}")
                 }
                 None => "needs in a destructor a lock that is not free".to_owned(),
             },
-            Why::Condvar | Why::Condition => "waits in a destructor for a condition".to_owned(),
-            Why::Once(_) => "waits in a destructor for an initialisation that another thread runs".to_owned(),
-            Why::Join(_) => "waits in a destructor for the end of a thread".to_owned(),
+            WaitKind::Condvar | WaitKind::Condition => "waits in a destructor for a condition".to_owned(),
+            WaitKind::Once(_) => "waits in a destructor for an initialisation that another thread runs".to_owned(),
+            WaitKind::Join(_) => "waits in a destructor for the end of a thread".to_owned(),
             _ => "waits in a destructor".to_owned(),
         };
         self.abandon(&format!("{what}, while it is unwound"), place);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::{self, Sender};
+    use std::time::Duration;
+
+    use crate::node::Node;
+    use crate::{Config, links, simulate, thread};
+
+    /// Sends its name when it is dropped, and whether std reports a panic then.
+    struct Witness(&'static str, Sender<(&'static str, bool)>);
+
+    impl Drop for Witness {
+        fn drop(&mut self) {
+            self.1.send((self.0, std::thread::panicking())).expect("the test receives");
+        }
+    }
+
+    #[test]
+    fn threads_that_return_from_a_crash_drop_their_values_like_threads_that_are_unwound() {
+        const LONG: Duration = Duration::from_secs(60);
+        let (dropped_tx, dropped_rx) = mpsc::channel();
+        let outcome = simulate(Config::seed(1), move || {
+            let node = Node::new("node");
+            let spawn = |name, delay, body: fn() -> bool| {
+                let witness = Witness(name, dropped_tx.clone());
+                node.spawn_after(delay, name, move || {
+                    let _witness = witness;
+                    body()
+                })
+            };
+            let threads = [
+                spawn("travels", Duration::ZERO, || links::travel_unless_killed(LONG)),
+                spawn("has travelled", Duration::ZERO, || {
+                    let has_arrived = links::travel_unless_killed(Duration::from_millis(1));
+                    // The crash has to unwind this thread a second time, which it would not do during a panic.
+                    let _ = std::panic::catch_unwind(|| thread::sleep(LONG));
+                    thread::sleep(LONG);
+                    has_arrived
+                }),
+                spawn("has not begun", LONG, || true),
+                spawn("travels too", Duration::ZERO, || links::travel_unless_killed(LONG)),
+            ];
+            thread::sleep(Duration::from_secs(1));
+            node.crash();
+            threads.map(|thread| thread.join().ok())
+        });
+        assert_eq!(outcome.result.unwrap(), [Some(false), None, None, Some(false)]);
+        let youngest_first = ["travels too", "has not begun", "has travelled", "travels"];
+        assert_eq!(dropped_rx.try_iter().collect::<Vec<_>>(), youngest_first.map(|name| (name, true)));
     }
 }

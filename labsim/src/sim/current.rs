@@ -32,11 +32,12 @@ pub(crate) fn with<R>(f: impl FnOnce(&Core) -> R) -> R {
     f(unsafe { core.as_ref() })
 }
 
+#[inline]
 fn current() -> NonNull<Core> {
     CORE.get().expect("this OS thread runs a simulation")
 }
 
-/// As [`with`], for objects that belong to a simulation. Panics if the calling thread is in none.
+/// Runs `f` on the calling thread's simulation, for an object that belongs to one. Panics if the thread is in none.
 #[inline]
 pub(crate) fn inside<R>(place: CallSite, f: impl FnOnce(&Core) -> R) -> R {
     if mode() != Mode::Simulated {

@@ -15,7 +15,8 @@ impl Core {
         self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
     }
 
-    /// The same for a decision about the running thread, at its last point or `after` it. `text` follows its name.
+    /// True if the run keeps a decision about the running thread, at its last point or `after` it. `text` follows the
+    /// thread's name.
     #[inline]
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
         let draws = self.draws.get();

@@ -44,6 +44,7 @@ impl Core {
     }
 
     /// Where the running thread took the last of the locks that it holds.
+    #[inline]
     pub(crate) fn last_taken(&self) -> Option<CallSite> {
         self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place)
     }
@@ -74,10 +75,17 @@ impl Core {
 
     /// Fails the run if the running thread holds a lock where it is about to
     /// wait for something that may take long.
+    #[inline]
     pub(crate) fn no_lock_held(&self, doing: &str, place: CallSite) {
-        let taken = self.last_taken();
+        if let Some(taken) = self.last_taken() {
+            self.report_wait_under_lock(doing, taken, place);
+        }
+    }
+
+    #[cold]
+    fn report_wait_under_lock(&self, doing: &str, taken: CallSite, place: CallSite) {
         // A thread that unwinds drops its guards soon, and will not wait.
-        if let Some(taken) = taken.filter(|_| !self.config.rules.waits_with_lock && !self.must_not_switch()) {
+        if !self.config.rules.waits_with_lock && !self.must_not_switch() {
             if self.schedule.borrow().slots[self.current.get() as usize].waits_briefly {
                 return;
             }

@@ -18,7 +18,7 @@ const PAIRS_MAX: usize = 4096;
 /// A thread took a lock while it held another one.
 #[derive(Clone)]
 pub(super) struct Acquisition {
-    /// Its serial number.
+    /// The thread's serial number.
     pub(super) thread: u32,
     pub(super) name: Cow<'static, str>,
     pub(super) life: Option<Life>,

@@ -11,6 +11,8 @@
 
 use std::any::Any;
 
+#[cfg(not(unix))]
+use self::no_signals as signals;
 use self::worker::run_on_new_thread;
 use crate::base::config::Config;
 use crate::base::failure::FailureKind;
@@ -34,6 +36,8 @@ mod lease;
 mod locals;
 mod lock_graph;
 mod nested;
+#[cfg(not(unix))]
+mod no_signals;
 mod order;
 mod owner;
 mod panics;
@@ -43,14 +47,12 @@ mod ready;
 mod schedule;
 #[cfg(unix)]
 mod signals;
-#[cfg(not(unix))]
-#[path = "no_signals.rs"]
-mod signals;
 mod slot;
 mod spawn;
 mod stuck;
 mod table;
 mod threads;
+mod timers;
 mod trap;
 mod wait;
 mod waiters;
@@ -63,7 +65,7 @@ pub(crate) use self::current::{inside, with};
 pub use self::exit::exit;
 pub(crate) use self::owner::Owner;
 pub(crate) use self::ready::Point;
-pub(crate) use self::slot::{ThreadKey, Waiter, Why};
+pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
 pub(crate) use self::waiters::WaitList;
 

@@ -37,7 +37,7 @@ impl Owner {
         self.enter(core, place, || {})
     }
 
-    /// The same. A static that comes from another run is `reset` first.
+    /// Returns the object's serial number in `core`. A static that comes from another run is `reset` first.
     #[inline]
     pub(crate) fn enter(&self, core: &Core, place: CallSite, reset: impl FnOnce()) -> u32 {
         if !self.is_in(core) && self.move_in(core, place) {

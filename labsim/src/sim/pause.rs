@@ -7,8 +7,9 @@
 //! `clock.rs` computes what clocks show.
 
 use super::core::Core;
-use super::slot::{Status, Waiter, Why};
-use super::table::{Schedule, Timer};
+use super::slot::{Status, WaitKind, Waiter};
+use super::table::Schedule;
+use super::timers::Timer;
 use crate::base::clock::NodeClock;
 use crate::base::ids::{CallSite, Life, NodeId};
 
@@ -35,6 +36,7 @@ impl Core {
     }
 
     /// Keeps the running thread here for as long as its node is paused.
+    #[inline]
     pub(super) fn stay_while_paused(&self, place: CallSite) {
         if self.schedule.borrow().is_frozen(self.current.get()) {
             self.queue_up(place);
@@ -72,7 +74,7 @@ impl Schedule {
         for (number, slot) in (0..).zip(slots) {
             if slot.life == Some(life) && slot.status == Status::Paused {
                 slot.status = Status::Ready;
-                ready.push(number, ready.rank(&mut slot.standing, &mut slot.draws));
+                ready.push(number, ready.rank(&mut slot.scheduling, &mut slot.draws));
             }
         }
     }
@@ -100,10 +102,11 @@ impl Schedule {
             // A thread that has not begun represents a message on its way.
             Self::is_waiting(slots, waiter)
                 && thread.life.is_some_and(|life| life.node == node)
-                && !matches!(thread.why, Why::Ready | Why::World)
+                && !matches!(thread.why, WaitKind::Ready | WaitKind::World)
         };
-        let timers = std::mem::take(&mut self.timers).into_iter();
-        self.timers = timers
+        self.timers = self
+            .timers
+            .iter()
             .map(
                 |timer| if goes_by_it(timer.waiter()) { Timer::new(moved(timer.due()), timer.waiter()) } else { timer },
             )

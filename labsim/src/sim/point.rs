@@ -9,7 +9,7 @@ use super::core::Core;
 use super::draws::Draws;
 use super::fiber;
 use super::ready::Point;
-use super::slot::Why;
+use super::slot::WaitKind;
 use super::table::Schedule;
 use crate::base::clock::millis;
 use crate::base::decision::Kind;
@@ -80,7 +80,8 @@ impl Core {
         self.now.set(self.now.get() + STEP_NANOS_MIN + (bits >> (64 - STEP_NANOS_BITS)));
     }
 
-    /// What the scheduler's loop does between two threads, for a thread that runs on.
+    /// Checks the limits and fires the timers, as the scheduler's loop does between two threads, for a thread that runs
+    /// on.
     #[cold]
     #[inline(never)]
     fn do_chores(&self, place: CallSite) {
@@ -124,8 +125,8 @@ impl Core {
         let mut schedule = self.schedule.borrow_mut();
         let Schedule { ready, slots, .. } = &mut *schedule;
         ready.set_time(self.now.get());
-        let standing = &mut slots[self.current.get() as usize].standing;
-        let Some(rank) = self.draw(|draws| ready.at_point(point, standing, draws)) else { return };
+        let scheduling = &mut slots[self.current.get() as usize].scheduling;
+        let Some(rank) = self.draw(|draws| ready.at_point(point, scheduling, draws)) else { return };
         drop(schedule);
         let text = || format!("is preempted at {place}{}", if with_lock { ", with the lock held" } else { "" });
         if self.decide_for_thread(Kind::Preemption, with_lock, text) {
@@ -188,9 +189,9 @@ impl Core {
     /// Puts the running thread, which gives way by itself at `place`, among the ready ones.
     pub(super) fn queue_up(&self, place: CallSite) {
         let schedule = &mut *self.schedule.borrow_mut();
-        let standing = &mut schedule.slots[self.current.get() as usize].standing;
-        schedule.ready.fall_behind(standing);
-        let rank = self.draw(|draws| schedule.ready.rank(standing, draws));
+        let scheduling = &mut schedule.slots[self.current.get() as usize].scheduling;
+        schedule.ready.fall_behind(scheduling);
+        let rank = self.draw(|draws| schedule.ready.rank(scheduling, draws));
         self.queue_up_with(schedule, rank, place);
     }
 
@@ -203,19 +204,33 @@ impl Core {
 
     /// Suspends the running thread. Returns when the scheduler picks it again, or unwinds it if it
     /// was killed meanwhile.
-    #[inline]
+    #[inline(always)] // Each frame makes the unwinding slower.
     pub(super) fn suspend(&self) {
+        if !self.suspend_and_survive() {
+            self.throw();
+        }
+    }
+
+    /// Suspends the running thread. Returns true when the scheduler picks it again, and false if it was killed.
+    #[inline(always)]
+    pub(super) fn suspend_and_survive(&self) -> bool {
         let unwinds = self.config.rules.caught_panics && self.note_unwinding();
         fiber::suspend();
+        if self.showing_stack.get() {
+            self.show_stack();
+        }
+        if self.dying.get() && unwinds {
+            self.abandon("is killed while it waits in a destructor, after a panic", Location::caller());
+        }
+        !self.dying.get()
+    }
+
+    /// Stores the stack of a thread that was resumed only to show it, until the thread is resumed for another reason.
+    #[cold]
+    fn show_stack(&self) {
         while self.showing_stack.get() {
             *self.shown_stack.borrow_mut() = stack::addresses();
             fiber::suspend();
-        }
-        if self.dying.get() {
-            if unwinds {
-                self.abandon("is killed while it waits in a destructor, after a panic", Location::caller());
-            }
-            self.throw();
         }
     }
 
@@ -226,7 +241,7 @@ impl Core {
             return;
         }
         loop {
-            self.wait(Why::Failed, place, None);
+            self.wait(WaitKind::Failed, place, None);
         }
     }
 }

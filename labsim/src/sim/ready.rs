@@ -17,7 +17,7 @@ use crate::base::stream::scramble;
 /// Priorities hold for a *round* of this many nanoseconds, about 130 steps. A thread that was ready in an earlier round
 /// comes before all others: a rank is the start of the round, plus a priority below the round's length.
 const ROUND: u64 = 1 << 17;
-/// The same where threads may be delayed in any case.
+/// The length of a round in a run whose threads may be delayed in any case.
 const LONG_ROUND: u64 = 1 << 20;
 /// In a selective walk, a thread gives way at one of this many other points. Else one that polls never would.
 const UNSELECTED: u64 = 64;
@@ -37,10 +37,10 @@ pub(crate) enum Point {
 
 /// What the schedulers remember of a thread.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Standing {
-    /// Its rank since it last fell behind. That counts until the round is over.
+pub(super) struct SchedulingState {
+    /// The thread's rank since it last fell behind. This rank counts until the round is over.
     fallen_to: u64,
-    /// Its guess of how many steps it has left.
+    /// The thread's guess of how many steps it has left.
     steps_left: u32,
 }
 
@@ -66,40 +66,47 @@ impl Ready {
 
     /// The rank of a thread that becomes ready.
     #[inline(always)]
-    pub(super) fn rank(&self, standing: &mut Standing, draws: &mut Draws) -> u64 {
+    pub(super) fn rank(&self, scheduling: &mut SchedulingState, draws: &mut Draws) -> u64 {
         let round = self.round();
         match self.scheduler {
             Scheduler::Rate(_) => self.running + exponential(draws),
             Scheduler::Priorities(_) => {
-                standing.fallen_to.max(round | (scramble(!draws.key ^ round) & (self.round_nanos / 2 - 1)))
+                scheduling.fallen_to.max(round | (scramble(!draws.key ^ round) & (self.round_nanos / 2 - 1)))
             }
             Scheduler::Operations | Scheduler::Delays(_) => round | draws.below(self.round_nanos),
             Scheduler::Walk | Scheduler::SelectiveWalk => {
-                if standing.steps_left == 0 {
+                if scheduling.steps_left == 0 {
                     let most = 2 << draws.below(GUESS_BITS);
-                    standing.steps_left = 1 + draws.below(most) as u32;
+                    scheduling.steps_left = 1 + draws.below(most) as u32;
                 }
-                self.running + exponential(draws) / u64::from(standing.steps_left)
+                self.running + exponential(draws) / u64::from(scheduling.steps_left)
             }
         }
     }
 
     /// The running thread is at a point. Returns its new rank, if it must give way.
     #[inline]
-    pub(super) fn at_point(&mut self, point: Point, standing: &mut Standing, draws: &mut Draws) -> Option<u64> {
+    pub(super) fn at_point(
+        &mut self,
+        point: Point,
+        scheduling: &mut SchedulingState,
+        draws: &mut Draws,
+    ) -> Option<u64> {
         match self.scheduler {
-            Scheduler::Priorities(one_in) if draws.below(one_in.into()) == 0 => self.fall_behind(standing),
+            Scheduler::Priorities(one_in) if draws.below(one_in.into()) == 0 => self.fall_behind(scheduling),
             Scheduler::SelectiveWalk if point != self.selected => {
                 return self
                     .first_rank()
                     .filter(|_| draws.below(UNSELECTED) == 0)
                     .map(|first| first + exponential(draws));
             }
-            Scheduler::Walk | Scheduler::SelectiveWalk => standing.steps_left = standing.steps_left.saturating_sub(1),
+            Scheduler::Walk | Scheduler::SelectiveWalk => {
+                scheduling.steps_left = scheduling.steps_left.saturating_sub(1)
+            }
             _ => {}
         }
         let first = self.first_rank()?;
-        let rank = self.rank(standing, draws);
+        let rank = self.rank(scheduling, draws);
         self.running = rank.min(first);
         (first < rank).then_some(rank)
     }
@@ -126,8 +133,8 @@ impl Ready {
 
     /// Gives a thread the lowest priority so far: those of the second half of the round are kept for this.
     #[inline]
-    pub(super) fn fall_behind(&self, standing: &mut Standing) {
-        standing.fallen_to = self.now.midpoint(self.round().saturating_add(self.round_nanos));
+    pub(super) fn fall_behind(&self, scheduling: &mut SchedulingState) {
+        scheduling.fallen_to = self.now.midpoint(self.round().saturating_add(self.round_nanos));
     }
 
     #[inline]

@@ -11,9 +11,9 @@
 use std::borrow::Cow;
 
 use super::core::Core;
-use super::slot::{Slot, Status, Why};
+use super::slot::{Slot, Status, WaitKind};
 use super::spawn::NewThread;
-use super::table::Timer;
+use super::timers::Timer;
 use crate::base::clock::Seconds;
 use crate::base::failure::FailureKind;
 use crate::base::outcome::TraceStep;
@@ -68,10 +68,15 @@ impl Core {
         }
     }
 
+    /// Wakes the threads whose timers are due.
+    #[inline]
     pub(super) fn fire_due_timers(&self) {
-        if self.now.get() < self.next_due.get() {
-            return;
+        if self.now.get() >= self.next_due.get() {
+            self.fire_timers();
         }
+    }
+
+    fn fire_timers(&self) {
         let mut schedule = self.schedule.borrow_mut();
         schedule.ready.set_time(self.now.get());
         let mut fired = 0;
@@ -101,7 +106,7 @@ impl Core {
                 let mut schedule = self.schedule.borrow_mut();
                 let thread = &mut schedule.slots[slot as usize];
                 thread.status = Status::Running;
-                thread.why = Why::Ready;
+                thread.why = WaitKind::Ready;
                 self.draws.set(thread.draws);
                 thread.fiber.take()
             };

@@ -12,14 +12,14 @@ use std::rc::Rc;
 
 use super::draws::{Children, Draws};
 use super::fiber::Fiber;
-use super::ready::Standing;
+use super::ready::SchedulingState;
 use crate::base::failure::Failure;
 use crate::base::ids::{CallSite, Life};
 
 /// Why a thread waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Why {
-    /// It has not begun, or it lost the processor.
+pub(crate) enum WaitKind {
+    /// The thread has not begun, or has lost the processor.
     Ready,
     /// For the lock with this serial number.
     Lock(u32),
@@ -86,11 +86,11 @@ pub(super) enum Status {
     Free,
     /// In the list of ready threads.
     Ready,
-    /// It would be in that list, but its node is paused.
+    /// The thread would be ready, but its node is paused.
     Paused,
     Running,
     Waiting,
-    /// Its node crashed or the run is over; it will be unwound.
+    /// The thread's node has crashed or the run is over, so the thread will be unwound.
     Dying,
 }
 
@@ -103,7 +103,7 @@ pub(super) struct Slot {
     pub(super) serial: u32,
     pub(super) name: Cow<'static, str>,
     pub(super) life: Option<Life>,
-    pub(super) why: Why,
+    pub(super) why: WaitKind,
     pub(super) place: CallSite,
     pub(super) since: u64,
     /// The wait has no time-out.
@@ -113,11 +113,11 @@ pub(super) struct Slot {
     pub(super) timed_out: bool,
     /// `unpark` came before `park`.
     pub(super) parking_token: bool,
-    /// It uses the memory of a node that it does not belong to; see `node::visit`.
+    /// The thread uses the memory of a node that it does not belong to; see `node::visit`.
     pub(super) visits: bool,
     /// The life of the node that it visits; see `Node::visit`.
     pub(super) host: Option<Life>,
-    /// It is inside `sync::brief_wait`.
+    /// The thread is inside `sync::brief_wait`.
     pub(super) waits_briefly: bool,
     pub(super) held: Vec<Held>,
     /// Where it took the lock that it released last; at first, where it was spawned.
@@ -125,30 +125,32 @@ pub(super) struct Slot {
     pub(super) joiners: Vec<Waiter>,
     /// While it runs, these are in the core.
     pub(super) draws: Draws,
-    pub(super) standing: Standing,
+    pub(super) scheduling: SchedulingState,
     pub(super) children: Children,
-    /// Its thread-locals, by the address of their key; `None` if one is destroyed.
+    /// The thread's thread-locals, by the address of their key. A value is `None` once it is destroyed.
     pub(super) locals: Vec<(usize, Option<Rc<dyn Any>>)>,
-    /// Its last panic, if panics may be caught.
+    /// The thread's last panic, if panics may be caught.
     pub(super) panic: Option<Box<Failure>>,
-    /// It was unwinding by a panic when that was last known.
+    /// The thread was unwinding by a panic when it was last suspended.
     pub(super) unwinds: bool,
-    /// Its stack has a size of its own.
+    /// If it is killed now, it returns from its body and need not be unwound; see `crash.rs`.
+    pub(super) returns_if_killed: bool,
+    /// The thread's stack is larger than usual, and does not go back to the pool.
     pub(super) has_own_stack: bool,
     // While the run is recorded; see `causes.rs`.
     /// Its last event, which causes the next one; 0 if there is none.
     pub(super) cause: u64,
-    /// Its number in the record.
+    /// The thread's number in the record.
     pub(super) recorded_as: Option<u32>,
     pub(super) notified: Vec<Notified>,
-    /// Its waits are not recorded.
+    /// The thread's waits are not recorded.
     pub(super) quiet: bool,
 }
 
 impl Slot {
     /// Forgets the thread that has ended. Its lists keep their room for the next one.
     pub(super) fn clear(&mut self) {
-        (self.status, self.why, self.standing) = (Status::Free, Why::Ready, Standing::default());
+        (self.status, self.why, self.scheduling) = (Status::Free, WaitKind::Ready, SchedulingState::default());
         self.epoch = self.epoch.wrapping_add(1);
         [self.waits_for_ever, self.parking_token, self.visits, self.unwinds, self.quiet] = [false; 5];
         (self.panic, self.recorded_as, self.host, self.waits_briefly) = (None, None, None, false);
@@ -166,7 +168,7 @@ impl Slot {
             serial: 0,
             name: Cow::Borrowed(""),
             life: None,
-            why: Why::Ready,
+            why: WaitKind::Ready,
             place,
             since: 0,
             waits_for_ever: false,
@@ -180,11 +182,12 @@ impl Slot {
             last_section: place,
             joiners: Vec::new(),
             draws: Draws::default(),
-            standing: Standing::default(),
+            scheduling: SchedulingState::default(),
             children: Children::default(),
             locals: Vec::new(),
             panic: None,
             unwinds: false,
+            returns_if_killed: false,
             has_own_stack: false,
             cause: 0,
             recorded_as: None,

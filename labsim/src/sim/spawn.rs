@@ -29,7 +29,7 @@ pub(crate) struct NewThread {
 }
 
 impl NewThread {
-    /// One that belongs to no node.
+    /// A thread that belongs to no node.
     #[track_caller]
     pub(super) fn of_the_world(name: &'static str) -> Self {
         Self {
@@ -67,19 +67,24 @@ impl Core {
         // not needed any more, but may own something whose destructor panics.
         let fiber = Fiber::new(stack, move || {
             discard(catch_unwind(AssertUnwindSafe(move || {
-                with(|core| {
-                    // Killed before its first step: what it owns is dropped as on any
-                    // other dying thread, while this stack unwinds.
-                    if core.dying.get() {
-                        core.throw();
-                    }
-                    core.record_begin();
-                });
-                body();
+                if with(Core::begin_thread) {
+                    body();
+                }
             })));
             with(Core::drop_locals);
         });
         Some(self.add_thread(new, fiber))
+    }
+
+    /// Begins the running thread. Returns false if it was killed before its first step.
+    fn begin_thread(&self) -> bool {
+        if self.dying.get() {
+            self.throw_unless_panicking();
+            return false;
+        }
+        self.schedule.borrow_mut().slots[self.current.get() as usize].returns_if_killed = false;
+        self.record_begin();
+        true
     }
 
     /// Takes a stack. `None` if there are too many threads, which fails the run.
@@ -127,6 +132,7 @@ impl Core {
         (thread.fiber, thread.has_own_stack) = (Some(fiber), new.stack_bytes > self.config.stack_bytes);
         (thread.serial, thread.life, thread.place, thread.since) = (serial, new.life, new.place, now);
         (thread.cause, thread.draws, thread.last_section) = (cause, draws, new.place);
+        thread.returns_if_killed = true;
         if new.delay_nanos == 0 {
             schedule.make_ready(slot);
         } else {

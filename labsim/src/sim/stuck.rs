@@ -12,7 +12,7 @@
 use std::collections::BTreeSet;
 
 use super::core::Core;
-use super::slot::{Status, Waiter, Why};
+use super::slot::{Status, WaitKind, Waiter};
 use crate::base::clock::nanos;
 use crate::base::failure::FailureKind;
 use crate::base::hazard::HazardKind;
@@ -46,7 +46,7 @@ impl Core {
                 }
                 let waited = now - thread.since;
                 let too_long = match thread.why {
-                    Why::Lock(lock) | Why::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
+                    WaitKind::Lock(lock) | WaitKind::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
                         let mut is_slow = || {
                             slow_locks.contains(&lock)
                                 || self.has_slow_holder(slot, stuck_after) && slow_locks.insert(lock)
@@ -54,14 +54,14 @@ impl Core {
                         waited >= wait_limit
                             || waited >= stuck_after && !(self.has_waited_under_lock.get() && is_slow())
                     }
-                    Why::Failed => false,
+                    WaitKind::Failed => false,
                     _ => waited >= wait_limit,
                 };
                 if too_long {
                     stuck = Some((slot, waited));
                     break;
                 }
-                if thread.why == Why::Condition && waited >= stuck_after {
+                if thread.why == WaitKind::Condition && waited >= stuck_after {
                     to_wake.push(Waiter { slot, epoch: thread.epoch });
                 }
             }
@@ -70,7 +70,7 @@ impl Core {
             if self.config.lock_order {
                 self.report_cycle(
                     "deadlock: threads wait for each other, as when they take two locks in opposite orders",
-                    |why| matches!(why, Why::Lock(_)),
+                    |why| matches!(why, WaitKind::Lock(_)),
                 );
             }
             self.report_stuck(slot, waited);
@@ -118,8 +118,9 @@ impl Core {
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
         let last = *self.involved(slot).last().expect("the chain begins with `slot`");
         let holder = &self.schedule.borrow().slots[last as usize];
-        let is_blocked = holder.status == Status::Waiting && holder.waits_for_ever && holder.why != Why::World;
-        !is_blocked || !matches!(holder.why, Why::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
+        let is_blocked = holder.status == Status::Waiting && holder.waits_for_ever && holder.why != WaitKind::World;
+        !is_blocked
+            || !matches!(holder.why, WaitKind::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
     }
 
     /// The run is over, and the caller should stop.

@@ -4,11 +4,12 @@
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BTreeMap;
 
 use super::fiber::Stacks;
 use super::ready::Ready;
 use super::slot::{Held, Slot, Status, Waiter};
+use super::timers::{Timer, Timers};
 use crate::base::config::Config;
 use crate::base::ids::{CallSite, Life};
 
@@ -16,30 +17,12 @@ use crate::base::ids::{CallSite, Life};
 /// clearing left.
 const TIMERS_BEFORE_CLEARING: usize = 64;
 
-/// The end of a wait by time, as one number: a heap of timers does little else than compare them.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Timer(Reverse<u128>);
-
-impl Timer {
-    pub(super) fn new(due: u64, waiter: Waiter) -> Self {
-        Self(Reverse(u128::from(due) << 64 | u128::from(waiter.slot) << 32 | u128::from(waiter.epoch)))
-    }
-
-    pub(super) fn due(self) -> u64 {
-        (self.0.0 >> 64) as u64
-    }
-
-    pub(super) fn waiter(self) -> Waiter {
-        Waiter { slot: (self.0.0 >> 32) as u32, epoch: self.0.0 as u32 }
-    }
-}
-
 /// All threads, and all that is needed to choose between them.
 pub(super) struct Schedule {
     pub(super) slots: Vec<Slot>,
     pub(super) free: Vec<u32>,
     pub(super) ready: Ready,
-    pub(super) timers: BinaryHeap<Timer>,
+    pub(super) timers: Timers,
     /// The lives of paused nodes.
     pub(super) paused: Vec<Life>,
     /// How many timers the last clearing left.
@@ -54,7 +37,7 @@ impl Schedule {
             slots: Vec::new(),
             free: Vec::new(),
             ready,
-            timers: BinaryHeap::new(),
+            timers: Timers::default(),
             paused: Vec::new(),
             timers_kept: 0,
             threads_made: 0,
@@ -95,7 +78,7 @@ impl Schedule {
                 Some((slot as u32, held.place))
             })
             .collect();
-        holders.sort_by_key(|(slot, _)| Reverse(self.slots[*slot as usize].serial));
+        holders.sort_unstable_by_key(|(slot, _)| Reverse(self.slots[*slot as usize].serial));
         holders
     }
 
@@ -114,14 +97,14 @@ impl Schedule {
     pub(super) fn alive(&self) -> Vec<u32> {
         let mut alive: Vec<u32> =
             (0..self.slots.len() as u32).filter(|slot| self.slots[*slot as usize].status != Status::Free).collect();
-        alive.sort_by_key(|slot| self.slots[*slot as usize].serial);
+        alive.sort_unstable_by_key(|slot| self.slots[*slot as usize].serial);
         alive
     }
 
     #[inline]
     pub(super) fn make_ready(&mut self, slot: u32) {
         let thread = &mut self.slots[slot as usize];
-        let rank = self.ready.rank(&mut thread.standing, &mut thread.draws);
+        let rank = self.ready.rank(&mut thread.scheduling, &mut thread.draws);
         self.make_ready_with(slot, rank);
     }
 
@@ -181,7 +164,7 @@ impl Schedule {
     #[cold]
     fn drop_all_stale_timers(&mut self) {
         let slots = &self.slots;
-        self.timers.retain(|timer| Self::is_waiting(slots, timer.waiter()));
+        self.timers = self.timers.iter().filter(|timer| Self::is_waiting(slots, timer.waiter())).collect();
         self.timers_kept = self.timers.len();
     }
 
@@ -197,6 +180,6 @@ impl Schedule {
 
     #[inline]
     pub(super) fn next_due(&self) -> u64 {
-        self.timers.peek().map_or(u64::MAX, |timer| timer.due())
+        self.timers.peek().map_or(u64::MAX, Timer::due)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::core::Core;
 use super::fiber::Fiber;
-use super::slot::{Slot, Status, Why};
+use super::slot::{Slot, Status, WaitKind};
 use crate::base::clock::Seconds;
 use crate::base::failure::{Failure, FailureKind, RawStack};
 use crate::base::hazard::{WaitReason, WaitingThread};
@@ -19,7 +19,7 @@ const THREADS_SHOWN: usize = 16;
 const HOLDERS_SHOWN: usize = 4;
 
 fn is_receiving(thread: &Slot) -> bool {
-    matches!(thread.why, Why::Receive | Why::Select)
+    matches!(thread.why, WaitKind::Receive | WaitKind::Select)
 }
 
 impl Core {
@@ -40,7 +40,7 @@ impl Core {
     }
 
     /// Fails the run if some threads wait for each other in a circle, each in a way that `counts`.
-    pub(super) fn report_cycle(&self, headline: &str, counts: fn(Why) -> bool) {
+    pub(super) fn report_cycle(&self, headline: &str, counts: fn(WaitKind) -> bool) {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
             thread.status == Status::Waiting && thread.waits_for_ever && counts(thread.why)
@@ -52,7 +52,7 @@ impl Core {
         // Every cycle has such a thread. To begin at each waiter of a crowded lock would take long.
         let may_begin = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
-            !thread.held.is_empty() || matches!(thread.why, Why::Join(_) | Why::Once(_))
+            !thread.held.is_empty() || matches!(thread.why, WaitKind::Join(_) | WaitKind::Once(_))
         };
         if let Some(cycle) = alive.into_iter().filter(may_begin).map(|slot| self.involved(slot)).find(is_closed) {
             self.current.set(cycle[0]);
@@ -125,12 +125,12 @@ impl Core {
     fn waits_on(&self, slot: u32) -> Option<u32> {
         let why = self.schedule.borrow().slots[slot as usize].why;
         match why {
-            Why::Lock(serial) | Why::BehindWriter(serial) => {
+            WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
                 // A reader that upgrades waits for the other holders.
                 let holders = self.schedule.borrow().holders(serial);
                 holders.into_iter().map(|(holder, _)| holder).min_by_key(|holder| *holder == slot)
             }
-            Why::Join(serial) | Why::Once(serial) => self.schedule.borrow().slot_of(serial),
+            WaitKind::Join(serial) | WaitKind::Once(serial) => self.schedule.borrow().slot_of(serial),
             _ => None,
         }
     }
@@ -182,10 +182,10 @@ impl Core {
             let line = self.describe_thread(slot);
             let thread = &self.schedule.borrow().slots[slot as usize];
             let reason = match thread.why {
-                Why::Lock(_) | Why::BehindWriter(_) => WaitReason::Lock,
-                Why::Condvar | Why::Condition => WaitReason::Notification,
-                Why::Receive | Why::Select => WaitReason::Receive,
-                Why::Send | Why::HandOver => WaitReason::Send,
+                WaitKind::Lock(_) | WaitKind::BehindWriter(_) => WaitReason::Lock,
+                WaitKind::Condvar | WaitKind::Condition => WaitReason::Notification,
+                WaitKind::Receive | WaitKind::Select => WaitReason::Receive,
+                WaitKind::Send | WaitKind::HandOver => WaitReason::Send,
                 _ => WaitReason::Other,
             };
             let (name, since) = (thread.name.to_string(), Duration::from_nanos(thread.since));
@@ -208,24 +208,24 @@ impl Core {
             _ => "is ready",
         };
         let what = match why {
-            Why::Lock(serial) => self.describe_lock(serial),
-            Why::BehindWriter(serial) => format!("its turn behind a writer at {}", self.describe_lock(serial)),
-            Why::Once(_) => match self.waits_on(slot) {
+            WaitKind::Lock(serial) => self.describe_lock(serial),
+            WaitKind::BehindWriter(serial) => format!("its turn behind a writer at {}", self.describe_lock(serial)),
+            WaitKind::Once(_) => match self.waits_on(slot) {
                 Some(runner) => format!("the initialisation that {} runs", self.full_name(runner)),
                 None => "an initialisation".to_owned(),
             },
-            Why::Barrier => "others at a barrier".to_owned(),
-            Why::Condvar | Why::Condition => "a condition to be notified".to_owned(),
-            Why::Receive => "a message".to_owned(),
-            Why::Send => "room in a channel".to_owned(),
-            Why::HandOver => "a receiver of its message".to_owned(),
-            Why::Select => "one of several channels".to_owned(),
-            Why::Park => "an unpark".to_owned(),
-            Why::Join(_) => match self.waits_on(slot) {
+            WaitKind::Barrier => "others at a barrier".to_owned(),
+            WaitKind::Condvar | WaitKind::Condition => "a condition to be notified".to_owned(),
+            WaitKind::Receive => "a message".to_owned(),
+            WaitKind::Send => "room in a channel".to_owned(),
+            WaitKind::HandOver => "a receiver of its message".to_owned(),
+            WaitKind::Select => "one of several channels".to_owned(),
+            WaitKind::Park => "an unpark".to_owned(),
+            WaitKind::Join(_) => match self.waits_on(slot) {
                 Some(target) => format!("the end of thread {}", self.full_name(target)),
                 None => "the end of a thread".to_owned(),
             },
-            Why::Sleep | Why::World | Why::Ready | Why::Failed => "its turn".to_owned(),
+            WaitKind::Sleep | WaitKind::World | WaitKind::Ready | WaitKind::Failed => "its turn".to_owned(),
         };
         let since = Seconds(since);
         let paused = if is_frozen { ", and its node is paused" } else { "" };

@@ -13,7 +13,7 @@ use crate::base::stack::DEPTH_MAX;
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;
 
-/// Of [`DEPTH_MAX`] frames, this many are the innermost. The rest is a ring that keeps the
+/// How many of the [`DEPTH_MAX`] frames are the innermost. The rest is a ring that keeps the
 /// outermost.
 const INNERMOST: usize = DEPTH_MAX / 2;
 

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use super::core::Core;
-use super::slot::{Status, ThreadKey, Waiter, Why};
+use super::slot::{Status, ThreadKey, WaitKind, Waiter};
 use super::table::Schedule;
 use crate::base::clock::nanos;
 use crate::base::decision::Kind;
@@ -29,25 +29,48 @@ impl Core {
     ///
     /// The code that will wake the thread must have its `next_wait` by now.
     #[inline]
-    pub(crate) fn wait(&self, why: Why, place: CallSite, until: Option<u64>) -> bool {
+    pub(crate) fn wait(&self, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_from(self.now.get(), why, place, until)
     }
 
-    /// As `wait`, in the course of a longer wait that began at `since`.
+    /// Waits as `wait` does, in the course of a longer wait that began at `since`.
     #[inline]
-    pub(crate) fn wait_from(&self, since: u64, why: Why, place: CallSite, until: Option<u64>) -> bool {
+    pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_in_world(since, why, place, until.map(|until| self.when(until)))
     }
 
     /// Waits for `duration` of the world's time, whatever a node's clock shows.
     pub(crate) fn sleep_in_world(&self, duration: Duration, place: CallSite) {
         let now = self.now.get();
-        self.wait_in_world(now, Why::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
+        self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
     }
 
-    /// As `wait`, with `until` on the world's clock.
-    #[inline]
-    fn wait_in_world(&self, since: u64, why: Why, place: CallSite, until: Option<u64>) -> bool {
+    /// Waits as `sleep_in_world` does. If the thread is killed meanwhile, returns false instead of unwinding it.
+    pub(crate) fn sleep_unless_killed(&self, duration: Duration, place: CallSite) -> bool {
+        let now = self.now.get();
+        let set_flag =
+            |is_set| self.schedule.borrow_mut().slots[self.current.get() as usize].returns_if_killed = is_set;
+        let event = self.begin_wait(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
+        set_flag(true);
+        if !self.suspend_and_survive() {
+            self.throw_unless_panicking();
+            return false;
+        }
+        set_flag(false);
+        self.end_wait(event, now, WaitKind::World, place);
+        true
+    }
+
+    /// Waits until woken, or until the world's clock shows `until`. Returns whether the time was up.
+    fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
+        let event = self.begin_wait(since, why, place, until);
+        self.suspend();
+        self.end_wait(event, since, why, place)
+    }
+
+    /// Marks the running thread as waiting, and sets its timer. Returns the number of the wait's event, or 0.
+    #[inline(always)]
+    fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
         if self.must_not_switch() {
             self.refuse_to_wait(why, place);
         }
@@ -73,12 +96,17 @@ impl Core {
                 self.next_due.set(due);
             }
         }
-        self.suspend();
+        event
+    }
+
+    /// Records the end of the running thread's wait. Returns whether the time was up.
+    #[inline(always)]
+    fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
         if event != 0 {
             self.record_wait_end(event);
         }
-        let timed_out = self.schedule.borrow().slots[current as usize].timed_out;
-        if !timed_out && !matches!(why, Why::Lock(_) | Why::BehindWriter(_)) {
+        let timed_out = self.schedule.borrow().slots[self.current.get() as usize].timed_out;
+        if !timed_out && !matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
             self.did_work();
         }
         if timed_out && self.config.record {
@@ -110,7 +138,7 @@ impl Core {
         while !self.is_finished(key) {
             let waiter = self.next_wait();
             self.schedule.borrow_mut().slots[key.slot as usize].joiners.push(waiter);
-            self.wait(Why::Join(key.serial), place, None);
+            self.wait(WaitKind::Join(key.serial), place, None);
         }
     }
 
@@ -139,7 +167,7 @@ impl Core {
         if take_token() || self.wakes_spuriously() {
             return;
         }
-        self.wait(Why::Park, place, until);
+        self.wait(WaitKind::Park, place, until);
         take_token();
     }
 
@@ -152,7 +180,7 @@ impl Core {
             return;
         }
         thread.parking_token = true;
-        if thread.why == Why::Park {
+        if thread.why == WaitKind::Park {
             let waiter = Waiter { slot: key.slot, epoch: thread.epoch };
             drop(schedule);
             self.wake(waiter);

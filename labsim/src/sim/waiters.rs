@@ -61,7 +61,7 @@ impl WaitList {
         self.call_one(core).is_some()
     }
 
-    /// As [`wake_one`](Self::wake_one). Returns the waiter.
+    /// Wakes one waiter, chosen by the seed, and returns it.
     pub(crate) fn call_one(&self, core: &Core) -> Option<Waiter> {
         self.call(core, |count| core.pick(count))
     }

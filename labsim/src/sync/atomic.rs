@@ -130,7 +130,7 @@ macro_rules! atomic {
                 self.exchange(current, new, success, failure)
             }
 
-            /// As [`compare_exchange`](Self::compare_exchange), without a step.
+            /// Does the work of [`compare_exchange`](Self::compare_exchange), without taking a step.
             #[inline]
             #[track_caller]
             fn exchange(
@@ -140,7 +140,7 @@ macro_rules! atomic {
                 exchanged.inspect(|_| note_store(&self.word))
             }
 
-            /// The same as [`compare_exchange`](Self::compare_exchange): it never fails without a reason.
+            /// Calls [`compare_exchange`](Self::compare_exchange), so it never fails without a reason.
             #[inline]
             #[track_caller]
             pub fn compare_exchange_weak(
@@ -172,7 +172,7 @@ macro_rules! atomic {
                 Err(found)
             }
 
-            /// The same as [`fetch_update`](Self::fetch_update).
+            /// Updates the value with a function. This is another name of [`fetch_update`](Self::fetch_update).
             #[track_caller]
             pub fn try_update(
                 &self, set_order: Ordering, fetch_order: Ordering, update: impl FnMut($value) -> Option<$value>

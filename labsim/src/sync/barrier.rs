@@ -8,7 +8,7 @@ use super::monitor::Monitor;
 use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
-use crate::sim::{self, Why};
+use crate::sim::{self, WaitKind};
 
 /// Lets threads go on when a number of them has arrived, as `std::sync::Barrier`.
 ///
@@ -96,7 +96,7 @@ impl Barrier {
                     }
                 });
             });
-            self.round.wait_until(place, |round| if round.number == number { Err(Why::Barrier) } else { Ok(()) });
+            self.round.wait_until(place, |round| if round.number == number { Err(WaitKind::Barrier) } else { Ok(()) });
         } else {
             self.round.wake_all();
             dispatch::step(place); // The others may go on now.

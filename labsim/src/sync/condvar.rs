@@ -16,7 +16,7 @@ use super::opaque;
 use super::waiting::{Chosen, Timeout};
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
-use crate::sim::{self, Owner, WaitList, Why};
+use crate::sim::{self, Owner, WaitKind, WaitList};
 use crate::time::Instant;
 use crate::{dispatch, real};
 
@@ -90,7 +90,7 @@ impl Condvar {
         self.wait_timeout(guard, Some(timeout), Location::caller())
     }
 
-    /// As [`wait`](Self::wait), but waits no longer than until `deadline`.
+    /// Releases the lock and waits for a notification, until `deadline` at most. Then takes the lock again.
     #[track_caller]
     pub fn wait_until<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, deadline: Instant) -> WaitTimeoutResult {
         // The clock is read without a step: waiting is one.
@@ -143,7 +143,7 @@ impl Condvar {
         self.wait_while_deadline(guard, condition, deadline, Location::caller())
     }
 
-    /// As [`wait_while_for`](Self::wait_while_for), until `deadline` at most.
+    /// Waits while `condition` is true, until `deadline` at most. See [`wait_while_for`](Self::wait_while_for).
     #[track_caller]
     pub fn wait_while_until<T: ?Sized>(
         &self,
@@ -279,7 +279,7 @@ impl Condvar {
             *held = Some(own);
             return WaitTimeoutResult { timed_out };
         }
-        let why = if check.is_some() { Why::Condition } else { Why::Condvar };
+        let why = if check.is_some() { WaitKind::Condition } else { WaitKind::Condvar };
         let mut check_alone = || _ = check.as_mut().zip(lock.data.try_lock()).map(|(check, mut data)| check(&mut data));
         let waited =
             self.wait_simulated(&lock.state, &mut || leave_section().hold, timeout, place, why, &mut check_alone);
@@ -295,7 +295,7 @@ impl Condvar {
         leave_section: &mut dyn FnMut() -> Hold<'a>,
         timeout: Option<Duration>,
         place: CallSite,
-        why: Why,
+        why: WaitKind,
         check: &mut dyn FnMut(),
     ) -> Option<(Hold<'a>, bool)> {
         sim::with(|core| {

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32};
 use super::waiting::{Heir, Timeout, take, wait_in};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Owner, WaitList, Why};
+use crate::sim::{Core, Owner, WaitKind, WaitList};
 
 pub(super) struct Exclusive {
     pub(super) owner: Owner,
@@ -20,7 +20,7 @@ pub(super) struct Exclusive {
     /// How often its holder has taken it; 0 if it is free.
     depth: AtomicU32,
     heir: Heir,
-    /// It is a static, whose data is not yet reset for this run.
+    /// The lock is a static, whose data is not yet reset for this run.
     pub(super) is_stale: AtomicBool,
 }
 
@@ -76,7 +76,7 @@ impl Exclusive {
             core.report_relock(serial, place);
         }
         let _over = OnDrop(|| self.heir.arrive(core));
-        wait_in(&self.waiters, core, Why::Lock(serial), place, until);
+        wait_in(&self.waiters, core, WaitKind::Lock(serial), place, until);
     }
 
     /// Returns where the lock was taken, if it is free now.

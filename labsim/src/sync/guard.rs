@@ -126,7 +126,7 @@ macro_rules! ways_to_release {
                 Self::released_by(guard, drop, f)
             }
 
-            /// As [`unlocked`](Self::unlocked), with a fair unlock.
+            /// Releases the lock fairly while `f` runs, and takes it again afterwards.
             #[track_caller]
             pub fn unlocked_fair<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
                 Self::released_by(guard, Self::unlock_fair, f)
@@ -161,7 +161,7 @@ macro_rules! ways_to_map {
                 MappedGuard { data: parking_lot::$guard::map(data, f), hold }
             }
 
-            /// As [`map`](Self::map). If there is no such part, the guard comes back as the error.
+            /// Makes a guard for a part of the data. If there is no such part, the guard comes back as the error.
             pub fn try_map<U: ?Sized, F>(guard: Self, f: F) -> Result<$mapped<'a, U>, Self>
             where
                 F: FnOnce(&$($mut)? T) -> Option<&$($mut)? U>,
@@ -174,7 +174,7 @@ macro_rules! ways_to_map {
                 }
             }
 
-            /// As [`try_map`](Self::try_map), with the error of `f`.
+            /// Makes a guard for a part of the data. If `f` fails, the guard comes back with the error of `f`.
             pub fn try_map_or_err<U: ?Sized, F, E>(guard: Self, f: F) -> Result<$mapped<'a, U>, (Self, E)>
             where
                 F: FnOnce(&$($mut)? T) -> Result<&$($mut)? U, E>,

@@ -33,7 +33,7 @@ pub(super) enum LockRequest<'a> {
     Shared(&'a Shared, Access),
 }
 
-/// What a simulated thread holds of a lock; on OS threads, nothing. Dropping it releases that.
+/// A simulated thread's claim on a lock, which is released when this is dropped. It is empty on OS threads.
 pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
 
 /// A guard that gives access to a part of a lock's data. Dropping it releases the lock.

@@ -188,7 +188,7 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
         })
     }
 
-    /// As [`force`](Self::force), to change the value.
+    /// Makes the value if it does not exist yet, and returns a mutable reference to it.
     #[track_caller]
     pub fn force_mut(lazy: &mut Self) -> &mut T {
         Self::force(lazy);
@@ -201,7 +201,7 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
         lazy.value.get()
     }
 
-    /// As [`get`](Self::get), to change the value.
+    /// A mutable reference to the value, or None if the value was not made yet.
     pub fn get_mut(lazy: &mut Self) -> Option<&mut T> {
         lazy.value.get_mut()
     }

@@ -11,7 +11,7 @@ use super::Condvar;
 use super::waiting::wait_in;
 use crate::base::ids::CallSite;
 use crate::base::mode::{Mode, mode};
-use crate::sim::{self, Core, Why};
+use crate::sim::{self, Core, WaitKind};
 
 #[derive(Debug)]
 pub(super) struct Monitor<S> {
@@ -38,7 +38,7 @@ impl<S> Monitor<S> {
     /// Calls `decide` until it returns a decision, and waits in between, for the
     /// reason that it gives. `decide` may change the state, and must call no
     /// student's code.
-    pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, Why>) -> R {
+    pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, WaitKind>) -> R {
         if mode() == Mode::Simulated {
             return sim::with(|core| {
                 loop {
@@ -61,8 +61,8 @@ impl<S> Monitor<S> {
         }
     }
 
-    fn wait_simulated(&self, core: &Core, why: Why, place: CallSite) {
-        if let Why::Once(runner) = why {
+    fn wait_simulated(&self, core: &Core, why: WaitKind, place: CallSite) {
+        if let WaitKind::Once(runner) = why {
             if core.must_not_switch() {
                 core.await_while_unwinding(runner, why, place);
                 return;

@@ -48,7 +48,7 @@ pub(crate) struct Unobserved<T: ?Sized> {
     pub(crate) data: parking_lot::Mutex<T>,
 }
 
-/// What a thread has of a mutex. Empty while it waits on a condition, also if it dies there.
+/// A thread's access to a mutex. It is None while the thread waits on a condition, also if the thread dies there.
 pub(crate) type Locked<'a, T> = Option<MappedGuard<'a, parking_lot::MutexGuard<'a, T>>>;
 
 impl<T> Unobserved<T> {

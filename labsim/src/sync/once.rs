@@ -16,7 +16,7 @@ use crate::base::mode::{Mode, mode};
 use crate::base::statics;
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
-use crate::sim::{self, Why};
+use crate::sim::{self, WaitKind};
 
 pub use parking_lot::OnceState;
 
@@ -56,8 +56,8 @@ impl Initialisation {
         let is_done = self.0.wait_until(Location::caller(), |stage| match stage.state {
             OnceState::Done => Ok(true),
             OnceState::Poisoned if !retries => Ok(false),
-            OnceState::InProgress => Err(Why::Once(stage.runner)),
-            OnceState::New | OnceState::Poisoned => Err(Why::Condvar),
+            OnceState::InProgress => Err(WaitKind::Once(stage.runner)),
+            OnceState::New | OnceState::Poisoned => Err(WaitKind::Condvar),
         });
         assert!(is_done, "{POISONED}");
     }
@@ -72,7 +72,7 @@ impl Initialisation {
         let found = self.0.wait_until(place, |progress| {
             let found = progress.state;
             if found == OnceState::InProgress {
-                return Err(Why::Once(progress.runner));
+                return Err(WaitKind::Once(progress.runner));
             }
             if found == OnceState::New || (found == OnceState::Poisoned && retries) {
                 *progress = Stage { state: OnceState::InProgress, runner: me };
@@ -169,7 +169,7 @@ impl Once {
         self.progress().wait(false);
     }
 
-    /// As [`wait`](Self::wait), but waits on after a panic.
+    /// Waits until an initialiser has completed. Unlike [`wait`](Self::wait), it waits on after an initialiser's panic.
     #[track_caller]
     pub fn wait_force(&self) {
         self.progress().wait(true);

@@ -191,37 +191,37 @@ impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
         Self::upgraded_within(self, Timeout::Never, f).expect(ENDLESS)
     }
 
-    /// As [`upgrade`](Self::upgrade), if that need not wait. Else the guard comes back as the error.
+    /// Upgrades to a write lock if no wait is needed. Otherwise the guard comes back as the error.
     #[track_caller]
     pub fn try_upgrade(guard: Self) -> Result<RwLockWriteGuard<'a, T>, Self> {
         Self::upgrade_within(guard, Timeout::Zero)
     }
 
-    /// As [`with_upgraded`](Self::with_upgraded), if that need not wait.
+    /// Calls `f` with write access, as [`with_upgraded`](Self::with_upgraded) does, if no wait is needed.
     #[track_caller]
     pub fn try_with_upgraded<R, F: FnOnce(&mut T) -> R>(&mut self, f: F) -> Option<R> {
         Self::upgraded_within(self, Timeout::Zero, f)
     }
 
-    /// As [`upgrade`](Self::upgrade), within `timeout`. Else the guard comes back as the error.
+    /// Upgrades to a write lock within `timeout`. Otherwise the guard comes back as the error.
     #[track_caller]
     pub fn try_upgrade_for(guard: Self, timeout: Duration) -> Result<RwLockWriteGuard<'a, T>, Self> {
         Self::upgrade_within(guard, Timeout::After(timeout))
     }
 
-    /// As [`with_upgraded`](Self::with_upgraded), within `timeout`.
+    /// Calls `f` with write access, as [`with_upgraded`](Self::with_upgraded) does, if it can be had within `timeout`.
     #[track_caller]
     pub fn try_with_upgraded_for<R, F: FnOnce(&mut T) -> R>(&mut self, timeout: Duration, f: F) -> Option<R> {
         Self::upgraded_within(self, Timeout::After(timeout), f)
     }
 
-    /// As [`upgrade`](Self::upgrade), before `deadline`. Else the guard comes back as the error.
+    /// Upgrades to a write lock before `deadline`. Otherwise the guard comes back as the error.
     #[track_caller]
     pub fn try_upgrade_until(guard: Self, deadline: Instant) -> Result<RwLockWriteGuard<'a, T>, Self> {
         Self::upgrade_within(guard, Timeout::at(deadline))
     }
 
-    /// As [`with_upgraded`](Self::with_upgraded), before `deadline`.
+    /// Calls `f` with write access, as [`with_upgraded`](Self::with_upgraded) does, if it can be had before `deadline`.
     #[track_caller]
     pub fn try_with_upgraded_until<R, F: FnOnce(&mut T) -> R>(&mut self, deadline: Instant, f: F) -> Option<R> {
         Self::upgraded_within(self, Timeout::at(deadline), f)

@@ -18,15 +18,15 @@ use parking_lot::Mutex;
 use super::waiting::{Heir, Timeout, take};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Owner, WaitList, Why};
+use crate::sim::{Core, Owner, WaitKind, WaitList};
 
 /// The ways to hold a read-write lock.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
     Read,
-    /// As `Read`, but it joins other readers even if a writer waits.
+    /// A read that joins other readers even if a writer waits.
     Recursive,
-    /// As `Read`, for one thread at a time.
+    /// A read that may become a write, for one thread at a time.
     Upgradable,
     Write,
 }
@@ -83,7 +83,7 @@ pub(super) struct Shared {
     writers: WaitList,
     upgrader: WaitList,
     heir: Heir,
-    /// It is a static, whose data is not yet reset for this run.
+    /// The lock is a static, whose data is not yet reset for this run.
     pub(super) is_stale: AtomicBool,
 }
 
@@ -138,7 +138,7 @@ impl Shared {
                     self.pass_on(core, false); // Unless it has the lock now, those behind it need not wait any longer.
                 }));
             }
-            let why = if self.excludes(access) { Why::Lock(serial) } else { Why::BehindWriter(serial) };
+            let why = if self.excludes(access) { WaitKind::Lock(serial) } else { WaitKind::BehindWriter(serial) };
             is_its_turn.set(self.wait(core, if writes { &self.writers } else { &self.readers }, why, place, until));
         };
         let is_taken = take(core, serial, place, timeout, is_admitted, wait);
@@ -157,7 +157,7 @@ impl Shared {
             self.state.lock().is_being_upgraded = false;
             self.pass_on(core, false);
         });
-        let wait = |until| _ = self.wait(core, &self.upgrader, Why::Lock(serial), place, until);
+        let wait = |until| _ = self.wait(core, &self.upgrader, WaitKind::Lock(serial), place, until);
         let is_alone = take(core, serial, place, timeout, || self.state().reading == 0, wait);
         if is_alone {
             self.change(core, Access::Upgradable, Access::Write);
@@ -189,7 +189,7 @@ impl Shared {
 
     /// Waits in `list`. Returns whether it was woken in time.
     #[cold]
-    fn wait(&self, core: &Core, list: &WaitList, why: Why, place: CallSite, until: Option<u64>) -> bool {
+    fn wait(&self, core: &Core, list: &WaitList, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let waiter = list.add(core);
         // If the thread dies, it may have been woken: then another one is woken instead.
         let unwound = OnDrop(|| {

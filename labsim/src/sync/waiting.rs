@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::base::ids::CallSite;
 use crate::real;
-use crate::sim::{Core, WaitList, Waiter, Why};
+use crate::sim::{Core, WaitKind, WaitList, Waiter};
 use crate::time::Instant;
 
 /// How long an operation may wait.
@@ -76,7 +76,7 @@ impl Drop for Chosen<'_> {
 
 /// Waits in `list` to be woken, until `until` at most. If the thread dies when it has been woken,
 /// another one is woken instead.
-pub(crate) fn wait_in(list: &WaitList, core: &Core, why: Why, place: CallSite, until: Option<u64>) {
+pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSite, until: Option<u64>) {
     let chosen = Chosen::new(list, core);
     let timed_out = core.wait(why, place, until);
     chosen.settle(timed_out);

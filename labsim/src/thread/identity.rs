@@ -33,7 +33,7 @@ pub(super) enum Handle {
     Simulated(ThreadKey),
     Real(real::Parker, std::thread::ThreadId),
     Outside(std::thread::Thread),
-    /// It was not started: its node was down, or the caller was dying.
+    /// The thread was not started: its node was down, or the caller was dying.
     Never,
 }
 
@@ -92,7 +92,7 @@ impl<N> Thread<N> {
         )
     }
 
-    /// Its id.
+    /// The thread's id.
     pub fn id(&self) -> ThreadId {
         ThreadId(match &self.handle {
             Handle::Simulated(key) => Id::Simulated(key.serial),

@@ -57,7 +57,7 @@ impl<T> LocalKey<T> {
         self.try_with(f).expect(DESTROYED)
     }
 
-    /// As [`with`](Self::with), with an error in place of the panic.
+    /// Calls `f` with this thread's value, or returns an error where [`with`](Self::with) would panic.
     pub fn try_with<F: FnOnce(&T) -> R, R>(&'static self, f: F) -> Result<R, AccessError> {
         self.access(self.make, f)
     }

@@ -17,7 +17,7 @@ use std::time::Duration;
 use crate::base::ids::CallSite;
 use crate::base::load;
 use crate::base::mode::{Mode, mode};
-use crate::sim::{self, Why};
+use crate::sim::{self, WaitKind};
 use crate::{dispatch, real, time};
 
 mod identity;
@@ -74,7 +74,7 @@ pub fn park() {
     park_until(None, Location::caller());
 }
 
-/// As [`park`], but for `timeout` at most.
+/// Waits until the thread is unparked, as [`park`] does, but for `timeout` at most.
 #[track_caller]
 pub fn park_timeout(timeout: Duration) {
     park_until(Some(timeout), Location::caller());
@@ -110,7 +110,7 @@ pub fn sleep(duration: Duration) {
             }
             core.no_lock_held("sleeps", place);
             let until = core.deadline(duration);
-            core.wait(Why::Sleep, place, Some(until.unwrap_or(u64::MAX)));
+            core.wait(WaitKind::Sleep, place, Some(until.unwrap_or(u64::MAX)));
         }),
         Mode::Real => real::sleep(real::machine_time(duration)),
         Mode::Outside => std::thread::sleep(duration),

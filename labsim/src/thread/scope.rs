@@ -171,7 +171,7 @@ impl<'scope> Scope<'scope, '_, Unnamed> {
 }
 
 impl<N> Builder<N> {
-    /// As [`spawn`](Self::spawn), in a scope.
+    /// Starts the thread in a scope, so that it may borrow from its parent.
     #[track_caller]
     pub fn spawn_scoped<'scope, F: FnOnce() -> T + Send + 'scope, T: Send + 'scope>(
         self,

@@ -17,9 +17,9 @@ pub(crate) struct DiskEntry {
     pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// The files as a crash would leave them.
     pub(crate) durable: Image,
-    /// For each file written since the last sync: how many of its first bytes are still those of
-    /// the durable one. A sync copies only the rest.
-    pub(crate) kept: BTreeMap<String, usize>,
+    /// For each file: how many of its first bytes still equal the durable file, or None if it was not written since the
+    /// last sync. A sync copies only the rest.
+    kept: BTreeMap<String, Option<usize>>,
     pub(crate) written: u64,
     /// Counts the syncs that had something to do.
     pub(crate) version: u64,
@@ -27,39 +27,45 @@ pub(crate) struct DiskEntry {
     syncs: u64,
 }
 
+/// Calls `change` with the value of the file `name`, which is added if it is new. Only then is the name copied.
+fn update<V: Default, R>(files: &mut BTreeMap<String, V>, name: &str, change: impl FnOnce(&mut V) -> R) -> R {
+    match files.get_mut(name) {
+        Some(value) => change(value),
+        None => change(files.entry(name.to_owned()).or_default()),
+    }
+}
+
 impl DiskEntry {
     /// Changes a file whose first `kept` bytes stay as they are. Returns its length
     /// before and after.
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
-        let content = match self.files.get_mut(file) {
-            Some(content) => content,
-            None => self.files.entry(file.to_owned()).or_default(),
-        };
-        let before = content.len();
+        let (before, after) = update(&mut self.files, file, |content| {
+            let before = content.len();
+            change(content);
+            (before, content.len())
+        });
         let kept = kept.min(before);
-        let known = self.kept.entry(file.to_owned()).or_insert(kept);
-        *known = kept.min(*known);
-        change(content);
-        self.written += content.len().saturating_sub(kept) as u64;
-        (before, content.len())
+        update(&mut self.kept, file, |known| *known = Some(kept.min(known.unwrap_or(kept))));
+        self.written += after.saturating_sub(kept) as u64;
+        (before, after)
     }
 
     /// Returns the version of what is durable now.
     pub(crate) fn sync(&mut self) -> u64 {
-        if self.kept.is_empty() {
+        if self.kept.values().all(Option::is_none) {
             return self.version;
         }
         let durable = Arc::make_mut(&mut self.durable.files);
-        for (name, kept) in std::mem::take(&mut self.kept) {
-            let content = &self.files[&name];
-            let durable = durable.entry(name).or_default();
-            match Arc::get_mut(durable) {
+        for (name, kept) in &mut self.kept {
+            let Some(kept) = kept.take() else { continue };
+            let content = &self.files[name];
+            update(durable, name, |durable| match Arc::get_mut(durable) {
                 Some(durable) => {
                     durable.truncate(kept);
                     durable.extend_from_slice(&content[durable.len()..]);
                 }
                 None => *durable = Arc::new(content.clone()), // An image has the former bytes.
-            }
+            });
         }
         self.version += 1;
         self.version
@@ -67,7 +73,7 @@ impl DiskEntry {
 
     /// The files that were written since the last sync, as an event has them.
     pub(crate) fn unsynced(&self) -> Vec<Value> {
-        self.kept.keys().map(|name| name.clone().into()).collect()
+        self.kept.iter().filter(|(_, kept)| kept.is_some()).map(|(name, _)| name.clone().into()).collect()
     }
 
     pub(crate) fn restore(&mut self, image: &Image) {
@@ -79,7 +85,7 @@ impl DiskEntry {
 
     /// A crash: undoes all writes since the last sync.
     pub(crate) fn lose_unsynced(&mut self) {
-        for name in std::mem::take(&mut self.kept).into_keys() {
+        for (name, _) in std::mem::take(&mut self.kept).into_iter().filter(|(_, kept)| kept.is_some()) {
             match self.durable.read(&name) {
                 Some(durable) => self.files.insert(name, durable.to_vec()),
                 None => self.files.remove(&name),

@@ -27,7 +27,7 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// One that keeps `limit` events.
+    /// A recorder that keeps `limit` events.
     pub(crate) fn new(limit: usize) -> Self {
         Self { is_on: true, limit, drop_at: limit + limit / 4, ..Self::default() }
     }

@@ -43,20 +43,20 @@ pub struct Written<'a> {
     /// The number of its event, if the run is recorded (see [`record`](mod@crate::record));
     /// else 0.
     pub event: u64,
-    /// What was done.
+    /// The write or the sync.
     pub change: Change<'a>,
 }
 
-/// What was done to a disk.
+/// A write to a disk, or a sync.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change<'a> {
     /// A file was written. A crash would still undo that.
     File {
-        /// Its name.
+        /// The file's name.
         name: &'a str,
-        /// Its length in bytes before.
+        /// The file's length in bytes before the write.
         before: usize,
-        /// Its length in bytes now.
+        /// The file's length in bytes after the write.
         after: usize,
     },
     /// All that was written is durable now.

@@ -42,7 +42,7 @@ pub(in crate::sim) struct Pulse {
     over: AtomicBool,
     /// The run has got its only order.
     has_order: AtomicBool,
-    /// That order, until it is taken out to be carried out.
+    /// The run's order, until it is taken out to be carried out.
     order: Mutex<Option<Order>>,
     pub(in crate::sim) trap: Trap,
     /// The thread that sets this sends the outcome.
@@ -50,9 +50,9 @@ pub(in crate::sim) struct Pulse {
     ended: Ended,
     /// The run's OS thread, as long as it may be asked.
     thread: Mutex<Option<OsThread>>,
-    /// It waits for a simulation that it has started.
+    /// The run waits for a simulation that it has started.
     pub(in crate::sim) waits_for_another: AtomicBool,
-    /// What those that are over have used and left behind.
+    /// The CPU time and the fate of the simulations that this run has started and that are over.
     others: Mutex<Others>,
     // Results of the watchdog's earlier checks.
     pub(super) progress: Mutex<Progress>,
@@ -73,9 +73,9 @@ struct Others {
 
 /// Why a run that still takes steps is to fail at its next one.
 pub(super) enum Order {
-    /// It has used up the process's memory.
+    /// The run has used up the process's memory.
     OutOfMemory,
-    /// It has used up its CPU time.
+    /// The run has used up its CPU time.
     TooSlow(TooSlow),
 }
 
@@ -85,11 +85,11 @@ pub(in crate::sim) type Ended = mpsc::SyncSender<(Fate, Outcome<()>)>;
 /// The fate of a run's OS thread when its outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::sim) enum Fate {
-    /// It ends.
+    /// The OS thread ends.
     Ends,
-    /// It sleeps or spins for as long as the process lives.
+    /// The OS thread sleeps or spins for as long as the process lives.
     Abandoned,
-    /// As `Abandoned`, and the process must end soon.
+    /// The OS thread is abandoned, and the process must end soon.
     Fatal,
 }
 
@@ -107,9 +107,9 @@ pub(super) struct Progress {
     /// How long it has been asked where it is, and has not answered.
     pub(super) unanswered_for: Duration,
     pub(super) page_faults: u64,
-    /// Of these, since the last check.
+    /// The page faults since the last check.
     pub(super) new_page_faults: u64,
-    /// Of these, since it last took a step.
+    /// The page faults since the run last took a step.
     pub(super) still_page_faults: u64,
     /// Memory that the process had in use then.
     pub(super) memory: u64,

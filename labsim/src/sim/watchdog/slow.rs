@@ -51,7 +51,7 @@ impl Spending {
         Self { limit, next_ask: limit - limit / LAST_PART, ..Self::default() }
     }
 
-    /// It spends its time asleep rather than on the processor.
+    /// True if the run spends its time asleep rather than on the processor.
     fn sleeps(&self) -> bool {
         2 * self.asleep > self.used
     }
