@@ -53,11 +53,11 @@ impl Student for Own {
     }
 
     fn subscribe(&self, mut listener: Listener) {
-        let mut last = None;
+        let mut buffers = Default::default();
         watch::subscribe_with_owner(move |seen, owner, view: &raft::View| {
-            let view = published(view, last.take());
+            let view = published(view, std::mem::take(&mut buffers));
             listener(seen, owner, &view);
-            last = Some(view);
+            buffers = (view.changed, view.progress);
         });
     }
 
@@ -172,9 +172,9 @@ fn applied(message: raft::ApplyMsg) -> known::ApplyMsg {
     }
 }
 
-/// A view, in the memory of the last one.
-fn published(view: &raft::View, last: Option<known::View>) -> known::View {
-    let (mut changed, mut progress) = last.map(|last| (last.changed, last.progress)).unwrap_or_default();
+/// Translates a view. `buffers` are the lists of the last view, whose memory is used again.
+fn published(view: &raft::View, buffers: (Vec<known::Shown>, Vec<known::PeerProgress>)) -> known::View {
+    let (mut changed, mut progress) = buffers;
     changed.clear();
     changed.extend(view.changed.iter().map(|entry| known::Shown { term: entry.term, digest: entry.digest }));
     progress.clear();

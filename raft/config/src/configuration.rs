@@ -106,7 +106,8 @@ impl Configuration {
 
     /// The address of a member.
     pub fn address(&self, server: u32) -> Option<&str> {
-        self.members().find(|(id, _)| *id == server).map(|(_, address)| address)
+        let (old, new) = self.old_and_new();
+        old.get(&server).or_else(|| new.get(&server)).map(String::as_str)
     }
 }
 

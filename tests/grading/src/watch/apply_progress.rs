@@ -4,11 +4,11 @@
 //! An applier may miss a notification that came a moment too early, and wait for the next one. With
 //! a client that never pauses, this goes unnoticed.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_interface::{Index, ServerId, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff, threads};
 use crate::check::{Code, Finding};
@@ -24,7 +24,7 @@ const AN_ENTRY: Duration = Duration::from_micros(200);
 /// The entries that servers hand over.
 #[derive(Debug, Default)]
 pub struct ApplyProgress {
-    servers: BTreeMap<ServerId, Handed>,
+    servers: ServerMap<Handed>,
 }
 
 #[derive(Debug, Default)]
@@ -40,7 +40,7 @@ struct Handed {
 
 impl Watcher for ApplyProgress {
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
-        self.servers.remove(&server);
+        self.servers.remove(server);
     }
 
     fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
@@ -61,7 +61,7 @@ impl Watcher for ApplyProgress {
 impl ApplyProgress {
     fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, commit_index, last_applied, .. } = *view;
-        let handed = self.servers.entry(me).or_default();
+        let handed = self.servers.or_default(me);
         if last_applied > handed.last {
             handed.entries = u32::try_from(last_applied - handed.last).unwrap_or(u32::MAX);
             handed.last = last_applied;

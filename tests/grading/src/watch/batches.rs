@@ -5,7 +5,7 @@ use super::{ClusterModel, MessageEvent, RaftMessage};
 use crate::check::{Code, Finding};
 
 /// The most entries in one AppendEntries.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct BatchLimit(pub(super) usize);
 
 impl Watcher for BatchLimit {

@@ -3,7 +3,7 @@
 //!
 //! Watchers judge by this. In doubt it always favours the server. A disk *may* have data that was
 //! synced after it was published, or in the same critical section that created it. A request is
-//! open from its arrival until its answer has left, and the answer may describe the server at any
+//! open from its arrival until its reply has left, and the reply may describe the server at any
 //! moment in between.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -15,6 +15,7 @@ use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Te
 use raft_config::Configuration;
 
 use super::configurations::Members;
+use super::server_map::PairMap;
 use super::source_lines::Sections;
 use super::{Log, MessageEvent, OnDisk, PendingRequest, RaftMessage, RequestSummary};
 
@@ -42,7 +43,7 @@ pub struct ClusterModel {
     leaders: BTreeMap<Term, ServerId>,
     pub(super) members: Members,
     /// When one server last made a call of another that is not in the paper.
-    pub(super) other_calls: BTreeMap<(ServerId, ServerId), Duration>,
+    pub(super) other_calls: PairMap<Duration>,
     /// The calls of InstallSnapshot whose reply left although the snapshot was not stored: it was declined, or is
     /// installed later.
     unstored: BTreeSet<u64>,
@@ -51,17 +52,17 @@ pub struct ClusterModel {
 /// One server, in its present life.
 #[derive(Clone, Debug, Default)]
 pub struct Server {
-    /// Its last view. None before it has published anything.
+    /// The server's last view. None before it has published anything.
     pub last_view: Option<LastView>,
-    /// Its log in that view.
+    /// The server's log in its last view.
     pub log: Log,
-    /// Its beliefs about its peers in that view.
+    /// The server's next and match index for each peer, in its last view.
     pub progress: Vec<PeerProgress>,
-    /// Its election timer in its last view. None if it has never shown one, `Some(None)` if it is off.
+    /// The server's election timer in its last view. None if it has never shown one, `Some(None)` if the timer is off.
     pub timer: Option<Option<Instant>>,
     /// The possible contents of its disk.
     pub disk: OnDisk,
-    /// It has crashed, and has not been started since.
+    /// The server has crashed, and has not been started since.
     pub is_down: bool,
     /// How many snapshots its service has made, all restarts included.
     pub snapshots_made: u64,
@@ -74,7 +75,7 @@ pub struct Server {
     pub has_trimmed: bool,
     /// When its disk was written.
     written: Written,
-    /// Its beliefs about its peers when it was last elected.
+    /// The server's next and match index for each peer when it was last elected.
     pub elected_with: Vec<PeerProgress>,
     /// The highest role that it has shown in each term.
     roles: BTreeMap<Term, RoleName>,
@@ -85,7 +86,7 @@ pub struct Server {
     /// The last AppendEntries of its term that it has refused: it may have kept their entries until
     /// they fit its log.
     pub refused: VecDeque<PendingRequest>,
-    /// The last answer to an AppendEntries that came from each peer: the term of the request, and
+    /// The last reply to an AppendEntries that came from each peer: the term of the request, and
     /// whether it was a success.
     pub answers: BTreeMap<ServerId, (Term, bool)>,
     /// The last entry that each peer has confirmed to it, by the term of its request.
@@ -142,7 +143,7 @@ pub struct ViewDiff {
     pub was_at_base: Option<Term>,
     /// The last entry that it had before and still has.
     pub kept_to: Index,
-    /// Its beliefs about its peers in the view before.
+    /// The server's next and match index for each peer, in the view before.
     pub progress_before: Vec<PeerProgress>,
 }
 
@@ -182,7 +183,7 @@ impl Server {
         };
     }
 
-    /// Its disk may have exactly that entry.
+    /// True if the server's disk may have exactly this entry.
     pub fn has_on_disk(&self, id: EntryId) -> bool {
         self.disk.contains(&self.log, id)
     }
@@ -262,6 +263,11 @@ impl ClusterModel {
         self.slack.unwrap_or_default()
     }
 
+    /// False if nothing is judged by its time.
+    pub(super) fn judges_time(&self) -> bool {
+        self.slack.is_some()
+    }
+
     /// One of the servers.
     pub fn server(&self, server: ServerId) -> &Server {
         &self.servers[server.0 as usize]
@@ -275,6 +281,12 @@ impl ClusterModel {
     /// The other members of that server's configuration.
     pub fn peers(&self, of: ServerId) -> impl Iterator<Item = ServerId> {
         self.in_force(of).configuration.members().map(|(id, _)| ServerId(id)).filter(move |peer| *peer != of)
+    }
+
+    /// True if the server's configuration has no other member.
+    pub(super) fn is_alone(&self, server: ServerId) -> bool {
+        let (old, _) = self.in_force(server).configuration.old_and_new();
+        old.len() <= 1 && self.peers(server).next().is_none()
     }
 
     /// The number of servers.
@@ -325,7 +337,7 @@ impl ClusterModel {
     }
 
     /// The candidate that receives the sender's vote in a message, and the term: a vote belongs to
-    /// the term of its request, even if the answer leaves in a later one.
+    /// the term of its request, even if the reply leaves in a later one.
     pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
         match event.said {
             RaftMessage::RequestVote(args) => Some((args.term, args.candidate)),
@@ -501,7 +513,7 @@ impl ClusterModel {
     /// [`close`](Self::close) after them.
     pub fn hear(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = RequestSummary::read(&event.said) else {
-            return self.hear_answer(event);
+            return self.hear_reply(event);
         };
         if event.leaves {
             let call = usize::try_from(event.call).expect("calls can be counted");
@@ -544,8 +556,8 @@ impl ClusterModel {
         known.update_open();
     }
 
-    /// An answer arrives: its receiver now knows the entries that it confirms.
-    fn hear_answer(&mut self, event: &MessageEvent<'_>) {
+    /// A reply arrives: its receiver now knows the entries that it confirms.
+    fn hear_reply(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = self.asked(event.call) else { return };
         if event.leaves {
             if let RequestSummary::Install { last, .. } = asked {
@@ -593,12 +605,12 @@ impl ClusterModel {
         RequestSummary::Vote { term, candidate, last: if is_present { last.max(server.log.last()) } else { last } }
     }
 
-    /// The open request that a server's answer belongs to.
+    /// The open request that a server's reply belongs to.
     pub fn open(&self, server: ServerId, call: u64) -> Option<&PendingRequest> {
         self.server(server).open.iter().find(|open| open.call == call)
     }
 
-    /// An answer has left: its request is closed.
+    /// A reply has left: its request is closed.
     pub fn close(&mut self, event: &MessageEvent<'_>) {
         if !event.leaves || RequestSummary::read(&event.said).is_some() {
             return;

@@ -15,8 +15,8 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, Server, ViewDiff};
 use crate::check::{Code, Finding};
 
-/// See above.
-#[derive(Debug)]
+/// Reports a server that lacks a committed entry and could still be elected.
+#[derive(Debug, Default)]
 pub(super) struct Electable;
 
 impl Watcher for Electable {

@@ -18,8 +18,8 @@ use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDi
 use crate::check::{Code, Finding, Rule};
 use crate::model::item_after;
 
-/// See above.
-#[derive(Debug)]
+/// Reports a server that commits an entry without the right to, or commits another entry than was committed before.
+#[derive(Debug, Default)]
 pub struct Committed;
 
 impl Watcher for Committed {
@@ -94,7 +94,7 @@ fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Inde
     })
 }
 
-/// The same, by the majorities of one configuration.
+/// Judges a leader's commit by the majorities of one configuration.
 fn judge_by(
     members: &ActiveConfiguration,
     moment: Duration,
@@ -313,7 +313,7 @@ mod tests {
         assert_eq!(rule(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(4)), Some("Leaders.4"));
     }
 
-    /// S1 has the entries on its disk and has confirmed nothing: perhaps its answer was lost, and
+    /// S1 has the entries on its disk and has confirmed nothing: perhaps its reply was lost, and
     /// the leader learned it in another way.
     #[test]
     fn entries_on_a_followers_disk_count_without_its_answer_2b() {

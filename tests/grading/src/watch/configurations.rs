@@ -12,6 +12,7 @@ use raft_config::Configuration;
 use raft_interface::{Entry, Index, ServerId, Shown};
 
 use super::ClusterModel;
+use super::server_map::ServerMap;
 use crate::check::Rule;
 use crate::model::quorum::{self, majority_of, servers_of};
 
@@ -26,8 +27,8 @@ pub(crate) struct ActiveConfiguration {
 pub(super) struct Members {
     first: ActiveConfiguration,
     by_digest: BTreeMap<u64, Arc<Configuration>>,
-    /// For each server: that of the view before its last one, and that of its last one.
-    of: BTreeMap<ServerId, [ActiveConfiguration; 2]>,
+    /// Each server's previous and current configuration.
+    of: ServerMap<[ActiveConfiguration; 2]>,
 }
 
 impl Members {
@@ -35,7 +36,7 @@ impl Members {
     pub(super) fn new(count: usize) -> Self {
         let first =
             ActiveConfiguration { index: 0, configuration: Arc::new(Configuration::Stable(servers_of(0..count))) };
-        Self { first, by_digest: BTreeMap::new(), of: BTreeMap::new() }
+        Self { first, by_digest: BTreeMap::new(), of: ServerMap::default() }
     }
 
     pub(super) fn first_count(&self) -> usize {
@@ -89,7 +90,7 @@ impl ClusterModel {
         !self.members.by_digest.is_empty()
     }
 
-    /// Those in a server's log and snapshot, from the latest back to the first.
+    /// The configurations in a server's log and snapshot, from the latest back to the first.
     pub(super) fn configurations(&self, server: ServerId) -> impl Iterator<Item = ActiveConfiguration> {
         let log = &self.server(server).log;
         let at = move |index: Index| {
@@ -102,12 +103,12 @@ impl ClusterModel {
 
     /// The latest configuration in a server's log.
     pub(super) fn in_force(&self, server: ServerId) -> &ActiveConfiguration {
-        self.members.of.get(&server).map_or(&self.members.first, |[_, now]| now)
+        self.members.of.get(server).map_or(&self.members.first, |[_, now]| now)
     }
 
-    /// The one with which its last critical section began.
+    /// The configuration with which a server's last critical section began.
     pub(super) fn in_force_before(&self, server: ServerId) -> &ActiveConfiguration {
-        self.members.of.get(&server).map_or(&self.members.first, |[before, _]| before)
+        self.members.of.get(server).map_or(&self.members.first, |[before, _]| before)
     }
 
     /// The rule that a server breaks if it acts by another configuration than its own, and words that say so.

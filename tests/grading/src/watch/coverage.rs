@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use raft_interface::{EntryId, RoleName, ServerId, Term, View};
 use serde::{Deserialize, Serialize};
 
+use super::server_map::ServerMap;
+
 /// A coverage goal.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Goal {
@@ -48,8 +50,8 @@ pub struct Coverage {
     seen: BTreeSet<Goal>,
     candidates: BTreeMap<Term, BTreeSet<ServerId>>,
     won: BTreeSet<Term>,
-    roles: BTreeMap<ServerId, RoleName>,
-    ends: BTreeMap<ServerId, EntryId>,
+    roles: ServerMap<RoleName>,
+    ends: ServerMap<EntryId>,
 }
 
 impl Coverage {

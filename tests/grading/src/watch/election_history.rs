@@ -6,6 +6,7 @@ use std::time::Duration;
 use raft_interface::{ServerId, Term};
 
 use super::liveness::Diagnosis;
+use super::server_map::ServerMap;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
 use crate::events::values::listed;
 
@@ -19,7 +20,7 @@ const REPLY_TIME: Duration = Duration::from_millis(250);
 pub(super) struct Candidacies {
     all: Vec<Candidacy>,
     /// When each server last received something from a leader.
-    heard: BTreeMap<ServerId, Duration>,
+    heard: ServerMap<Duration>,
 }
 
 #[derive(Debug)]
@@ -47,14 +48,14 @@ enum Ballot {
 
 impl Candidacies {
     pub(super) fn begin_life(&mut self, server: ServerId) {
-        self.heard.remove(&server);
+        self.heard.remove(server);
     }
 
     pub(super) fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let MessageEvent { at, from, to, leaves, .. } = *event;
         match event.said {
             RaftMessage::RequestVote(args) if leaves && self.recent(model, from, args.term).is_none() => {
-                let silence = self.heard.get(&from).map(|heard| at - *heard);
+                let silence = self.heard.get(from).map(|heard| at - *heard);
                 self.all.push(Candidacy { at, server: from, term: args.term, silence, ballots: BTreeMap::new() });
             }
             RaftMessage::Vote(reply) if reply.granted != leaves => {
@@ -135,7 +136,8 @@ fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
 }
 
 impl Candidacy {
-    /// As `S3 asked for votes in term 60: S1 votes for it; S4 refuses it, having a more up-to-date log`.
+    /// Describes an election, as in `S3 asked for votes in term 60: S1 votes for it; S4 refuses it, having a more
+    /// up-to-date log`.
     fn words(&self) -> String {
         let part = |(ballot, voters): (&Ballot, &BTreeSet<ServerId>)| {
             let (who, ending) =

@@ -6,7 +6,7 @@
 //! waits is not specified, so its first wait is not judged.
 //!
 //! The exact moment at which a server restarted its timer is not visible. It was after the message
-//! arrived, and before the answer left. The server gets the benefit of the doubt at both ends. The
+//! arrived, and before the reply left. The server gets the benefit of the doubt at both ends. The
 //! moment of its decision to become a candidate is not visible either: it may be shortly before the
 //! request for votes, so a message that arrived in between is no reason to wait.
 //!
@@ -25,6 +25,7 @@ use labsim::sync::last_section;
 use labsim::time::Instant;
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::source_lines::Section;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, at, millis};
@@ -39,7 +40,7 @@ const LATE: Duration = Duration::from_millis(60);
 /// When each server last had a reason to wait.
 #[derive(Debug, Default)]
 pub struct ElectionTimeout {
-    servers: BTreeMap<ServerId, ServerState>,
+    servers: ServerMap<ServerState>,
     /// The arrival and the term of each request that is not answered yet.
     arrived: BTreeMap<u64, (Duration, Term)>,
 }
@@ -53,7 +54,7 @@ struct ServerState {
     last_election: Term,
     /// The candidacy in its last view, and since when.
     shows: Option<(Term, Duration)>,
-    /// It publishes views.
+    /// The server publishes views.
     is_shown: bool,
     /// The deadline of its election timer, from its last view.
     deadline: Option<Instant>,
@@ -63,7 +64,7 @@ struct ServerState {
     moved: Option<(Duration, Section)>,
     /// When it last took part in a call that is not in the paper. Any wait may have lasted until then.
     other_call: Duration,
-    /// It has received a TimeoutNow since its last candidacy, so its next candidacy may come at any time.
+    /// The server has received a TimeoutNow since its last candidacy, so its next candidacy may come at any time.
     is_told_to_campaign: bool,
     /// When and where it last became a follower in a higher term.
     adopted: Option<(Duration, Section)>,
@@ -87,27 +88,27 @@ struct Reason {
 
 impl Watcher for ElectionTimeout {
     fn begin_life(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
-        let state = self.servers.entry(server).or_default();
+        let state = self.servers.or_default(server);
         (state.shows, state.deadline, state.due, state.moved) = (None, None, None, None);
         state.reasons.clear();
         state.note(model, Reason { since: moment, until: moment, what: "it started", section: None });
     }
 
     fn other_call(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
-        self.servers.entry(server).or_default().other_call = moment;
+        self.servers.or_default(server).other_call = moment;
     }
 
     fn timeout_now(&mut self, server: ServerId) {
-        self.servers.entry(server).or_default().is_told_to_campaign = true;
+        self.servers.or_default(server).is_told_to_campaign = true;
     }
 
     fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
-        self.servers.entry(view.server).or_default().shows_deadline(moment, view);
+        self.servers.or_default(view.server).shows_deadline(moment, view);
         Ok(())
     }
 
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
-        let state = self.servers.entry(view.server).or_default();
+        let state = self.servers.or_default(view.server);
         state.shows_deadline(moment, view);
         if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
             state.adopted = Some((moment, last_section()));
@@ -121,7 +122,7 @@ impl Watcher for ElectionTimeout {
     }
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        let state = self.servers.entry(if event.leaves { event.from } else { event.to }).or_default();
+        let state = self.servers.or_default(if event.leaves { event.from } else { event.to });
         state.hears_of_a_term(model, event);
         if !event.leaves {
             state.received = state.received.max(event.term());
@@ -143,7 +144,7 @@ impl Watcher for ElectionTimeout {
         };
         let is_repeated = vote.is_some() && vote == state.voted;
         state.voted = vote.or(state.voted);
-        // An answer in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
+        // A reply in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
         let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
             return Ok(());
         };
@@ -157,7 +158,7 @@ impl Watcher for ElectionTimeout {
 }
 
 impl ServerState {
-    /// It publishes the deadline of its election timer.
+    /// Notes the deadline of the election timer in a view.
     fn shows_deadline(&mut self, moment: Duration, view: &View) {
         if self.deadline == view.election_deadline {
             return; // Nearly always.
@@ -313,7 +314,7 @@ mod tests {
         Waits(u64),
         /// It sets its timer as a candidate of that term.
         Moves(u64, Term),
-        /// It receives an answer in a term.
+        /// It receives a reply in a term.
         Answer(u64, Term),
         /// It answers the leader of a term, in the same term or another.
         Heard(u64, Term, Term),
@@ -325,7 +326,7 @@ mod tests {
     use Event::{Answer, Asked, Begins, Heard, Keeps, Leads, Moves, Other, Restarts, Shows, Starts, Votes, Waits};
 
     fn state(watcher: &mut ElectionTimeout) -> &mut ServerState {
-        watcher.servers.entry(ServerId(0)).or_default()
+        watcher.servers.or_default(ServerId(0))
     }
 
     fn judged(steps: &[Event]) -> Result<(), Violation> {

@@ -140,7 +140,7 @@ pub(crate) fn end_run(finding: Finding) {
     end_run_quietly(finding, &message);
 }
 
-/// As [`end_run`], with another message for labsim, and without an event in the record.
+/// Ends the run with a finding, as [`end_run`] does, but with another message for labsim and no event in the record.
 pub(crate) fn end_run_quietly(finding: Finding, message: &str) {
     let broken = Violation::from(&finding);
     if let Some(log) = FindingLog::installed().filter(|_| !labsim::record::is_dying()) {

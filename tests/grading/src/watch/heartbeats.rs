@@ -1,17 +1,17 @@
 //! Leaders.1 (§5.2): a leader sends something to every peer before an election timeout has passed,
 //! whether or not its earlier messages arrived.
 //!
-//! A leader that waits for an answer before it sends again leaves a follower without
-//! heartbeats when that answer is lost. The follower starts an election, and deposes it.
+//! A leader that waits for a reply before it sends again leaves a follower without
+//! heartbeats when that reply is lost. The follower starts an election, and deposes it.
 //!
 //! The first messages of a *new* leader are judged in `send_deadline.rs`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use labsim::sync::last_section;
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::source_lines::Section;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
@@ -24,7 +24,7 @@ const LATE: Duration = Duration::from_millis(50);
 /// When each leader last sent something to each peer.
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
-    leaders: BTreeMap<ServerId, Leads>,
+    leaders: ServerMap<Leads>,
     /// No leader has been silent for too long before this moment.
     due: Duration,
 }
@@ -33,7 +33,7 @@ pub(super) struct Heartbeats {
 struct Leads {
     term: Term,
     /// When it last sent something, by peer.
-    sent: BTreeMap<ServerId, Duration>,
+    sent: ServerMap<Duration>,
     /// The critical section that made its last message; before the first, the one in which it was elected.
     section: Section,
 }
@@ -68,28 +68,33 @@ fn silent(
     finding.peer(peer).term(term).since(sent).evidence([sent]).by_omission()
 }
 
-impl Watcher for Heartbeats {
-    fn crashes(&mut self, server: ServerId) {
-        self.leaders.remove(&server);
-    }
-
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        if moment < self.due {
-            return Ok(()); // Nearly always.
-        }
+impl Heartbeats {
+    #[cold]
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         let limit = limit(model);
         self.due = moment + limit;
         let mut first = None;
-        for (leader, Leads { term, sent, section }) in &mut self.leaders {
-            for (peer, sent) in sent {
+        for (leader, Leads { term, sent, section }) in self.leaders.iter_mut() {
+            for (peer, sent) in sent.iter_mut() {
                 if moment >= *sent + limit {
                     let since = std::mem::replace(sent, moment);
-                    first.get_or_insert_with(|| silent(model, *leader, *term, *peer, since, moment).place(*section));
+                    first.get_or_insert_with(|| silent(model, leader, *term, peer, since, moment).place(*section));
                 }
                 self.due = self.due.min(*sent + limit);
             }
         }
         first.map_or(Ok(()), Err)
+    }
+}
+
+impl Watcher for Heartbeats {
+    fn crashes(&mut self, server: ServerId) {
+        self.leaders.remove(server);
+    }
+
+    #[inline]
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+        if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     fn observe(
@@ -101,13 +106,13 @@ impl Watcher for Heartbeats {
     ) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || model.server(me).is_down {
-            self.leaders.remove(&me);
-        } else if self.leaders.get(&me).is_none_or(|leads| leads.term != term) {
+            self.leaders.remove(me);
+        } else if self.leaders.get(me).is_none_or(|leads| leads.term != term) {
             let sent = model.peers(me).map(|peer| (peer, moment)).collect();
             self.leaders.insert(me, Leads { term, sent, section: last_section() });
             self.due = self.due.min(moment + limit(model));
-        } else if let Some(Leads { sent, .. }) = self.leaders.get_mut(&me).filter(|_| model.has_changes()) {
-            *sent = model.peers(me).map(|peer| (peer, sent.get(&peer).copied().unwrap_or(moment))).collect();
+        } else if let Some(Leads { sent, .. }) = self.leaders.get_mut(me).filter(|_| model.has_changes()) {
+            *sent = model.peers(me).map(|peer| (peer, sent.get(peer).copied().unwrap_or(moment))).collect();
         }
         self.check_due(model, moment)
     }
@@ -116,8 +121,8 @@ impl Watcher for Heartbeats {
         let late = self.check_due(model, event.at);
         if event.leaves
             && event.is_a_leaders()
-            && let Some(leads) = self.leaders.get_mut(&event.from)
-            && let Some(sent) = leads.sent.get_mut(&event.to)
+            && let Some(leads) = self.leaders.get_mut(event.from)
+            && let Some(sent) = leads.sent.get_mut(event.to)
         {
             (*sent, leads.section) = (event.at, last_section());
         }

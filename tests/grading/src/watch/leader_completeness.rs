@@ -9,8 +9,8 @@ use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// See above.
-#[derive(Debug)]
+/// Reports a new leader that lacks a committed entry.
+#[derive(Debug, Default)]
 pub(super) struct LeaderCompleteness;
 
 impl Watcher for LeaderCompleteness {

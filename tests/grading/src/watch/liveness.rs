@@ -10,6 +10,7 @@ use std::time::Duration;
 use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::election_history::Candidacies;
+use super::server_map::{PairMap, ServerMap};
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, at, of_term};
 use crate::check::Rule;
 
@@ -21,7 +22,7 @@ const LASTING: Duration = Duration::from_secs(3);
 const REFUSALS_MANY: u32 = 5;
 /// A leader that sends a server nothing for this long has missed two heartbeats.
 const SILENT: Duration = Duration::from_millis(250);
-/// What has not changed for this long is no longer on its way.
+/// An index or a request that has not changed for this long is no longer on its way.
 const STALLED: Duration = Duration::from_secs(1);
 /// How many of the last requests with entries are kept for each leader and peer.
 const CARRIERS_KEPT: usize = 64;
@@ -33,13 +34,13 @@ pub struct Liveness {
     led: BTreeMap<Term, (Duration, ServerId)>,
     candidacies: Candidacies,
     /// When each leader last sent each peer something.
-    sent: BTreeMap<(ServerId, ServerId), Duration>,
+    sent: PairMap<Duration>,
     /// The last requests with entries from each leader to each peer.
-    carriers: BTreeMap<(ServerId, ServerId), VecDeque<Carrier>>,
+    carriers: PairMap<VecDeque<Carrier>>,
     /// How each leader progresses with a server that lacks some of its log.
-    catch_ups: BTreeMap<(ServerId, ServerId), CatchUp>,
+    catch_ups: PairMap<CatchUp>,
     /// Since when each server's indexes have been as they are.
-    indexes: BTreeMap<ServerId, Indexes>,
+    indexes: ServerMap<Indexes>,
 }
 
 /// An AppendEntries with entries.
@@ -72,10 +73,10 @@ struct CatchUp {
     /// The entry before the new ones: in the first, and in the last.
     first: EntryId,
     last: EntryId,
-    /// When the first and the last answer came.
+    /// When the first and the last reply came.
     since: Duration,
     until: Duration,
-    /// The longest time between an answer and the next request.
+    /// The longest time between a reply and the next request.
     pause: Duration,
 }
 
@@ -124,16 +125,16 @@ impl From<Diagnosis> for Reason {
 impl Liveness {
     /// A server starts, and has sent nothing yet.
     pub fn begin_life(&mut self, server: ServerId) {
-        self.catch_ups.retain(|(leader, _), _| *leader != server);
-        self.sent.retain(|(leader, _), _| *leader != server);
-        self.carriers.retain(|(leader, _), _| *leader != server);
-        self.indexes.remove(&server);
+        self.catch_ups.remove_if(|(leader, _)| leader == server);
+        self.sent.remove_if(|(leader, _)| leader == server);
+        self.carriers.remove_if(|(leader, _)| leader == server);
+        self.indexes.remove(server);
         self.candidacies.begin_life(server);
     }
 
     /// Records a view.
     pub fn observe(&mut self, moment: Duration, view: &View) {
-        let indexes = self.indexes.entry(view.server).or_default();
+        let indexes = self.indexes.or_default(view.server);
         let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
         indexes.last = since(indexes.last, view.last.index);
         indexes.commit = since(indexes.commit, view.commit_index);
@@ -149,13 +150,13 @@ impl Liveness {
             RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) if event.leaves => {
                 self.led.entry(event.term()).or_insert((at, from));
                 self.sent.insert((from, to), at);
-                if let Some(catch_up) = self.catch_ups.get_mut(&(from, to)) {
+                if let Some(catch_up) = self.catch_ups.get_mut((from, to)) {
                     catch_up.pause = catch_up.pause.max(at - catch_up.until);
                 }
                 if let Some(RequestSummary::Append { term, prev, last }) = model.asked(call)
                     && last.index > prev.index
                 {
-                    let carriers = self.carriers.entry((from, to)).or_default();
+                    let carriers = self.carriers.or_default((from, to));
                     carriers.truncate(CARRIERS_KEPT - 1);
                     carriers.push_front(Carrier {
                         call,
@@ -167,23 +168,23 @@ impl Liveness {
                 }
             }
             RaftMessage::Appended(_) | RaftMessage::Installed(_) if !event.leaves => {
-                let mut carriers = self.carriers.get_mut(&(to, from)).into_iter().flatten();
+                let mut carriers = self.carriers.get_mut((to, from)).into_iter().flatten();
                 if let Some(carrier) = carriers.find(|carrier| carrier.call <= call) {
                     carrier.is_answered |= carrier.call == call;
                 }
-                self.note_answer(model, event);
+                self.note_reply(model, event);
             }
             _ => {}
         }
     }
 
-    /// An answer has reached the leader: which entries has its sender stored?
-    fn note_answer(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+    /// A reply has reached the leader: which entries has its sender stored?
+    fn note_reply(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let (both, at) = ((event.to, event.from), event.at);
         let (RaftMessage::Appended(reply), Some(RequestSummary::Append { term, prev, last })) =
             (event.said, model.asked(event.call))
         else {
-            self.catch_ups.remove(&both);
+            self.catch_ups.remove(both);
             return;
         };
         let refused = !reply.success;
@@ -191,12 +192,12 @@ impl Liveness {
             return; // Its receiver is asked to step down.
         }
         if !refused && last.index >= model.server(event.to).log.last().index {
-            self.catch_ups.remove(&both);
+            self.catch_ups.remove(both);
             return;
         }
         let new =
             CatchUp { term, refused, times: 0, first: prev, last: prev, since: at, until: at, pause: Duration::ZERO };
-        let catch_up = self.catch_ups.entry(both).or_insert(new);
+        let catch_up = self.catch_ups.or_insert_with(both, || new);
         if catch_up.term < term || (catch_up.term == term && catch_up.refused != refused) {
             *catch_up = new;
         }
@@ -236,7 +237,7 @@ impl Liveness {
         })
     }
 
-    /// What those servers did from `since` to `now` instead of agreeing.
+    /// Explains why the servers `among` have not agreed between `since` and `now`.
     pub fn why(&self, model: &ClusterModel, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
         self.diagnose(model, since, now, among).into()
     }
@@ -260,8 +261,8 @@ impl Liveness {
 
     /// True if the last of many leaders has lasted, or has spent its time on a follower that refuses again and again.
     fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
-        let is_refused = |((from, _), catch_up): (&(ServerId, ServerId), &CatchUp)| {
-            (*from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
+        let is_refused = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
+            (from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
         };
         self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_refused)
     }
@@ -315,12 +316,12 @@ impl Liveness {
         let followers = || among.iter().copied().filter(|peer| *peer != leader && !model.server(*peer).is_down);
         let followers = || followers().filter(|peer| model.peers(leader).any(|member| member == *peer));
         for peer in followers() {
-            let last = self.sent.get(&(leader, peer)).max(model.other_calls.get(&(leader, peer)));
+            let last = self.sent.get((leader, peer)).max(model.other_calls.get((leader, peer)));
             if let Some(last) = last.filter(|last| now >= **last + SILENT) {
                 found.add(peer, format!("it has sent {peer} nothing since {}", at(*last)), Some(*last));
             }
         }
-        let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(&leader)) else {
+        let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(leader)) else {
             return found;
         };
         if let Some(stuck) = among.iter().find_map(|server| self.not_applying(model, *server, now)) {
@@ -331,7 +332,7 @@ impl Liveness {
         found.is_committing = commit_index == end.index || now < own.commit.1 + LASTING;
         let has = |peer: ServerId| if peer == leader { end.index } else { server.confirmed(term, peer) };
         for peer in followers().filter(|peer| has(*peer) < end.index) {
-            let catch_up = self.catch_ups.get(&(leader, peer)).filter(|catch_up| catch_up.term == term);
+            let catch_up = self.catch_ups.get((leader, peer)).filter(|catch_up| catch_up.term == term);
             if let Some((index, sent)) = self.not_sent_again(model, leads, peer, now) {
                 let lost =
                     format!("the AppendEntries that carried entry {index} to {peer} at {} got no reply", at(sent));
@@ -366,7 +367,7 @@ impl Liveness {
                 let fact = format!(
                     "{peer} has all of its log, and commits up to {commits}, where {leader} commits {commit_index}"
                 );
-                found.add(peer, fact, self.sent.get(&(leader, peer)).copied());
+                found.add(peer, fact, self.sent.get((leader, peer)).copied());
             } else {
                 let since = at(own.last.1);
                 found.facts.push(format!(
@@ -380,7 +381,7 @@ impl Liveness {
 
     /// A server that has long known of a committed entry, and does not apply it.
     fn not_applying(&self, model: &ClusterModel, server: ServerId, now: Duration) -> Option<Diagnosis> {
-        let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(&server)?;
+        let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(server)?;
         let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
         let fact = format!(
             "{server} knows that index {commit} is committed, and its service was given nothing after index {applied}"
@@ -409,7 +410,7 @@ impl Liveness {
         let lacking = own.entries().filter(|(index, _)| *index > confirmed).find(lacks);
         // Only the reply may have been lost. An entry in the leader's snapshot is sent in another way.
         let index = Some(lacking.map_or(confirmed + 1, |(index, _)| index)).filter(|index| *index > own.base.index)?;
-        let mut carriers = self.carriers.get(&(leader, peer))?.iter();
+        let mut carriers = self.carriers.get((leader, peer))?.iter();
         let last = carriers.find(|carrier| carrier.term == term && carrier.indexes.contains(&index))?;
         (!last.is_answered && now >= last.at + STALLED).then_some((index, last.at))
     }
@@ -512,7 +513,7 @@ mod tests {
             self.says(term, server, S2, true, RaftMessage::RequestVote(&request_vote(term, server, id(1, 1))));
         }
 
-        /// S0 sends S2 entries after `prev`, and receives its answer.
+        /// S0 sends S2 entries after `prev`, and receives its reply.
         fn replicates(&mut self, call: u64, prev: EntryId, terms: &[Term], takes: bool) {
             let (asked, answer) = (append(1, S0, prev, terms), if takes { yes(1) } else { no(1) });
             [true, false]
@@ -638,7 +639,7 @@ mod tests {
             &[leads, other, "a majority has entry 9, of this term, and it is not committed (Leaders.4)"],
         );
         run.liveness.begin_life(S0);
-        assert_eq!(run.liveness.catch_ups.len(), 0);
+        assert_eq!(run.liveness.catch_ups.iter().count(), 0);
     }
 
     /// A server that lacks entries which the leader has discarded cannot use the entries that follow.

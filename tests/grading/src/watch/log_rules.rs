@@ -14,8 +14,8 @@ use super::{ClusterModel, PendingRequest, RequestSummary, ViewDiff};
 use crate::check::{Code, Finding};
 use crate::model::item_after;
 
-/// See above.
-#[derive(Debug)]
+/// Reports a server that removes, keeps or adds entries against the rules of Figures 2 and 13.
+#[derive(Debug, Default)]
 pub(super) struct LogRules;
 
 impl Watcher for LogRules {

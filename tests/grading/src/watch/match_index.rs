@@ -6,7 +6,7 @@
 //! entries, the match index is no mistake, whatever the follower has confirmed.
 //!
 //! This finds a leader with a match index that is too high before it commits because of it: the
-//! index may be left over from an earlier term, or come from an answer to another request, or be a
+//! index may be left over from an earlier term, or come from a reply to another request, or be a
 //! mere guess.
 
 use std::time::Duration;
@@ -17,11 +17,11 @@ use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff};
 use crate::check::{Code, Finding};
 
-/// See above.
-#[derive(Debug)]
-pub(super) struct MatchTrue;
+/// Reports a leader whose match index for a follower is higher than the follower has confirmed, or falls.
+#[derive(Debug, Default)]
+pub(super) struct MatchIndex;
 
-impl Watcher for MatchTrue {
+impl Watcher for MatchIndex {
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || !model.has_heard() {
@@ -97,7 +97,7 @@ mod tests {
         cluster.confirm(S0, S2, 3, id(3, 3));
         let after = view(S0, 3, &[1, 1, 3]).leads().believes(matched);
         let diff = cluster.publish(&after);
-        MatchTrue.observe(&cluster.model, &diff, &after, cluster.moment).err().and_then(|broken| broken.rule)
+        MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).err().and_then(|broken| broken.rule)
     }
 
     #[test]
@@ -109,7 +109,7 @@ mod tests {
             [(leads(1, 2), None), (leads(1, 2), None), (leads(1, 1), Some("Monotone")), (leads(3, 0), None)]
         {
             let diff = cluster.publish(&view);
-            let broken = MatchTrue.observe(&cluster.model, &diff, &view, cluster.moment).err();
+            let broken = MatchIndex.observe(&cluster.model, &diff, &view, cluster.moment).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{view:?}");
             cluster.confirm(S0, S1, 1, id(1, 2));
         }
@@ -125,7 +125,7 @@ mod tests {
         cluster.answer(call, S1, S0, RaftMessage::Appended(&no(3)));
         let after = view(S0, 3, &[1, 1, 3]).leads().believes(&[(S1, 2)]);
         let diff = cluster.publish(&after);
-        let broken = MatchTrue.observe(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
+        let broken = MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
         assert_eq!(broken.rule, Some("Leaders.3"));
         assert!(broken.message.ends_with("in this term; its last answer was a refusal"), "{}", broken.message);
     }

@@ -5,13 +5,13 @@
 //!
 //! The watchers of votes and commits count the majorities, with `configurations.rs`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, RoleName, ServerId, View};
 
 use super::configurations::ActiveConfiguration;
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
@@ -22,21 +22,22 @@ const FAREWELL: Duration = Duration::from_millis(250);
 #[derive(Debug, Default)]
 pub(super) struct Membership {
     /// The last configuration of each leader that was judged.
-    judged: BTreeMap<ServerId, EntryId>,
+    judged: ServerMap<EntryId>,
     /// The leaders that know their removal to be committed, and since when.
-    removed: BTreeMap<ServerId, Duration>,
+    removed: ServerMap<Duration>,
 }
 
 impl Watcher for Membership {
     fn crashes(&mut self, server: ServerId) {
-        self.removed.remove(&server);
+        self.removed.remove(server);
     }
 
+    #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         let is_late =
             |(_, since): &(_, &Duration)| model.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
-        let Some((&me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
-        self.removed.remove(&me);
+        let Some((me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
+        self.removed.remove(me);
         let finding = Finding::of(Code::RemovedLeaderStays, me, moment).subject(&model.in_force(me).configuration);
         Err(finding.since(since).place(model.server(me).sections.commit).evidence([since]).by_omission())
     }
@@ -44,9 +45,9 @@ impl Watcher for Membership {
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let (me, own) = (view.server, model.in_force(view.server));
         if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
-            self.removed.entry(me).or_insert(moment);
+            self.removed.or_insert_with(me, || moment);
         } else {
-            self.removed.remove(&me);
+            self.removed.remove(me);
         }
         if diff.before.is_none() || view.base != diff.base_before {
             judge_snapshot(model, view, moment)?;
@@ -60,7 +61,7 @@ impl Watcher for Membership {
 
     /// A configuration that no test has asked for is known only when it is sent.
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        self.judge_steps(model, event.from, event.at)
+        if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
 }
 

@@ -2,18 +2,18 @@
 //! AppendEntries.1 (§5.1), RequestVote.2, AppendEntries.2 to .4 (§5.3, §5.4.1).
 //!
 //! A server that asks for votes is a candidate in that term, and one that sends entries leads it. By the time the
-//! message leaves this may have changed, but it was true when the message was made. And a server that answers the
+//! message leaves this may have changed, but it was true when the message was made. And a server that replies the
 //! leader of its term is no candidate in it.
 //!
 //! A server that gives a vote, or accepts an AppendEntries, was in the term of the request at some
-//! moment. A vote belongs to the term of its request, even if the answer leaves in a later one.
+//! moment. A vote belongs to the term of its request, even if the reply leaves in a later one.
 //!
 //! A candidate describes its own log correctly, and a leader sends entries of its own log.
 //!
 //! A server that gives a vote claims that the candidate's log is at least as up to date as its own.
 //! A server that accepts an AppendEntries claims that it has the entry before the new ones, and
 //! each of the new ones, not another entry in its place. That must have been true at some moment
-//! between the request and the answer.
+//! between the request and the reply.
 
 use raft_interface::{EntryId, RoleName};
 
@@ -22,7 +22,7 @@ use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, o
 use crate::check::{Code, Finding};
 
 /// The claims of a message about its sender: its role, its own log, and its term.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Senders;
 
 impl Watcher for Senders {
@@ -33,11 +33,11 @@ impl Watcher for Senders {
     }
 }
 
-/// The claims of an answer about the logs of both servers.
-#[derive(Debug)]
-pub(super) struct Answers;
+/// The claims of a reply about the logs of both servers.
+#[derive(Debug, Default)]
+pub(super) struct Replies;
 
-impl Watcher for Answers {
+impl Watcher for Replies {
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         logs(model, event)
     }

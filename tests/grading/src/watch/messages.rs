@@ -27,7 +27,7 @@ pub struct MessageEvent<'a> {
     pub to: ServerId,
     /// True when it leaves, false when it arrives.
     pub leaves: bool,
-    /// Its contents.
+    /// The message's contents.
     pub said: RaftMessage<'a>,
     /// The contents in the student's own type.
     pub own: &'a dyn Message,

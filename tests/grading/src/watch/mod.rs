@@ -10,6 +10,7 @@
 //! | file | reports when | rules |
 //! |---|---|---|
 //! | `cluster_model.rs`, `disk_bound.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
+//! | `dispatch.rs`, `watcher.rs` | | how each event reaches the watchers, and in which order |
 //! | `pre_votes.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
 //! | `configurations.rs` | | the configuration by which each server has to count |
 //! | `source_lines.rs` | | the source lines that have changed each server's state |
@@ -31,7 +32,7 @@
 //! | `role_transitions.rs` | a role changes in a way that is not allowed | Figure4 |
 //! | `heartbeats.rs` | a leader leaves a peer without heartbeats | Leaders.1 |
 //! | `timers.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
-//! | `step_down.rs` | a higher term in an answer changes nothing | AllServers.2, Candidates.1 |
+//! | `step_down.rs` | a higher term in a reply changes nothing | AllServers.2, Candidates.1 |
 //! | `send_deadline.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
 //! | `batches.rs` | an AppendEntries has too many entries | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
@@ -60,6 +61,7 @@ mod committed;
 mod configurations;
 mod coverage;
 mod disk_bound;
+mod dispatch;
 mod election_history;
 mod election_safety;
 mod election_timeout;
@@ -84,6 +86,7 @@ mod recovery_check;
 mod refusals;
 mod role_transitions;
 mod send_deadline;
+mod server_map;
 mod source_lines;
 mod step_down;
 mod terms;
@@ -95,16 +98,9 @@ pub mod threads;
 mod timers;
 pub(crate) mod watcher;
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use labrpc::{CallPhase, Network, ObservedMessage};
-use labsim::disk::{self, Change};
-use labsim::node::{Node, NodeId};
-use parking_lot::Mutex;
-use raft_config::Configuration;
-use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
+use raft_interface::EntryId;
 
 pub use self::applies::{Applies, show};
 pub use self::apply_progress::ApplyProgress;
@@ -112,6 +108,8 @@ pub use self::cluster_model::{ClusterModel, Commit, LastView, Server, ViewDiff};
 pub use self::committed::Committed;
 pub use self::coverage::{Coverage, Goal};
 pub use self::disk_bound::OnDisk;
+pub(crate) use self::dispatch::record_and_check;
+pub use self::dispatch::{Watchers, install};
 pub use self::election_safety::ElectionSafety;
 pub use self::election_timeout::ElectionTimeout;
 pub use self::finding_log::{FindingLog, Strictness};
@@ -123,408 +121,16 @@ pub use self::messages::{MessageEvent, RaftMessage};
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::pending_requests::{PendingRequest, RequestSummary};
 pub use self::persisted::{Persisted, Promise};
-use self::pre_votes::{PreVotes, Sorted};
 pub use self::quorum::Quorum;
 pub use self::recovery_check::RecoveryCheck;
 pub use self::send_deadline::SendDeadline;
 pub use self::step_down::StepDown;
 pub use self::terms::Terms;
+use crate::check::Finding;
 pub(crate) use crate::check::at;
-use crate::check::{Code, Finding};
 pub use crate::compat::Watcher;
-use crate::events::{self, Recorder};
 pub use crate::model::Log;
 pub(crate) use crate::model::quorum::servers_of;
-use crate::student::{Contents, student};
-use crate::topology::{GroupLayout, Topology};
-
-/// All watchers of one Raft group, and the knowledge that they judge by.
-#[derive(Debug)]
-pub struct Watchers {
-    coverage: Arc<Mutex<Coverage>>,
-    model: ClusterModel,
-    batch_entries: Index,
-    /// In the order in which they are asked.
-    watchers: Vec<Box<dyn watcher::Watcher>>,
-    /// Asked when a test has waited in vain.
-    liveness: Liveness,
-    /// Only while the run is recorded.
-    recorder: Option<Recorder>,
-    /// Keeps the warnings. Without it, each of them ends the run.
-    log: Option<FindingLog>,
-    pre_votes: PreVotes,
-    /// The warnings about a server's applier that wait until a change of its applied index shows the applier's line.
-    unplaced: BTreeMap<ServerId, Finding>,
-    /// How many AppendEntries of the greatest size have brought each server new entries.
-    full_batches: Vec<u32>,
-}
-
-impl Watchers {
-    /// By how many entries the longest AppendEntries exceeded `Settings::batch_entries`.
-    pub fn excess_entries(&self) -> u64 {
-        self.model.entries_max().saturating_sub(self.batch_entries)
-    }
-
-    /// How many commands were committed, and the most snapshots that one server's service has made.
-    pub fn commands_and_snapshots(&self) -> (u64, u64) {
-        let snapshots = self.model.servers().map(|(_, server)| server.snapshots_made).max();
-        (self.model.highest_commit(), snapshots.unwrap_or(0))
-    }
-
-    /// For a cluster of this number of servers. `coverage` collects the coverage goals that the run
-    /// reaches, and can be read when it is over. `slack` is the allowed lateness of threads and
-    /// disks; without it nothing is judged by its time.
-    pub fn new(servers: usize, slack: Option<Duration>, settings: Settings, coverage: Arc<Mutex<Coverage>>) -> Self {
-        let mut model = ClusterModel::new(servers);
-        model.slack = slack;
-        Self {
-            coverage,
-            batch_entries: settings.batch_entries as Index,
-            watchers: watcher::all(&model, settings),
-            model,
-            liveness: Liveness::default(),
-            recorder: Recorder::new(servers),
-            log: FindingLog::installed(),
-            pre_votes: PreVotes::default(),
-            unplaced: BTreeMap::new(),
-            full_batches: vec![0; servers],
-        }
-    }
-
-    /// These watchers for the servers of `group`, of which only the first ones are the first configuration.
-    pub(crate) fn of_group(mut self, group: &GroupLayout, first_members: usize) -> Self {
-        self.model.group = group.clone();
-        self.model.members = configurations::Members::new(first_members);
-        if let Some(recorder) = &mut self.recorder {
-            (recorder.group, recorder.first_members) = (group.clone(), first_members);
-        }
-        self
-    }
-
-    /// A command is about to be offered to a server.
-    pub(crate) fn offers(&mut self, command: &[u8]) {
-        self.model.read_command(command);
-    }
-
-    pub(crate) fn has_changes(&self) -> bool {
-        self.model.has_changes()
-    }
-
-    /// The latest configuration in a server's log, if it shows that.
-    pub(crate) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
-        self.model.server(server).last_view.map(|_| Configuration::clone(&self.model.in_force(server).configuration))
-    }
-
-    /// How many AppendEntries of the greatest size have brought each server new entries.
-    pub(crate) fn full_batches(&self) -> &[u32] {
-        &self.full_batches
-    }
-
-    /// The end of the snapshot with which a server has started, and its applied index now. None if it shows no views.
-    pub(crate) fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
-        let server = self.model.server(server);
-        Some((server.first_base, server.last_view?.last_applied))
-    }
-
-    pub(crate) fn commit_index_of(&self, server: ServerId) -> Option<Index> {
-        self.model.server(server).last_view.map(|view| view.commit_index)
-    }
-
-    /// Gives a finding about a server's service the line that has last changed the server's applied index.
-    pub(crate) fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
-        finding.place(self.model.server(server).sections.applied)
-    }
-
-    /// Reports a warning about a server's applier, as soon as the applier's line is known. A Raft that counts an entry
-    /// as applied only after the send has not shown that line when its service receives the first command.
-    pub(crate) fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
-        let model = self.model.server(server);
-        if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
-            self.unplaced.entry(server).or_insert(warning);
-            return Ok(());
-        }
-        admit(self.log.as_ref(), &self.model, self.at_applier(server, warning))
-    }
-
-    /// For a run without crashes: what is promised need not be on a disk.
-    #[must_use]
-    pub fn without_disks(mut self) -> Self {
-        self.model.is_volatile = true;
-        self
-    }
-
-    /// For a run in which every promise is compared with the state that a restart would find on disk.
-    #[must_use]
-    pub fn thorough(mut self) -> Self {
-        self.watchers.iter_mut().for_each(|watcher| watcher.thorough());
-        self
-    }
-
-    /// Threads and disks may be this late, if that is more than before. This holds for the rest of
-    /// the run, since the delayed events come later.
-    pub fn allow(&mut self, slack: Duration) {
-        self.model.allow(slack);
-    }
-
-    /// A server is about to crash.
-    pub fn crashes(&mut self, server: ServerId) {
-        // This cannot end the run, but the restart shows a promise that the server has forgotten.
-        let _ = self.judge_postponed(server, None);
-        self.model.crashes(server);
-        self.watchers.iter_mut().for_each(|watcher| watcher.crashes(server));
-    }
-
-    /// All servers are killed. Their messages and views are not judged from now on.
-    pub fn all_killed(&mut self) {
-        self.watchers.clear();
-    }
-
-    /// A server starts, for the first time or again.
-    pub fn begin_life(&mut self, moment: Duration, server: ServerId) {
-        let model = &self.model;
-        self.watchers.iter_mut().for_each(|watcher| watcher.begin_life(model, server, moment));
-        self.model.begin_life(server);
-        self.liveness.begin_life(server);
-        if let Some(recorder) = &mut self.recorder {
-            recorder.begin_life(server);
-        }
-    }
-
-    /// A server publishes.
-    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
-        // A call of the test goes on after a crash, and its syncs are void.
-        if self.model.server(view.server).is_down {
-            return Ok(());
-        }
-        self.judge_postponed(view.server, Some(view.term))?;
-        if let Some(recorder) = &mut self.recorder {
-            recorder.observe(view);
-        }
-        self.liveness.observe(moment, view);
-        if self.model.is_repeated(view) {
-            return self.ask(|watcher, model| watcher.repeats(model, view, moment));
-        }
-        self.coverage.lock().note(view);
-        if self.model.server(view.server).last_view.is_none() {
-            self.ask(|watcher, model| watcher.begins(model, view, moment))?;
-        }
-        let diff = self.model.take(moment, view);
-        let own = self.model.in_force(view.server);
-        if self.recorder.is_some() && own != self.model.in_force_before(view.server) {
-            events::members(self.model.group.node(view.server), own.index, &own.configuration);
-        }
-        self.ask(|watcher, model| watcher.observe(model, &diff, view, moment))?;
-        if self.model.commits_first(&diff, view) {
-            self.model.commit(view.server, view.commit_index, moment);
-        }
-        self.unplaced.remove(&view.server).map_or(Ok(()), |warning| self.warn_of_applier(view.server, warning))
-    }
-
-    /// A message leaves or arrives.
-    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        match self.pre_votes.sort(&self.model, event) {
-            Sorted::Real => self.judge_real_message(event),
-            Sorted::Doubtful => {
-                self.model.hear(event);
-                self.note_other_call(event.from);
-                Ok(())
-            }
-            Sorted::PreVote(warning) => {
-                self.model.close(event);
-                self.note_other_call(if event.leaves { event.from } else { event.to });
-                warning.map_or(Ok(()), |warning| self.warn(*warning))
-            }
-        }
-    }
-
-    /// Judges the requests for votes that have left during a critical section of a server. `term` is the server's term
-    /// at the end of that section, if the section is over.
-    fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
-        for request in self.pre_votes.take_postponed(server) {
-            match term.and_then(|term| self.pre_votes.unmask(&request, term)) {
-                Some(warning) => {
-                    self.note_other_call(server);
-                    self.warn(warning)?;
-                }
-                None => self.judge_real_message(&request.message_event())?,
-            }
-        }
-        Ok(())
-    }
-
-    /// Reports a warning that no watcher has made, unless all servers were killed.
-    fn warn(&self, warning: Finding) -> Result<(), Finding> {
-        if self.watchers.is_empty() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
-    }
-
-    /// A message that belongs to no pre-vote leaves or arrives.
-    fn judge_real_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        if let RaftMessage::AppendEntries(args) = event.said
-            && !event.leaves
-            && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
-        {
-            let log = &self.model.server(event.to).log;
-            let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
-            let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
-            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits);
-        }
-        self.model.hear(event);
-        self.liveness.hear(&self.model, event);
-        self.ask(|watcher, model| watcher.hear(model, event))?;
-        if let Some(commit_index) = self.model.announces(event) {
-            self.model.commit(event.from, commit_index, event.at);
-        }
-        self.model.close(event);
-        Ok(())
-    }
-
-    /// Asks one watcher after the other, until a finding ends the run.
-    fn ask(
-        &mut self,
-        judge: impl Fn(&mut dyn watcher::Watcher, &ClusterModel) -> Result<(), Finding>,
-    ) -> Result<(), Finding> {
-        let (model, log) = (&self.model, self.log.as_ref());
-        self.watchers
-            .iter_mut()
-            .try_for_each(|watcher| judge(&mut **watcher, model).or_else(|finding| admit(log, model, finding)))
-    }
-
-    /// A server takes part in a call with another server that is not in the paper.
-    fn note_other_call(&mut self, server: ServerId) {
-        let moment = labsim::elapsed();
-        self.watchers.iter_mut().for_each(|watcher| watcher.other_call(&self.model, server, moment));
-    }
-
-    /// What those servers have been doing since that moment instead of agreeing. `received` is the
-    /// last index that each server's service has received, where that is known.
-    pub fn why_no_progress(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Reason {
-        self.diagnose(since, among, received).into()
-    }
-
-    pub(crate) fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
-        let skipped = Liveness::find_skipped_entry(&self.model, among, received);
-        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, labsim::elapsed(), among))
-    }
-
-    /// Why a leader sends nothing, if it waits for an answer meanwhile.
-    pub fn why_silent(&self, server: usize) -> Option<String> {
-        self.liveness.why_silent(ServerId(u32::try_from(server).ok()?), labsim::elapsed())
-    }
-
-    /// The rule that the node of this name has broken, if it panicked with `message` because of that: such a
-    /// message is about some index, and names no rule.
-    pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
-        let (server, shown) = self.model.servers().find(|(id, _)| self.model.group.name_of(*id) == node)?;
-        Some(Finding { group: self.model.group.name.clone(), ..panics::below_its_snapshot(shown, server, message)? })
-    }
-
-    /// A server gives its service a command, of `id`'s term according to the server.
-    pub(crate) fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
-        self.ask(|watcher, model| watcher.applies(model, server, id, moment))
-    }
-
-    /// A server's disk was written. `trims`: a file is shorter now.
-    pub fn written(&mut self, server: ServerId, trims: bool) {
-        self.model.written(server, trims);
-    }
-
-    /// A server's disk was synced.
-    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
-        self.judge_postponed(server, None)?;
-        self.model.synced(server);
-        if let Some(recorder) = &mut self.recorder {
-            recorder.synced(server);
-        }
-        self.ask(|watcher, model| watcher.synced(model, server, moment))
-    }
-}
-
-/// Shows the watchers the views, the disks and the messages of their group's servers. `then` receives
-/// each message in which they have found nothing wrong, and `then_written` each step of a server on
-/// its disk.
-pub fn install(
-    watchers: &Arc<Mutex<Watchers>>,
-    network: &Network,
-    then: impl Fn(&MessageEvent<'_>) + Send + Sync + 'static,
-    then_written: impl Fn(ServerId, &Change<'_>) + Send + Sync + 'static,
-) {
-    let group = watchers.lock().model.group.clone();
-    let (views, own) = (Arc::clone(watchers), group.clone());
-    student().subscribe(Box::new(move |seen, owner, view| {
-        if is_view_of(&own, owner) {
-            let judged = views.lock().judge_view(seen.at, view);
-            end_if(judged);
-        }
-    }));
-    let (bases, own) = (Arc::clone(watchers), group.clone());
-    labsim::watch::subscribe(move |seen, base: &raft_config::Base| {
-        if let Some(server) = seen.node.and_then(|node| own.server(node)) {
-            bases.lock().model.note_base(server, base.index, &base.configuration);
-        }
-    });
-    let (disks, own) = (Arc::clone(watchers), group.clone());
-    disk::observe(move |written| {
-        let Some(server) = own.server(written.node) else { return };
-        match written.change {
-            Change::File { before, after, .. } => disks.lock().written(server, after < before),
-            Change::Synced => {
-                let judged = disks.lock().judge_sync(labsim::elapsed(), server);
-                end_if(judged);
-            }
-        }
-        then_written(server, &written.change);
-    });
-    let messages = Arc::clone(watchers);
-    network.observe(move |observed| {
-        let Some((from, to)) = group.server(observed.from().id()).zip(group.server(observed.to().id())) else { return };
-        let contents = student().read(observed.value);
-        record_and_check(observed, contents.as_ref());
-        if let Some(event) = contents.as_ref().and_then(|contents| MessageEvent::read(observed, from, to, contents)) {
-            let judged = messages.lock().judge_message(&event);
-            end_if(judged);
-            then(&event);
-        } else {
-            let mut watchers = messages.lock();
-            if observed.moment == CallPhase::RequestLeaves {
-                watchers.model.other_calls.insert((from, to), labsim::elapsed());
-            }
-            if observed.moment == CallPhase::RequestArrives && observed.method == "TimeoutNow" {
-                watchers.watchers.iter_mut().for_each(|watcher| watcher.timeout_now(to));
-            }
-            watchers.note_other_call(if observed.leaves() { from } else { to });
-        }
-    });
-}
-
-/// True if a view with this owner comes from a server of `group`. The group of a test's setup also gets the views that
-/// no server owns, such as those of a lock that was made outside of any node.
-fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
-    let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
-    owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()
-}
-
-/// Adds the contents of any message to the record, and checks the thread that sends a request. `contents` are given for
-/// the messages of Raft.
-pub(crate) fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
-    events::amend(observed, contents);
-    if observed.moment == CallPhase::RequestLeaves && labsim::is_simulated() {
-        end_if(check_calling_thread(observed));
-    }
-}
-
-/// A call is made by a thread of the node that makes it. A thread of another node, or of the test, outlives a crash,
-/// and would send messages for a server that has forgotten all of its promises.
-fn check_calling_thread(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
-    if Node::current() == Some(observed.caller) {
-        return Ok(());
-    }
-    let (caller, owner) = (observed.caller.name(), Node::current().map_or("the test".into(), Node::name));
-    let finding = Finding::new(Code::CallFromOtherNode).subject(format!("{caller} is made by a thread of {owner}")).detail(format!(
-        ", where that thread was spawned: it would outlive a crash of {caller}. Spawn the thread in a constructor or a \
-         method of {caller}, and share no thread between nodes"
-    ));
-    Err(located(finding.on_node(Some(observed.caller.id()))))
-}
 
 /// Gives a finding the calling thread and its last critical section, unless other code is to blame.
 pub(crate) fn located(finding: Finding) -> Finding {
@@ -533,19 +139,6 @@ pub(crate) fn located(finding: Finding) -> Finding {
     }
     let thread = Some(labsim::thread::current().name().to_owned());
     Finding { thread, ..finding }.place(labsim::sync::last_section())
-}
-
-/// Keeps a warning in the log. Returns a finding that has to end the run.
-fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
-    let finding = located(Finding { group: model.group.name.clone(), ..finding });
-    match log {
-        Some(log) => log.admit(finding),
-        None => Err(finding),
-    }
-}
-
-fn end_if(judged: Result<(), Finding>) {
-    judged.unwrap_or_else(end_run);
 }
 
 /// Whole milliseconds.

@@ -13,8 +13,8 @@ use super::watcher::Watcher;
 use super::{ClusterModel, RequestSummary, ViewDiff};
 use crate::check::{Class, Code, Finding, Rule};
 
-/// See above.
-#[derive(Debug)]
+/// Reports a server whose term or one of whose indexes falls, or that applies more than is committed.
+#[derive(Debug, Default)]
 pub(super) struct Monotone;
 
 impl Watcher for Monotone {

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, ViewDiff};
 use crate::check::{Code, Finding};
@@ -20,7 +21,7 @@ use crate::check::{Code, Finding};
 pub struct OneVotePerTerm {
     votes: BTreeMap<(ServerId, Term), Vote>,
     /// The last vote that each server has carried into a term in which it has not given it. It counts only if it is sent.
-    left_over: BTreeMap<ServerId, (Term, ServerId)>,
+    left_over: ServerMap<(Term, ServerId)>,
 }
 
 #[derive(Debug)]
@@ -45,7 +46,7 @@ impl Watcher for OneVotePerTerm {
                     self.left_over.insert(view.server, (view.term, candidate));
                     return Err(finding);
                 }
-                if self.left_over.get(&view.server) == Some(&(view.term, candidate)) {
+                if self.left_over.get(view.server) == Some(&(view.term, candidate)) {
                     return Ok(());
                 }
                 self.votes_for(model, moment, view.server, (view.term, candidate), false)
@@ -73,7 +74,7 @@ impl OneVotePerTerm {
     ) -> Result<(), Finding> {
         let View { server: voter, term, .. } = *view;
         let Some(before) = before.filter(|before| before.term == term) else { return Ok(()) };
-        let is_given = |candidate: &ServerId| self.left_over.get(&voter) != Some(&(term, *candidate));
+        let is_given = |candidate: &ServerId| self.left_over.get(voter) != Some(&(term, *candidate));
         let counts = |candidate: &ServerId| !model.has_lost(term, *candidate);
         let Some(candidate) = before.voted_for.filter(is_given).filter(counts) else { return Ok(()) };
         let since = self.votes.get(&(voter, term)).map_or(before.at, |vote| vote.since);
@@ -207,7 +208,7 @@ mod tests {
         }
     }
 
-    /// A request for votes shows that the candidate votes for itself; an answer, a vote for the
+    /// A request for votes shows that the candidate votes for itself; a reply, a vote for the
     /// candidate that asked.
     #[test]
     fn votes_in_messages_count_2a() {

@@ -1,6 +1,6 @@
 //! The requests that servers send each other, and those that are open.
 //!
-//! A request is open from its arrival until its answer has left. The answer may describe the server
+//! A request is open from its arrival until its reply has left. The reply may describe the server
 //! at any moment in between, so the facts that held at some moment are kept.
 //!
 //! Senders and receivers are in `cluster_model.rs`.
@@ -21,7 +21,7 @@ pub struct PendingRequest {
     pub count: u32,
     /// When the first copy came.
     pub since: Duration,
-    /// Its contents.
+    /// The request's contents.
     pub asked: RequestSummary,
     /// The terms of the new entries, for AppendEntries: they show a conflict.
     pub terms: Vec<Term>,
@@ -40,7 +40,7 @@ pub struct PendingRequest {
     pub had_last: Option<u64>,
 }
 
-/// The contents of a request that matter for its answer.
+/// The contents of a request that matter for its reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are those of Figures 2 and 13")]
 pub enum RequestSummary {
@@ -53,7 +53,7 @@ pub enum RequestSummary {
 }
 
 impl RequestSummary {
-    /// Reads a request. None for an answer.
+    /// Reads a request. None for a reply.
     pub fn read(said: &RaftMessage<'_>) -> Option<Self> {
         match said {
             RaftMessage::RequestVote(args) => {
@@ -76,7 +76,7 @@ impl RequestSummary {
         }
     }
 
-    /// The last entry that the server has, according to this answer to the request.
+    /// The last entry that the server has, according to this reply to the request.
     pub fn confirmed_by(&self, answer: &RaftMessage<'_>) -> Option<EntryId> {
         match (answer, self) {
             (RaftMessage::Appended(reply), Self::Append { last, .. }) if reply.success => Some(*last),

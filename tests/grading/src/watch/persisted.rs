@@ -6,7 +6,7 @@
 //! | any message, in a term | that term |
 //! | a request for votes, a vote | that vote |
 //! | an AppendEntries that is accepted | the entries up to its last one |
-//! | an answer to an InstallSnapshot, if the server has synced since it installed the snapshot | the snapshot |
+//! | a reply to an InstallSnapshot, if the server has synced since it installed the snapshot | the snapshot |
 //!
 //! There are three checks. When a message leaves: if the server has changed since its disk was last synced, the promise
 //! cannot be on disk, unless the server has synced in a critical section that is not over. At a restart: each promise
@@ -16,11 +16,11 @@
 //!
 //! Wrong claims are judged in `message_rules.rs`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, Log, MessageEvent, OnDisk, RaftMessage, RequestSummary, Server, ViewDiff, of_term};
 use crate::check::{Code, Finding};
@@ -28,7 +28,7 @@ use crate::check::{Code, Finding};
 /// The promises of every server, restarts included.
 #[derive(Debug, Default)]
 pub struct Persisted {
-    notes: BTreeMap<ServerId, Notes>,
+    notes: ServerMap<Notes>,
 }
 
 /// A server's promises.
@@ -36,7 +36,7 @@ pub struct Persisted {
 struct Notes {
     /// The highest term in which it has sent a message, and when it first did.
     term: (Term, Duration),
-    /// Its vote in that term.
+    /// The server's vote in the highest term, and when it was first sent.
     vote: Option<(ServerId, Duration)>,
     /// The last entry that it has confirmed, unless a leader has had it removed.
     entry: Option<(EntryId, Duration)>,
@@ -61,6 +61,10 @@ pub enum Promise {
 impl Promise {
     /// The promises of a message.
     pub fn of(model: &ClusterModel, event: &MessageEvent<'_>) -> Vec<Self> {
+        Self::made_by(model, event).collect()
+    }
+
+    pub(super) fn made_by(model: &ClusterModel, event: &MessageEvent<'_>) -> impl Iterator<Item = Self> + use<> {
         let confirmed = model.confirmed_by(event);
         let more = match (event.said, confirmed) {
             (RaftMessage::Installed(_), Some(last)) => Some(Self::Snapshot(last)),
@@ -70,7 +74,7 @@ impl Promise {
                 vote.map(|(term, candidate)| Self::Vote(term, candidate))
             }
         };
-        std::iter::once(Self::Term(event.term())).chain(more).collect()
+        std::iter::once(Self::Term(event.term())).chain(more)
     }
 }
 
@@ -93,7 +97,7 @@ pub(super) fn lacks(disk: &OnDisk, log: &Log, promise: Promise) -> Option<String
 impl Watcher for Persisted {
     fn begin_life(&mut self, model: &ClusterModel, server: ServerId, _moment: Duration) {
         let model = model.server(server);
-        let notes = self.notes.entry(server).or_default();
+        let notes = self.notes.or_default(server);
         // If the server published nothing before this restart, what was known before still holds.
         let was_asked = notes.was_asked && model.last_view.is_none();
         notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
@@ -102,7 +106,7 @@ impl Watcher for Persisted {
     /// Its first view comes at the end of its first critical section. That section may have
     /// answered a leader, and removed entries.
     fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
-        let notes = self.notes.entry(view.server).or_default();
+        let notes = self.notes.or_default(view.server);
         let server = model.server(view.server);
         let knows = OnDisk::read_in(view);
         if notes.was_asked || is_asked_to_store(server) {
@@ -151,7 +155,7 @@ impl Watcher for Persisted {
             return Ok(());
         }
         let server = model.server(event.from);
-        for promise in Promise::of(model, event) {
+        for promise in Promise::made_by(model, event) {
             // If the server has synced since its last view, the contents of its disk are not known
             // here: the message was sent before the end of the critical section that saved them.
             if server.last_view.is_some()
@@ -169,7 +173,7 @@ impl Watcher for Persisted {
 
 impl Persisted {
     fn note(&mut self, event: &MessageEvent<'_>, promise: Promise) {
-        let notes = self.notes.entry(event.from).or_default();
+        let notes = self.notes.or_default(event.from);
         match promise {
             Promise::Term(term) if term > notes.term.0 => {
                 notes.term = (term, event.at);
@@ -187,7 +191,7 @@ impl Persisted {
 
     /// A server's log has lost its entries from `first` on.
     fn removed(&mut self, server: ServerId, first: Index, log: &Log) {
-        let notes = self.notes.entry(server).or_default();
+        let notes = self.notes.or_default(server);
         if let Some((_, since)) = notes.entry.filter(|(id, _)| id.index >= first) {
             let index = first - 1;
             notes.entry = log.term_at(index).filter(|_| index > 0).map(|term| (EntryId { term, index }, since));
@@ -213,7 +217,7 @@ fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     last.map(|(index, entry)| EntryId { term: entry.term, index }).or((former.base.index > 0).then_some(former.base))
 }
 
-/// The answer was true at some moment while it was being made, but the disk is newer: another
+/// The reply was true at some moment while it was being made, but the disk is newer: another
 /// leader has had the entry removed meanwhile, which does no harm.
 pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise: Promise) -> bool {
     let server = model.server(event.from);
@@ -373,7 +377,7 @@ mod tests {
     }
 
     /// The server stores an entry, another leader has it removed, and only then the first request
-    /// is answered: the disk is newer than the answer.
+    /// is answered: the disk is newer than the reply.
     #[test]
     fn a_disk_may_be_newer_than_an_answer_2c() {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());

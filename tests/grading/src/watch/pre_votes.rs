@@ -23,7 +23,7 @@ use crate::check::{Code, Finding};
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
     calls: BTreeSet<u64>,
-    /// It is certain that some of these calls are pre-votes.
+    /// At least one of the calls is certain to be a pre-vote.
     has_sent_some: bool,
     postponed: Vec<Request>,
 }
@@ -40,29 +40,29 @@ pub(super) struct Request {
     section: Section,
 }
 
-/// What the watchers are to make of a message.
+/// Whether a message belongs to a real election or to a pre-vote.
 #[derive(Debug)]
-pub(super) enum Sorted {
-    /// It is a message of the paper.
+pub(super) enum MessageKind {
+    /// The message is one of the paper.
     Real,
-    /// It is a request that may be either. The end of its critical section will tell, or its reply.
+    /// The request may be real or a pre-vote. The end of its critical section will tell, or its reply.
     Doubtful,
-    /// It belongs to a pre-vote. The request has a warning if it is certain that its sender is no candidate.
+    /// The message belongs to a pre-vote. A request has a warning if it is certain that its sender is no candidate.
     PreVote(Option<Box<Finding>>),
 }
 
 impl PreVotes {
-    pub(super) fn sort(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Sorted {
+    pub(super) fn classify(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
         if self.calls.contains(&event.call) {
             // A vote that its voter shows is real: the candidate has only been late in publishing its view.
             let is_shown = |view: LastView| (view.term, view.voted_for) == (event.term(), Some(event.to));
             let is_vote = matches!(event.said, RaftMessage::Vote(reply) if reply.granted);
             let is_real = is_vote && model.server(event.from).last_view.is_some_and(is_shown);
-            return if is_real { Sorted::Real } else { Sorted::PreVote(None) };
+            return if is_real { MessageKind::Real } else { MessageKind::PreVote(None) };
         }
         let (sender, has_sent_some) = (model.server(event.from), self.has_sent_some);
         let Some(LastView { term: own, voted_for, .. }) = sender.last_view.filter(|_| event.leaves) else {
-            return Sorted::Real;
+            return MessageKind::Real;
         };
         let is_pre_vote = match event.said {
             RaftMessage::RequestVote(args) if own < args.term => {
@@ -71,12 +71,12 @@ impl PreVotes {
                 match labsim::watch::is_lock_held_on(model.group.node(from)) {
                     // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
                     Some(false) if !sender.is_synced => {
-                        return Sorted::PreVote(self.unmask(&request, own).map(Box::new));
+                        return MessageKind::PreVote(self.unmask(&request, own).map(Box::new));
                     }
-                    Some(true) if has_sent_some => return Sorted::Doubtful,
+                    Some(true) if has_sent_some => return MessageKind::Doubtful,
                     Some(true) if !sender.is_synced && !sender.is_down => {
                         self.postponed.push(request);
-                        return Sorted::Doubtful;
+                        return MessageKind::Doubtful;
                     }
                     _ => false,
                 }
@@ -93,10 +93,15 @@ impl PreVotes {
             _ => false,
         };
         if !is_pre_vote {
-            return Sorted::Real;
+            return MessageKind::Real;
         }
         self.calls.insert(event.call);
-        Sorted::PreVote(None)
+        MessageKind::PreVote(None)
+    }
+
+    /// True if there is a request that the watchers have not heard of yet.
+    pub(super) fn has_postponed(&self) -> bool {
+        !self.postponed.is_empty()
     }
 
     /// The requests of a server that the watchers have not heard of yet.

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
@@ -31,7 +32,7 @@ pub struct Quorum {
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
     /// For each server, the last term in which it was a candidate, and the servers whose votes of
     /// another term have arrived since.
-    late: BTreeMap<ServerId, (Term, BTreeSet<ServerId>)>,
+    late: ServerMap<(Term, BTreeSet<ServerId>)>,
     /// The leaders that were checked, with their terms.
     leaders: BTreeSet<(Term, ServerId)>,
 }
@@ -51,7 +52,7 @@ impl Watcher for Quorum {
             return Ok(());
         }
         if let RaftMessage::RequestVote(args) = event.said
-            && self.late.get(&event.from).is_none_or(|(election, _)| *election < args.term)
+            && self.late.get(event.from).is_none_or(|(election, _)| *election < args.term)
         {
             self.late.insert(event.from, (args.term, BTreeSet::new()));
         }
@@ -80,7 +81,7 @@ impl Quorum {
         if let Some((rule, how)) = model.miscount(leader, own, |server| voters.contains(&server)) {
             return Err(finding(Code::WrongMajority).rule(rule).subject(format!("wins term {term} {how}")));
         }
-        if let Some((_, late)) = self.late.get(&leader).filter(|(election, _)| *election == term) {
+        if let Some((_, late)) = self.late.get(leader).filter(|(election, _)| *election == term) {
             voters.extend(late);
         }
         let count = own.configuration.members().count();
@@ -136,7 +137,7 @@ impl Quorum {
         if asked == reply.term && model.server(event.to).last_view.is_some_and(is_candidate) {
             self.received.entry((asked, event.to)).or_default().entry(event.from).or_insert(event.at);
         }
-        if let Some((election, late)) = self.late.get_mut(&event.to)
+        if let Some((election, late)) = self.late.get_mut(event.to)
             && asked != *election
         {
             late.insert(event.from);
@@ -217,7 +218,7 @@ mod tests {
         assert_eq!(goes_on(3, &one, &campaigns(3), &view(S0, 3, &[]).leads()), None);
     }
 
-    /// The leader is judged before it has sent anything. Votes whose answers left in a later term count.
+    /// The leader is judged before it has sent anything. Votes whose replies left in a later term count.
     #[test]
     fn a_leader_is_judged_by_its_first_view_2a() {
         for (voters, rule) in [(&[][..], Some("Candidates.2")), (&[S1], None)] {

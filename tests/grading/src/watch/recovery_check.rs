@@ -11,7 +11,6 @@
 //!
 //! `persisted.rs` defines what they must know.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +23,7 @@ use parking_lot::Mutex;
 use raft_interface::{ServerId, Settings};
 
 use super::persisted::{is_asked_to_store, is_excused, lacks, would_know};
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server};
 use crate::check::{Code, Finding};
@@ -49,7 +49,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const STEPS_MAX: u64 = 200_000;
 
 /// Starts servers from copies of disks, and decides when.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct RecoveryCheck {
     servers: usize,
     settings: Settings,
@@ -58,7 +58,7 @@ pub struct RecoveryCheck {
     /// The cost of the starts so far.
     cost: u64,
     /// The server whose promises are checked in an ordinary run.
-    chosen: ServerId,
+    chosen: Option<ServerId>,
     /// The kinds of its messages that were checked once.
     seen: u8,
     count: u64,
@@ -66,15 +66,15 @@ pub struct RecoveryCheck {
     /// checked. None after that one.
     sync_due: Option<(u64, u64)>,
     /// The last known contents of each server's disk, and their version.
-    cache: BTreeMap<ServerId, (u64, Arc<RecoveredState>)>,
+    cache: ServerMap<(u64, Arc<RecoveredState>)>,
     /// The promises that were checked against that version.
-    asked: BTreeMap<ServerId, Vec<Promise>>,
+    asked: ServerMap<Vec<Promise>>,
 }
 
 /// The knowledge of a server that has just started.
 #[derive(Debug)]
 struct RecoveredState {
-    /// What it has read from its disk. Only the term, if it publishes nothing.
+    /// The state that the server has read from its disk. Only the term is known if the server publishes nothing.
     disk: OnDisk,
     is_shown: bool,
 }
@@ -90,10 +90,10 @@ impl Watcher for RecoveryCheck {
         }
         let server = event.from;
         let promises: Vec<Promise> =
-            Promise::of(model, event).into_iter().filter(|promise| !is_excused(model, event, *promise)).collect();
+            Promise::made_by(model, event).filter(|promise| !is_excused(model, event, *promise)).collect();
         let version = disk::version_of(model.group.node(server));
-        let is_known = self.cache.get(&server).is_some_and(|(model, _)| *model == version);
-        let asked = self.asked.entry(server).or_default();
+        let is_known = self.cache.get(server).is_some_and(|(model, _)| *model == version);
+        let asked = self.asked.or_default(server);
         if !is_known {
             asked.clear();
         }
@@ -139,14 +139,9 @@ impl RecoveryCheck {
         Self {
             servers,
             settings,
-            is_thorough: false,
-            cost: 0,
-            chosen: ServerId(u32::try_from(seed.checked_rem(servers as u64).unwrap_or(0)).expect("a few servers")),
-            seen: 0,
-            count: 0,
+            chosen: seed.checked_rem(servers as u64).map(|server| ServerId(server as u32)),
             sync_due: Some((draws.below(1 << scale), draws.below(TRIMS_MAX))),
-            cache: BTreeMap::new(),
-            asked: BTreeMap::new(),
+            ..Self::default()
         }
     }
 
@@ -174,7 +169,7 @@ impl RecoveryCheck {
         if self.is_thorough {
             return self.is_affordable();
         }
-        if event.from != self.chosen {
+        if Some(event.from) != self.chosen {
             return false;
         }
         let kind = match event.said {
@@ -204,7 +199,7 @@ impl RecoveryCheck {
     ) -> Result<Arc<RecoveredState>, Finding> {
         let node = model.group.node(server);
         let version = disk::version_of(node);
-        if let Some((model, knows)) = self.cache.get(&server)
+        if let Some((model, knows)) = self.cache.get(server)
             && *model == version
         {
             return Ok(Arc::clone(knows));

@@ -4,7 +4,7 @@
 //! candidate if its own log is more up to date or its vote is given. A server that refuses more
 //! than that breaks no promise, but it never receives the entries, or no leader can be elected.
 //!
-//! A refusal is wrong only if no view between the request and the answer justifies it. A server may
+//! A refusal is wrong only if no view between the request and the reply justifies it. A server may
 //! have reasons that are not visible, and may refuse a request because it is old. So only several
 //! refusals in a row are reported, each of a request that left after the last refusal.
 //!
@@ -14,11 +14,11 @@
 //!
 //! Requests that were wrongly accepted are judged in `message_rules.rs`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, PendingRequest, RaftMessage, RequestSummary, ViewDiff, show_entry};
 use crate::check::{Code, Finding};
@@ -32,7 +32,7 @@ const VOTES_MAX: u32 = 2;
 /// The wrong refusals of each server.
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
-    servers: BTreeMap<ServerId, Refuses>,
+    servers: ServerMap<Refuses>,
 }
 
 /// The wrong refusals of one server since its last start.
@@ -134,7 +134,7 @@ impl Watcher for Refusals {
         moment: Duration,
     ) -> Result<(), Finding> {
         if view.role == RoleName::Leader || diff.before.is_some_and(|before| before.role == RoleName::Leader) {
-            self.servers.entry(view.server).or_default().heard = moment;
+            self.servers.or_default(view.server).heard = moment;
         }
         Ok(())
     }
@@ -142,11 +142,11 @@ impl Watcher for Refusals {
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves {
             if event.is_a_leaders() {
-                self.servers.entry(event.to).or_default().heard = event.at;
+                self.servers.or_default(event.to).heard = event.at;
             }
             return Ok(());
         }
-        let refuses = self.servers.entry(event.from).or_default();
+        let refuses = self.servers.or_default(event.from);
         let open = model.open(event.from, event.call).filter(|_| model.server(event.from).last_view.is_some());
         match (event.said, open) {
             (RaftMessage::Appended(reply), _) if reply.success => refuses.appends = Streak::default(),

@@ -8,11 +8,11 @@
 //! Followers and candidates are judged elsewhere: `election_timeout.rs` judges when they start an
 //! election, and `quorum.rs` whether they may win it.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
@@ -21,22 +21,22 @@ use crate::check::{Code, Finding};
 /// a heartbeat interval, so a leader whose followers answer has heard from them.
 const QUIET: Duration = Duration::from_millis(125);
 
-/// An answer that has just come may not have been handled yet, unless it was a refusal: a refusal
+/// A reply that has just come may not have been handled yet, unless it was a refusal: a refusal
 /// may be the reason why the leader steps down.
 const UNNOTICED: Duration = Duration::from_millis(10);
 
 /// The messages that each server has received as a leader.
 #[derive(Debug, Default)]
-pub(super) struct Figure4 {
-    servers: BTreeMap<ServerId, Heard>,
+pub(super) struct RoleTransitions {
+    servers: ServerMap<Heard>,
 }
 
 #[derive(Debug, Default)]
 struct Heard {
     /// When it was elected.
     since: Duration,
-    /// For each peer: the time of its last answer, and of the last answer before it that the leader has surely handled.
-    answers: BTreeMap<ServerId, (Duration, Option<Duration>)>,
+    /// For each peer: the time of its last reply, and of the last reply before it that the leader has surely handled.
+    answers: ServerMap<(Duration, Option<Duration>)>,
     /// The highest term in a message that has reached it.
     term: Term,
 }
@@ -47,24 +47,24 @@ impl Heard {
         let noticed = |(last, before): &(Duration, Option<Duration>)| {
             if *last + UNNOTICED > moment { *before } else { Some(*last) }
         };
-        let answered = |server| if server == me { Some(moment) } else { self.answers.get(&server).and_then(noticed) };
+        let answered = |server| if server == me { Some(moment) } else { self.answers.get(server).and_then(noticed) };
         let last = model.in_force(me).by_majority(answered);
         last.unwrap_or(self.since).max(self.since)
     }
 }
 
-impl Watcher for Figure4 {
+impl Watcher for RoleTransitions {
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
-        self.servers.remove(&server);
+        self.servers.remove(server);
     }
 
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
-        let heard = self.servers.entry(me).or_default();
+        let heard = self.servers.or_default(me);
         let Some(LastView { term: led, .. }) = diff.before.filter(|before| before.role == RoleName::Leader) else {
             if role == RoleName::Leader {
                 heard.since = moment;
-                heard.answers.clear();
+                heard.answers = ServerMap::default();
             }
             return Ok(());
         };
@@ -95,14 +95,14 @@ impl Watcher for Figure4 {
         if event.leaves {
             return Ok(());
         }
-        let heard = self.servers.entry(event.to).or_default();
+        let heard = self.servers.or_default(event.to);
         heard.term = heard.term.max(event.term());
-        // An answer to a request of an earlier term is no evidence about its followers.
+        // A reply to a request of an earlier term is no evidence about its followers.
         let term = model.server(event.to).last_view.map(|last_view| last_view.term);
         let is_of_its_term = model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
         if event.answers_a_leader() && is_of_its_term {
             let is_refusal = matches!(event.said, RaftMessage::Appended(reply) if !reply.success);
-            let before = heard.answers.get(&event.from).map(|(last, _)| *last);
+            let before = heard.answers.get(event.from).map(|(last, _)| *last);
             heard.answers.insert(event.from, (event.at, if is_refusal { Some(event.at) } else { before }));
         }
         Ok(())
@@ -120,7 +120,7 @@ mod tests {
     /// S0 is elected in term 3 of three servers. S1 refuses its entries in the term and after the milliseconds in
     /// `answered`; `later` milliseconds after that, S0 shows `then`.
     fn judged(answered: Option<(u64, Term)>, later: u64, then: &View) -> Option<&'static str> {
-        let (mut cluster, mut watcher) = (Cluster::new(3), Figure4::default());
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         if let Some((millis, term)) = answered {
             let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(0, 0), &[])));
@@ -152,8 +152,8 @@ mod tests {
     fn a_leader_without_answers_from_a_majority_may_step_down_2b() {
         assert_eq!(judged(Some((500, 3)), 400, &view(S0, 3, &[])), None);
         assert_eq!(judged(None, 400, &view(S0, 3, &[])), None);
-        // Votes that come late are no answers to a leader.
-        let (mut cluster, mut watcher) = (Cluster::new(3), Figure4::default());
+        // Votes that come late are no replies to a leader.
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         cluster.moment += Duration::from_secs(1);
         let vote = RequestVoteReply { term: 3, granted: true };
@@ -164,8 +164,8 @@ mod tests {
             .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&no(1))))
             .unwrap();
         cluster.show(&mut watcher, &view(S0, 3, &[])).unwrap();
-        // An answer that has just come may wait for the lock.
-        let (mut cluster, mut watcher) = (Cluster::new(3), Figure4::default());
+        // A reply that has just come may wait for the lock.
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         let follows = view(S0, 3, &[]);
         for (after, rule) in [(1, None), (50, Some("Figure4"))] {
@@ -179,8 +179,8 @@ mod tests {
                 watcher.observe(&cluster.model, &diff, &follows, cluster.moment + Duration::from_millis(after));
             assert_eq!(broken.err().and_then(|broken| broken.rule), rule, "{after} ms after an answer");
         }
-        // Of five servers, one that answers is not enough.
-        let (mut cluster, mut watcher) = (Cluster::new(5), Figure4::default());
+        // Of five servers, one that replies is not enough.
+        let (mut cluster, mut watcher) = (Cluster::new(5), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         cluster.moment += Duration::from_secs(1);
         for (peer, rule) in [(S1, None), (S2, Some("Figure4"))] {

@@ -3,14 +3,15 @@
 //!
 //! The thread that has the news may first hand it to another thread, so some time is allowed. While more commands come,
 //! each with the lock held until it is on disk, that second thread may not get the lock. And a leader that sends one
-//! request at a time may keep a command for the next request, as long as the last one has no answer.
+//! request at a time may keep a command for the next request, as long as the last one has no reply.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use labsim::sync::last_section;
 use raft_interface::{Index, RoleName, ServerId, Term, View};
 
+use super::server_map::{PairMap, ServerMap};
 use super::source_lines::Section;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, ViewDiff, at};
@@ -19,7 +20,7 @@ use crate::check::{Code, Finding};
 /// News may take this long to pass through a leader's threads: half of the heartbeat interval that
 /// the course asks for.
 const PROMPT: Duration = Duration::from_millis(50);
-/// After this time, a call without an answer counts as lost.
+/// After this time, a call without a reply counts as lost.
 const CALL: Duration = Duration::from_secs(8);
 
 /// The news that leaders have to send, and the messages that they have sent.
@@ -27,10 +28,12 @@ const CALL: Duration = Duration::from_secs(8);
 pub struct SendDeadline {
     /// The news that is due; of a leader's commands, one at a time.
     due: Vec<News>,
+    /// No news is overdue before this moment.
+    next_check: Duration,
     /// The last index in each leader's log.
-    ends: BTreeMap<ServerId, (Term, Index)>,
+    ends: ServerMap<(Term, Index)>,
     /// The last message of each leader to each of its peers.
-    sent: BTreeMap<(ServerId, ServerId), Sent>,
+    sent: PairMap<Sent>,
 }
 
 /// News that a leader has, and its peers do not.
@@ -55,11 +58,11 @@ struct Sent {
     at: Duration,
     /// The last entry that they covered, in that term.
     last: Index,
-    /// The calls that have no answer, and when they were made.
-    open: Vec<(u64, Duration)>,
-    /// When the last answer came.
+    /// The calls that have no reply, and when they were made.
+    open: VecDeque<(u64, Duration)>,
+    /// When the last reply came.
     heard: Duration,
-    /// That answer was to a snapshot, and not to entries.
+    /// The last reply was to a snapshot, and not to entries.
     is_of_snapshot: bool,
     /// The AppendEntries whose entries have had no reply and were not sent again: the call, the first entry, and when it left.
     unanswered: Vec<(u64, Index, Duration)>,
@@ -68,37 +71,17 @@ struct Sent {
 }
 
 impl Watcher for SendDeadline {
-    /// It has no more news to send, whatever its threads may still publish.
+    /// A server that has crashed has no more news to send, whatever its threads may still publish.
     fn crashes(&mut self, server: ServerId) {
         self.due.retain(|news| news.leader != server);
-        self.ends.remove(&server);
-        self.sent.retain(|(leader, _), _| *leader != server);
+        self.ends.remove(server);
+        self.sent.remove_if(|(leader, _)| leader == server);
     }
 
     /// Leaders must have sent the news that was due before this event.
+    #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        let allowed = PROMPT + model.slack();
-        while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
-            let news = self.due.remove(at);
-            let has_sent = |peer: &ServerId| {
-                // A call of its own may carry a piece of a snapshot. A member that it does not know is reported later.
-                let is_busy = model.other_calls.get(&(news.leader, *peer)).is_some_and(|since| *since + CALL > moment);
-                let is_unknown = || model.server(news.leader).progress.iter().all(|of| of.server != *peer);
-                if is_busy && news.entry.is_some() || model.has_changes() && is_unknown() {
-                    return true;
-                }
-                let Some(sent) = self.sent.get(&(news.leader, *peer)) else { return false };
-                let has_news = news.entry.is_none_or(|entry| sent.last >= entry || sent.at >= news.since);
-                let may_wait = news.entry.is_some() && (!sent.open.is_empty() || sent.heard + allowed >= moment);
-                sent.term == news.term && has_news || may_wait
-            };
-            if model.server(news.leader).last_view.is_some_and(|last_view| last_view.leads(news.term))
-                && let Some(peer) = model.peers(news.leader).find(|peer| !has_sent(peer))
-            {
-                return Err(self.breach(model, &news, peer, moment));
-            }
-        }
-        Ok(())
+        if moment < self.next_check { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     fn observe(
@@ -124,10 +107,37 @@ impl Watcher for SendDeadline {
 }
 
 impl SendDeadline {
+    #[cold]
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+        let allowed = PROMPT + model.slack();
+        while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
+            let news = self.due.remove(at);
+            let has_sent = |peer: &ServerId| {
+                // A call of its own may carry a piece of a snapshot. A member that it does not know is reported later.
+                let is_busy = model.other_calls.get((news.leader, *peer)).is_some_and(|since| *since + CALL > moment);
+                let is_unknown = || model.server(news.leader).progress.iter().all(|of| of.server != *peer);
+                if is_busy && news.entry.is_some() || model.has_changes() && is_unknown() {
+                    return true;
+                }
+                let Some(sent) = self.sent.get((news.leader, *peer)) else { return false };
+                let has_news = news.entry.is_none_or(|entry| sent.last >= entry || sent.at >= news.since);
+                let may_wait = news.entry.is_some() && (!sent.open.is_empty() || sent.heard + allowed >= moment);
+                sent.term == news.term && has_news || may_wait
+            };
+            if model.server(news.leader).last_view.is_some_and(|last_view| last_view.leads(news.term))
+                && let Some(peer) = model.peers(news.leader).find(|peer| !has_sent(peer))
+            {
+                return Err(self.breach(model, &news, peer, moment));
+            }
+        }
+        self.next_check = self.due.iter().map(|news| news.grown).fold(moment, Duration::min) + allowed;
+        Ok(())
+    }
+
     fn note_view(&mut self, view: &View, is_down: bool, moment: Duration) {
         let View { server: leader, role, term, last, .. } = *view;
         if role != RoleName::Leader || is_down {
-            self.ends.remove(&leader);
+            self.ends.remove(leader);
             return;
         }
         let before = self.ends.insert(leader, (term, last.index)).filter(|(before, _)| *before == term);
@@ -148,8 +158,10 @@ impl SendDeadline {
             RaftMessage::AppendEntries(args) => args.prev.index + args.entries.len() as Index,
             RaftMessage::InstallSnapshot(args) => args.last_included.index,
             RaftMessage::Appended(_) | RaftMessage::Installed(_) if !event.leaves => {
-                if let Some(sent) = self.sent.get_mut(&(event.to, event.from)) {
-                    sent.open.retain(|(call, _)| *call != event.call);
+                if let Some(sent) = self.sent.get_mut((event.to, event.from)) {
+                    if let Some(at) = sent.open.iter().rposition(|(call, _)| *call == event.call) {
+                        sent.open.remove(at);
+                    }
                     sent.unanswered.retain(|(call, ..)| *call != event.call);
                     sent.heard = event.at;
                     sent.is_of_snapshot = matches!(event.said, RaftMessage::Installed(_));
@@ -159,7 +171,7 @@ impl SendDeadline {
             _ => return,
         };
         if event.leaves {
-            let sent = self.sent.entry((event.from, event.to)).or_default();
+            let sent = self.sent.or_default((event.from, event.to));
             let confirmed = model.server(event.from).confirmed(event.term(), event.to);
             match event.said {
                 RaftMessage::AppendEntries(args) if !args.entries.is_empty() => {
@@ -172,21 +184,23 @@ impl SendDeadline {
             }
             let last = if sent.term == event.term() { last.max(sent.last) } else { last };
             (sent.term, sent.at, sent.last, sent.section) = (event.term(), event.at, last, last_section());
-            sent.open.retain(|(_, since)| *since + CALL > event.at);
-            sent.open.push((event.call, event.at));
+            while sent.open.front().is_some_and(|(_, since)| *since + CALL <= event.at) {
+                sent.open.pop_front();
+            }
+            sent.open.push_back((event.call, event.at));
         }
     }
 
     fn breach(&self, model: &ClusterModel, news: &News, peer: ServerId, moment: Duration) -> Finding {
         let News { leader, term, since, entry, section, .. } = *news;
-        let sent = self.sent.get(&(leader, peer)).cloned().unwrap_or_default();
+        let sent = self.sent.get((leader, peer)).cloned().unwrap_or_default();
         let finding = |code, since| {
             Finding::of(code, leader, moment).peer(peer).term(term).since(since).evidence([since]).by_omission()
         };
         let Some(entry) = entry else {
             // An open call explains the silence only if the leader has sent its heartbeat to another peer.
-            let has_begun = self.sent.iter().any(|((from, _), sent)| *from == leader && sent.term == term);
-            let open = sent.open.last().filter(|_| has_begun).map_or(String::new(), |(_, when)| {
+            let has_begun = self.sent.iter().any(|((from, _), sent)| from == leader && sent.term == term);
+            let open = sent.open.back().filter(|_| has_begun).map_or(String::new(), |(_, when)| {
                 format!(
                     "; it has sent others their heartbeat, and its call of {peer} at {} has no reply yet",
                     at(*when)
@@ -195,7 +209,7 @@ impl SendDeadline {
             let finding = finding(Code::FirstHeartbeatLate, since).place(section);
             return finding.detail(format!(": a new leader sends heartbeats at once{open}"));
         };
-        // An answer to a snapshot is no refusal, even if a request was refused before.
+        // A reply to a snapshot is no refusal, even if a request was refused before.
         if !sent.is_of_snapshot && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
             let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
             return finding.detail(": it must try an earlier entry at once, not with the next heartbeat");
@@ -259,7 +273,7 @@ mod tests {
                     );
                 }
                 Answered(peer) | Refused(peer) => {
-                    let open = watcher.sent[&(S0, peer)].open.last().expect("it was asked").0;
+                    let open = watcher.sent.get((S0, peer)).unwrap().open.back().expect("it was asked").0;
                     let reply = if matches!(event, Refused(_)) { no(3) } else { yes(3) };
                     watcher.note_message(
                         &cluster.model,
@@ -269,7 +283,7 @@ mod tests {
                     cluster.answer(asked, peer, S0, RaftMessage::Appended(&reply));
                 }
                 Installed(peer) => {
-                    let open = watcher.sent[&(S0, peer)].open.last().expect("it was asked").0;
+                    let open = watcher.sent.get((S0, peer)).unwrap().open.back().expect("it was asked").0;
                     watcher.note_message(
                         &cluster.model,
                         &cluster.message_event(open, peer, S0, false, RaftMessage::Installed(&installed(3))),

@@ -15,13 +15,13 @@ pub(super) type Section = Option<&'static Location<'static>>;
 /// The last critical sections of one server that have changed each part of its state.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sections {
-    /// Its role or its term.
+    /// The section that has changed the role or the term.
     pub(super) role: Section,
     /// The entries of its log.
     pub(super) log: Section,
-    /// Its commit index.
+    /// The section that has changed the commit index.
     pub(super) commit: Section,
-    /// Its applied index.
+    /// The section that has changed the applied index.
     pub(super) applied: Section,
     /// The deadline of its election timer, and when that was set.
     pub(super) timer: Section,
@@ -45,12 +45,12 @@ impl Sections {
         }
     }
 
-    /// That view has another election deadline than the one before.
+    /// The calling thread publishes a view with a new election deadline.
     pub(super) fn note_timer(&mut self) {
         (self.timer, self.timer_set_at) = (last_section(), labsim::elapsed());
     }
 
-    /// That view differs from the one before.
+    /// The calling thread publishes a view that differs from the server's last view.
     pub(super) fn note_change(&mut self, before: Option<LastView>, view: &View) {
         let here = last_section();
         if before.is_none_or(|before| (before.role, before.term) != (view.role, view.term)) {

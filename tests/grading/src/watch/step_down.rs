@@ -1,11 +1,11 @@
-//! AllServers.2 (§5.1): a server that finds a higher term in an answer soon becomes a follower.
+//! AllServers.2 (§5.1): a server that finds a higher term in a reply soon becomes a follower.
 //!
 //! `terms.rs` catches a server that sends a message in a term that is over. A server may also send
 //! nothing more, or learn the term from a leader a moment later. It has still broken the rule: it
 //! remained candidate or leader of a term that it knew to be over. The thread that receives the
 //! answer may first hand it to another thread, so some time is allowed.
 //!
-//! If the server's role or term has changed since it sent the request, it may drop the answer
+//! If the server's role or term has changed since it sent the request, it may drop the reply
 //! unread: it learns the term from the next one.
 
 use std::collections::VecDeque;
@@ -17,17 +17,17 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff};
 use crate::check::{Code, Finding};
 
-/// An answer may take this long to pass through its receiver's threads.
+/// A reply may take this long to pass through its receiver's threads.
 const PROMPT: Duration = Duration::from_millis(50);
 
 /// Servers that have received a higher term, and have not followed it yet.
 #[derive(Debug, Default)]
 pub struct StepDown {
-    /// In the order in which the answers came.
+    /// In the order in which the replies came.
     due: VecDeque<HigherTerm>,
 }
 
-/// An answer in a higher term.
+/// A reply in a higher term.
 #[derive(Clone, Copy, Debug)]
 struct HigherTerm {
     server: ServerId,
@@ -50,9 +50,10 @@ impl Watcher for StepDown {
     }
 
     /// Servers must have followed by now the higher terms that are due.
+    #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        let allowed = PROMPT + model.slack();
-        while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + allowed <= moment) {
+        while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
+        {
             self.due.pop_front();
             let HigherTerm { server, role, own, by, .. } = answer;
             let Some(last_view) = model.server(server).last_view else { continue };
@@ -99,6 +100,7 @@ impl Watcher for StepDown {
 }
 
 impl HigherTerm {
+    #[cold]
     fn finding(&self, model: &ClusterModel, moment: Duration) -> Finding {
         let Self { server, role, own, term, by, at: since } = *self;
         let sections = model.server(server).sections;
@@ -130,7 +132,7 @@ mod tests {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }
     }
 
-    /// S0 shows `first`, sends `asked`, shows `then`, receives the answer in term 7, and shows
+    /// S0 shows `first`, sends `asked`, shows `then`, receives the reply in term 7, and shows
     /// `last`. What is reported after this number of milliseconds?
     fn judged(
         asked: RaftMessage<'_>,

@@ -8,17 +8,17 @@
 //! received (§6, "disruptive servers"). The paper allows this for the minimum election timeout; here a server may also
 //! do so until its own timeout has passed. It may read the request some time after it arrived, and lead by then.
 //!
-//! A server that answers a leader has adopted its term, or has a higher one. (A server may refuse a
+//! A server that replies a leader has adopted its term, or has a higher one. (A server may refuse a
 //! candidate without adopting its term: §6 again.)
 //!
 //! A server that has followed a later term may send an old request again; `message_rules.rs` checks that it was a candidate or
-//! the leader then. And an answer to a request for votes may be dropped unread if that election is over.
+//! the leader then. And a reply to a request for votes may be dropped unread if that election is over.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, ViewDiff};
 use crate::check::{Code, Finding};
@@ -30,7 +30,7 @@ const IN_THE_MAKING: Duration = Duration::from_millis(100);
 /// The terms that each server has sent and received.
 #[derive(Debug, Default)]
 pub struct Terms {
-    servers: BTreeMap<ServerId, ServerTerms>,
+    servers: ServerMap<ServerTerms>,
 }
 
 #[derive(Debug, Default)]
@@ -53,7 +53,7 @@ struct Rising {
 }
 
 impl ServerTerms {
-    /// It leads at `moment`, or hears from a leader.
+    /// Notes that the server leads at `moment`, or hears from a leader.
     fn has_leader(&mut self, moment: Duration, late: Duration) {
         self.heed(moment, late);
         self.leader = Some(moment);
@@ -62,6 +62,9 @@ impl ServerTerms {
 
     /// Requests of candidates that it can no longer ignore count as received.
     fn heed(&mut self, moment: Duration, late: Duration) {
+        if self.candidates.is_empty() {
+            return; // Nearly always.
+        }
         for (term, since) in self.candidates.extract_if(.., |(_, since)| moment > *since + late) {
             self.received.note(term, since, late);
         }
@@ -97,7 +100,7 @@ impl Watcher for Terms {
     /// before it crashed, so it may ignore candidates for a while: this makes reads under a lease
     /// safe.
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
-        let terms = self.servers.entry(server).or_default();
+        let terms = self.servers.or_default(server);
         *terms = ServerTerms { sent: terms.sent, leader: Some(moment), ..ServerTerms::default() };
     }
 
@@ -110,7 +113,7 @@ impl Watcher for Terms {
         moment: Duration,
     ) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
-            self.servers.entry(view.server).or_default().has_leader(moment, late(model));
+            self.servers.or_default(view.server).has_leader(moment, late(model));
         }
         Ok(())
     }
@@ -119,22 +122,22 @@ impl Watcher for Terms {
         let (term, moment, late) = (event.term(), event.at, late(model));
         let me = if event.leaves { event.from } else { event.to };
         let shows = model.server(me).last_view;
-        let terms = self.servers.entry(me).or_default();
+        let terms = self.servers.or_default(me);
         // A leader that is the only member sends nothing.
-        let leads_alone = shows.is_some_and(|view| view.role == RoleName::Leader) && model.peers(me).next().is_none();
-        if event.is_a_leaders() || leads_alone {
+        let leads_alone = || shows.is_some_and(|view| view.role == RoleName::Leader) && model.is_alone(me);
+        if event.is_a_leaders() || leads_alone() {
             terms.has_leader(moment, late);
         }
         terms.heed(moment, late);
         let asked = model.asked(event.call).map(|asked| asked.term());
         if !event.leaves {
             let has_a_leader =
-                terms.leader.is_some_and(|since| moment - since < student().election_timeout().end + late);
+                || terms.leader.is_some_and(|since| moment - since < student().election_timeout().end + late);
             // It is still the candidate that has sent this request.
             let has_asked =
                 |last_view: LastView| last_view.role == RoleName::Candidate && asked == Some(last_view.term);
             match event.said {
-                RaftMessage::RequestVote(_) if has_a_leader => {}
+                RaftMessage::RequestVote(_) if has_a_leader() => {}
                 RaftMessage::RequestVote(_) => terms.candidates.push((term, moment)),
                 RaftMessage::Vote(_) if shows.is_some_and(|last_view| !has_asked(last_view)) => {}
                 _ => {
@@ -345,7 +348,7 @@ mod tests {
         assert_eq!(hear(&cluster, 1000, RaftMessage::Vote(&refusal)), Some("Monotone"), "an answer is never old");
     }
 
-    /// S0 asks for votes in term 3 and receives an answer in term 7, while it is still a candidate
+    /// S0 asks for votes in term 3 and receives a reply in term 7, while it is still a candidate
     /// of term 3 or not; then it sends a message in term 4.
     #[test]
     fn an_answer_to_an_election_that_is_over_may_be_dropped_2a() {

@@ -158,7 +158,7 @@ impl Cluster {
         self.calls
     }
 
-    /// The answer to a call arrives.
+    /// The reply to a call arrives.
     pub(super) fn answer(&mut self, call: u64, from: ServerId, to: ServerId, said: RaftMessage<'_>) {
         let event = self.message_event(call, from, to, true, said);
         self.model.close(&event);

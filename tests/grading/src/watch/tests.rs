@@ -1,11 +1,15 @@
 //! All watchers together: which findings are warnings, and that the watchers stay right after one.
 
+use std::sync::Arc;
+
+use labsim::node::Node;
 use labsim::{Config, simulate};
-use raft_interface::{RequestVoteReply, RoleName};
+use raft_config::Configuration;
+use raft_interface::{RequestVoteReply, RoleName, ServerId, Settings, View};
 
 use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
 use super::*;
-use crate::check::Class;
+use crate::check::{Class, Code};
 
 /// Three servers whose steps a test prescribes, in a world in which no time passes but by [`Play::pass`].
 struct Play {

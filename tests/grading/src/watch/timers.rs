@@ -8,13 +8,13 @@
 //! Every reason to wait counts from its last moment, and threads and disks may be late, so a server
 //! that is only slow is not reported here. `election_timeout.rs` judges the exact time of an election.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use labsim::time::Instant;
 use raft_interface::{RoleName, ServerId, View};
 
+use super::server_map::ServerMap;
 use super::source_lines::Sections;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at, millis, threads};
@@ -27,12 +27,36 @@ const LATE: Duration = Duration::from_millis(100);
 /// Since when each server has been waiting for its election timer, and why.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
-    waits: BTreeMap<ServerId, (Duration, &'static str)>,
+    waits: ServerMap<(Duration, &'static str)>,
     /// No server is too late before this moment.
     due: Duration,
 }
 
 impl Timers {
+    #[cold]
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+        let limit = limit(model);
+        self.due = moment + limit;
+        for (me, _) in model.servers() {
+            let Some(&(since, why)) = self.waits.get(me) else { continue };
+            let server = model.server(me);
+            let waits = |last_view: &LastView| {
+                last_view.role != RoleName::Leader && !server.is_down && model.in_force(me).is_voter(me)
+            };
+            let Some(last_view) = server.last_view.filter(waits) else { continue };
+            // It is handling a request of a leader, or of a candidate that may get its vote.
+            let is_asked = server.open.iter().any(|open| open.since > since && open.asked.term() >= last_view.term);
+            if !is_asked && moment >= since + limit {
+                let finding = overdue(model, me, last_view, since, why, moment);
+                self.waits.remove(me);
+                self.due = moment;
+                return Err(finding);
+            }
+            self.due = self.due.min((since + limit).max(moment + LATE));
+        }
+        Ok(())
+    }
+
     fn waits(&mut self, model: &ClusterModel, server: ServerId, since: Duration, why: &'static str) {
         self.waits.insert(server, (since, why));
         self.due = self.due.min(since + limit(model));
@@ -89,29 +113,9 @@ impl Watcher for Timers {
         self.waits(model, server, moment, "it took part in a call of its own kind");
     }
 
+    #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        if moment < self.due {
-            return Ok(()); // Nearly always.
-        }
-        let limit = limit(model);
-        self.due = moment + limit;
-        for (me, (since, why)) in &self.waits {
-            let server = model.server(*me);
-            let waits = |last_view: &LastView| {
-                last_view.role != RoleName::Leader && !server.is_down && model.in_force(*me).is_voter(*me)
-            };
-            let Some(last_view) = server.last_view.filter(waits) else { continue };
-            // It is handling a request of a leader, or of a candidate that may get its vote.
-            let is_asked = server.open.iter().any(|open| open.since > *since && open.asked.term() >= last_view.term);
-            if !is_asked && moment >= *since + limit {
-                let (me, finding) = (*me, overdue(model, *me, last_view, *since, why, moment));
-                self.waits.remove(&me);
-                self.due = moment;
-                return Err(finding);
-            }
-            self.due = self.due.min((*since + limit).max(moment + LATE));
-        }
-        Ok(())
+        if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {

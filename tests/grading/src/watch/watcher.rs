@@ -1,7 +1,7 @@
 //! The interface of a watcher, which judges one promise of the paper and receives every event.
 //!
 //! A watcher keeps the table that it needs and implements the events that it judges by; the others
-//! do nothing. `all` lists the watchers. If one event breaks several promises, the order of that
+//! do nothing. `all_watchers!` lists the watchers. If one event breaks several promises, the order of that
 //! list decides which is reported: the one that explains the others.
 //!
 //! Knowledge about the servers, without judgement, is in `cluster_model.rs`.
@@ -49,6 +49,7 @@ pub(crate) trait Watcher: Debug + Send {
 
     /// A server publishes the same view as before, as most critical sections do. Only its election
     /// deadline may have changed.
+    #[inline]
     fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Finding> {
         self.check_due(model, moment)
     }
@@ -92,38 +93,66 @@ pub(crate) trait Watcher: Debug + Send {
     }
 }
 
-/// All watchers, in the order in which they are asked. They judge a server's role, what it forgot,
-/// its log, its messages, its beliefs about others, and the commits that follow from them; and at
-/// the end, what came too late.
-pub(super) fn all(model: &ClusterModel, settings: Settings) -> Vec<Box<dyn Watcher>> {
-    let mut all: Vec<Box<dyn Watcher>> = vec![
-        Box::new(message_rules::Senders),
-        Box::new(monotone::Monotone),
-        Box::new(OneVotePerTerm::default()),
-        Box::new(membership::Membership::default()),
-        Box::new(ElectionSafety::default()),
-        Box::new(Quorum::default()),
-        Box::new(log_rules::LogRules),
-        Box::new(message_rules::Answers),
-        Box::new(Persisted::default()),
-        Box::new(RecoveryCheck::new(model.count(), settings, labsim::seed().unwrap_or_default())),
-        Box::new(LogMatching::default()),
-        Box::new(leader_completeness::LeaderCompleteness),
-        Box::new(match_index::MatchTrue),
-        Box::new(Committed),
-        Box::new(commit_safety::Electable),
-        Box::new(refusals::Refusals::default()),
-    ];
-    if model.slack.is_some() {
-        all.push(Box::new(role_transitions::Figure4::default()));
-        all.push(Box::new(heartbeats::Heartbeats::default()));
-        all.push(Box::new(StepDown::default()));
-        all.push(Box::new(SendDeadline::default()));
-        all.push(Box::new(Terms::default()));
-        all.push(Box::new(ElectionTimeout::default()));
-        all.push(Box::new(timers::Timers::default()));
-        all.push(Box::new(ApplyProgress::default()));
+/// Makes the struct `AllWatchers` of a list of watchers, and the macro `for_each_watcher!`, which repeats a statement
+/// for each of them. A loop over trait objects would also call all the watchers that ignore an event, which are most.
+macro_rules! all_watchers {
+    ($($field:ident: $watcher:ty $(where $is_asked:ident)?,)*) => {
+        /// All watchers of one Raft group.
+        #[derive(Debug, Default)]
+        pub(super) struct AllWatchers {
+            $(pub(super) $field: $watcher,)*
+        }
+
+        macro_rules! for_each_watcher {
+            ($watchers:expr, |$each:ident| $statement:expr) => {
+                if let Some(all) = &mut $watchers.watchers {
+                    $(if true $(&& $watchers.model.$is_asked())? {
+                        let $each = &mut all.$field;
+                        $statement;
+                    })*
+                }
+            };
+        }
+        pub(super) use for_each_watcher;
+    };
+}
+
+// The watchers are asked in this order. They judge a server's role, what it forgot, its log, its messages, its beliefs
+// about others, and the commits that follow from them; and at the end, what came too late.
+all_watchers! {
+    senders: message_rules::Senders,
+    monotone: monotone::Monotone,
+    one_vote_per_term: OneVotePerTerm,
+    membership: membership::Membership,
+    election_safety: ElectionSafety,
+    quorum: Quorum,
+    log_rules: log_rules::LogRules,
+    replies: message_rules::Replies,
+    persisted: Persisted,
+    recovery_check: RecoveryCheck,
+    log_matching: LogMatching,
+    leader_completeness: leader_completeness::LeaderCompleteness,
+    match_index: match_index::MatchIndex,
+    committed: Committed,
+    commit_safety: commit_safety::Electable,
+    refusals: refusals::Refusals,
+    role_transitions: role_transitions::RoleTransitions where judges_time,
+    heartbeats: heartbeats::Heartbeats where judges_time,
+    step_down: StepDown where judges_time,
+    send_deadline: SendDeadline where judges_time,
+    terms: Terms where judges_time,
+    election_timeout: ElectionTimeout where judges_time,
+    timers: timers::Timers where judges_time,
+    apply_progress: ApplyProgress where judges_time,
+    batch_limit: batches::BatchLimit,
+}
+
+impl AllWatchers {
+    pub(super) fn new(servers: usize, settings: Settings) -> Self {
+        Self {
+            recovery_check: RecoveryCheck::new(servers, settings, labsim::seed().unwrap_or_default()),
+            batch_limit: batches::BatchLimit(settings.batch_entries),
+            ..Self::default()
+        }
     }
-    all.push(Box::new(batches::BatchLimit(settings.batch_entries)));
-    all
 }
