@@ -1,29 +1,282 @@
-//! The functions that know a run only as a [`RunResult`]. Each is a view of a function on a [`Run`].
+//! The types and functions of earlier releases, as thin views of [`run`] and [`report`]. Programs reach them through the
+//! crate `tests`. Nothing else in this crate uses them.
 //!
-//! No warning ends a run that is made here: the warnings are sentences in [`RunResult::warnings`].
+//! In a function that takes no strictness, no warning ends a run: the warnings are sentences in [`RunResult::warnings`].
 
+#![allow(missing_docs, reason = "each item is a view of a documented item")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 use std::io::{self, Write};
-use std::ops::ControlFlow;
+use std::marker::PhantomData;
+use std::ops::{ControlFlow, Deref, DerefMut};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use grading::check::{Finding, Kind};
-use grading::suites::LabTest;
+use grading::check::{Finding, Kind, ResourceUsage, Rule, Violation};
+use grading::harness::Watching;
+use grading::suites::{LabTest, Registry, Scoring, Weights};
 use grading::watch::Strictness::Lenient;
-use labsim::decision::Kept;
+use grading::watch::{Goal, Strictness};
+use labsim::ThreadStack;
+use labsim::decision::{Kept, Taken};
+use labsim::note::Note;
 use labsim::record::Record;
 use labsim::shrink::{Runner, Trial, Tried};
+use serde::{Deserialize, Serialize};
+use story::Story;
 
-use crate::report::{self, ReportDeduplicator, RunLine};
+use crate::report::{self, Card, ReportDeduplicator, RunLine, RunSummary};
+use crate::run::pool::protocol::Task;
 use crate::run::{
-    self, FailFast, Job, Jobs, Limits, Mode, Pool, Run, RunResult, Saved, Search, Setting, ShrinkBudget, ShrunkRun,
+    self, CausedBy, FailFast, Failure, Limits, Mode, Original, Outcome, Output, ProcessState, Report, Saved, Search,
+    SeedRange, Setting, ShrinkBudget, ShrinkResult, Stats, TestCase, once, paths, strictness,
 };
+use crate::worker;
+
+/// A test and a seed. A single scenario is a test of its own here, which [`LabTest::only`] makes.
+#[derive(Clone, Copy, Debug)]
+pub struct Job {
+    pub test: &'static LabTest,
+    pub seed: u64,
+}
+
+impl Job {
+    fn with(self, strictness: Strictness) -> run::Job {
+        run::Job { strictness, ..run::Job::new(self.test, self.seed) }
+    }
+}
+
+impl From<run::Job> for Job {
+    fn from(run::Job { case, seed, .. }: run::Job) -> Self {
+        Self { test: case.scenario.and_then(|number| case.test.only(number).ok()).unwrap_or(case.test), seed }
+    }
+}
+
+/// A view of [`run::Jobs`].
+#[derive(Clone, Debug, Default)]
+pub struct Jobs(run::Jobs);
+
+impl Jobs {
+    pub fn len(&self) -> u64 {
+        self.0.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn get(&self, index: u64) -> Option<Job> {
+        self.0.get(index).map(Job::from)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = Job> {
+        self.0.iter().map(Job::from)
+    }
+}
+
+impl FromIterator<(&'static LabTest, SeedRange)> for Jobs {
+    fn from_iter<T: IntoIterator<Item = (&'static LabTest, SeedRange)>>(ranges: T) -> Self {
+        Self(run::Jobs::new(ranges.into_iter().map(|(test, seeds)| (TestCase::whole(test), seeds)), Lenient))
+    }
+}
+
+impl FromIterator<Job> for Jobs {
+    fn from_iter<T: IntoIterator<Item = Job>>(jobs: T) -> Self {
+        jobs.into_iter().map(|Job { test, seed }| (test, SeedRange::only(seed))).collect()
+    }
+}
+
+/// A view of [`ProcessState::Died`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Died {
+    pub runs_before: u64,
+}
+
+/// A [`Report`] as one flat struct.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct RunResult {
+    #[serde(skip)]
+    pub test: &'static LabTest,
+    pub seed: u64,
+    pub real: bool,
+    pub broken: Option<Violation>,
+    pub unknown: Option<String>,
+    pub caused_by: Option<CausedBy>,
+    pub abandoned: bool,
+    pub by_machine: bool,
+    pub fatal: bool,
+    pub stacks: Vec<ThreadStack>,
+    #[serde(skip)]
+    pub died: Option<Died>,
+    #[serde(skip)]
+    pub alone: Option<String>,
+    #[serde(skip)]
+    pub whole: Option<Duration>,
+    #[serde(skip)]
+    pub taken_by_whole: Taken,
+    #[serde(skip)]
+    pub may_shrink: bool,
+    pub repairs: Vec<(Duration, String)>,
+    pub saved: Option<Saved>,
+    pub taken: Taken,
+    pub excused: Option<Violation>,
+    pub servers: usize,
+    pub story: Option<Story>,
+    pub page: Option<String>,
+    #[serde(skip)]
+    pub symptom: Option<(&'static str, Duration)>,
+    #[serde(skip)]
+    pub output: Output,
+    pub notes: Vec<Note>,
+    pub warnings: Vec<String>,
+    pub faults: Vec<String>,
+    pub sights: BTreeSet<Goal>,
+    pub spent: BTreeMap<String, ResourceUsage>,
+    pub elapsed: Duration,
+    pub wall: Duration,
+    #[serde(skip)]
+    pub usable: Duration,
+    pub cpu: Duration,
+    pub steps: u64,
+    pub rpcs: u64,
+    pub bytes: u64,
+    pub hash: u64,
+}
+
+impl RunResult {
+    pub fn arguments(&self) -> String {
+        self.report().arguments()
+    }
+
+    pub fn job(&self) -> Job {
+        Job { test: self.test, seed: self.seed }
+    }
+
+    fn report(&self) -> Report {
+        Run::from(self.clone()).into()
+    }
+}
+
+/// A [`RunResult`] with its findings.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Run {
+    pub result: RunResult,
+    pub finding: Option<Finding>,
+    pub warnings: Vec<Finding>,
+    pub strictness: Strictness,
+}
+
+impl Deref for Run {
+    type Target = RunResult;
+
+    fn deref(&self) -> &RunResult {
+        &self.result
+    }
+}
+
+impl DerefMut for Run {
+    fn deref_mut(&mut self) -> &mut RunResult {
+        &mut self.result
+    }
+}
+
+impl From<Report> for Run {
+    fn from(Report { run, saved, original, story, page, repairs, symptom, isolated_ending }: Report) -> Self {
+        let Stats { is_real: real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, goals, usage } =
+            run.stats;
+        let (mut failure, mut excused, mut unknown) = (None, None, None);
+        match run.outcome {
+            Outcome::Passed => {}
+            Outcome::Failed(failed) => failure = Some(*failed),
+            Outcome::Excused(violation) => excused = Some(violation),
+            Outcome::Unknown(why) => unknown = Some(why),
+        }
+        let (finding, caused_by, by_machine, notes, stacks) = failure.map_or_else(Default::default, |failure| {
+            (Some(failure.finding), failure.caused_by, failure.depends_on_machine, failure.notes, failure.stacks)
+        });
+        let result = RunResult {
+            test: Job::from(run.job).test,
+            seed: run.job.seed,
+            real,
+            broken: finding.as_ref().map(Violation::from),
+            unknown,
+            caused_by,
+            abandoned: run.process.is_thread_abandoned(),
+            by_machine,
+            fatal: run.process.must_exit(),
+            stacks,
+            died: if let ProcessState::Died { runs_before } = run.process { Some(Died { runs_before }) } else { None },
+            alone: isolated_ending,
+            whole: original.as_ref().map(|original| original.elapsed),
+            may_shrink: original.as_ref().is_some_and(|original| !original.is_fully_shrunk),
+            taken_by_whole: original.map(|original| original.decisions).unwrap_or_default(),
+            repairs,
+            saved,
+            taken: run.decisions,
+            excused,
+            servers,
+            story,
+            page,
+            symptom: symptom.map(|(rule, at)| (rule.id(), at)),
+            output: run.output,
+            notes,
+            warnings: run.remarks,
+            faults: run.faults,
+            sights: goals,
+            spent: usage,
+            elapsed,
+            wall,
+            usable,
+            cpu,
+            steps,
+            rpcs,
+            bytes,
+            hash,
+        };
+        Self { result, finding, warnings: run.warnings, strictness: run.job.strictness }
+    }
+}
+
+impl From<Run> for Report {
+    fn from(Run { result, finding, warnings, strictness }: Run) -> Self {
+        let job = result.job().with(strictness);
+        let RunResult { real: is_real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, .. } = result;
+        let RunResult { caused_by, by_machine: depends_on_machine, notes, stacks, sights: goals, spent: usage, .. } =
+            result;
+        let outcome = match (finding, result.unknown, result.excused) {
+            (Some(finding), ..) => {
+                Outcome::Failed(Box::new(Failure { finding, caused_by, depends_on_machine, notes, stacks }))
+            }
+            (None, Some(why), _) => Outcome::Unknown(why),
+            (None, None, excused) => excused.map_or(Outcome::Passed, Outcome::Excused),
+        };
+        let process = match result.died {
+            Some(Died { runs_before }) => ProcessState::Died { runs_before },
+            None => ProcessState::new(result.abandoned, result.fatal),
+        };
+        let stats = Stats { is_real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, goals, usage };
+        let RunResult { warnings: remarks, faults, taken: decisions, output, saved, story, page, repairs, .. } = result;
+        let original =
+            |elapsed| Original { elapsed, decisions: result.taken_by_whole, is_fully_shrunk: !result.may_shrink };
+        Self {
+            run: run::Run { job, outcome, stats, process, warnings, remarks, faults, decisions, output },
+            saved,
+            original: result.whole.map(original),
+            story,
+            page,
+            repairs,
+            symptom: result.symptom.and_then(|(id, at)| Some((Rule::from_id(id)?, at))),
+            isolated_ending: result.alone,
+        }
+    }
+}
 
 impl From<Run> for RunResult {
     fn from(Run { mut result, warnings, .. }: Run) -> Self {
-        result
-            .warnings
-            .extend(warnings.iter().map(|warning| format!("warning[{}]: {}", warning.code, warning.sentence())));
+        let sentence = |warning: &Finding| format!("warning[{}]: {}", warning.code, warning.sentence());
+        result.warnings.extend(warnings.iter().map(sentence));
         result
     }
 }
@@ -40,37 +293,90 @@ impl From<RunResult> for Run {
     }
 }
 
-/// [`Run::once`].
+fn flat(report: Report) -> RunResult {
+    Run::from(report).into()
+}
+
+fn rerun_pool(limits: Limits, program: Option<PathBuf>) -> run::Pool {
+    run::Pool::new(&Setting { limits, program, ..Setting::of(1) })
+}
+
+impl Run {
+    pub fn once(job: Job, mode: Mode, strictness: Strictness) -> Self {
+        worker::execute(job.with(strictness), mode, &Task::Seed).into()
+    }
+
+    pub fn recorded(job: Job, strictness: Strictness) -> (Self, Record) {
+        let (report, record) = once::record(job.with(strictness), None);
+        (report.into(), record)
+    }
+
+    pub fn alone(job: Job, strictness: Strictness, limits: Limits, program: Option<PathBuf>) -> Option<Self> {
+        rerun_pool(limits, program).rerun(job.with(strictness)).map(Self::from)
+    }
+
+    #[must_use]
+    pub fn again_alone(self, limits: Limits, program: Option<PathBuf>) -> Self {
+        rerun_pool(limits, program).explain(Report::from(self).run).into()
+    }
+
+    pub fn shrink(&self, pool: &mut Pool<'_>) -> Option<ShrunkRun> {
+        pool.0.shrink(&Report::from(self.clone()).run).map(ShrunkRun::from)
+    }
+
+    pub fn command_arguments(&self) -> String {
+        self.arguments() + &strictness::flag(self.strictness)
+    }
+}
+
 pub fn run_once(test: &'static LabTest, seed: u64, mode: Mode) -> RunResult {
     Run::once(Job { test, seed }, mode, Lenient).into()
 }
 
-/// As [`run_once`], but tries again if the machine does not let the run finish.
 pub fn run_until_known(test: &'static LabTest, seed: u64, mode: Mode) -> RunResult {
-    Run::until_known(Job { test, seed }, mode, Lenient).into()
+    let Ok(report) =
+        once::until_known(|| Ok::<_, Infallible>(worker::execute(run::Job::new(test, seed), mode, &Task::Seed)));
+    flat(report)
 }
 
-/// [`Run::recorded`].
 pub fn run_recorded(test: &'static LabTest, seed: u64) -> (RunResult, Record) {
     let (run, record) = Run::recorded(Job { test, seed }, Lenient);
     (run.into(), record)
 }
 
-/// [`Run::alone`].
+pub fn run_watching(test: &'static LabTest, seed: u64, watching: Watching, record: bool) -> RunResult {
+    flat(once::run_watching(run::Job::new(test, seed), watching, record).into())
+}
+
 pub fn run_alone(job: Job, limits: Limits, program: Option<PathBuf>) -> Option<RunResult> {
     Run::alone(job, Lenient, limits, program).map(Run::into)
 }
 
-/// [`Run::again_alone`].
 pub fn again_alone(result: RunResult, limits: Limits, program: Option<PathBuf>) -> RunResult {
     Run::from(result).again_alone(limits, program).into()
 }
 
-/// [`supervise_runs`](run::supervise_runs).
-///
-/// # Errors
-///
-/// If no worker can be kept alive until it begins a run.
+pub fn has_ended(run: &RunResult) -> bool {
+    run.died.is_none() && !run.abandoned && !run.by_machine && !run.fatal
+}
+
+pub fn had_to_be_stopped(result: &RunResult) -> bool {
+    result.report().run.had_to_be_stopped()
+}
+
+pub fn supervise_runs(
+    jobs: &Jobs,
+    setting: &Setting,
+    strictness: Strictness,
+    mut begins: impl FnMut(usize, Job),
+    mut each: impl FnMut(Run) -> ControlFlow<()>,
+) -> Result<(), String> {
+    let mut jobs = jobs.0.clone();
+    jobs.strictness = strictness;
+    let begins = |worker, job: run::Job| begins(worker, job.into());
+    run::Pool::new(setting).sweep(&jobs, &mut FailFast::default(), begins, |report| each(report.into()))
+}
+
 pub fn supervise(
     jobs: &Jobs,
     setting: &Setting,
@@ -80,18 +386,21 @@ pub fn supervise(
     supervise_after(&mut FailFast::default(), jobs, setting, begins, each)
 }
 
-/// As [`supervise`], if earlier runs of the same sweep have used up some of the patience.
 pub fn supervise_after(
-    patience: &mut FailFast,
+    fail_fast: &mut FailFast,
     jobs: &Jobs,
     setting: &Setting,
-    begins: impl FnMut(usize, Job),
+    mut begins: impl FnMut(usize, Job),
     mut each: impl FnMut(RunResult) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    run::supervise_rest(patience, jobs, setting, Lenient, begins, |run| each(run.into()))
+    run::Pool::new(setting).sweep(
+        &jobs.0,
+        fail_fast,
+        |worker, job| begins(worker, job.into()),
+        |report| each(flat(report)),
+    )
 }
 
-/// As [`supervise`], on `workers` OS threads of this process: a run that dies ends the process.
 pub fn sweep(
     jobs: &Jobs,
     workers: usize,
@@ -99,36 +408,69 @@ pub fn sweep(
     begins: impl Fn(usize, Job) + Sync,
     mut each: impl FnMut(RunResult) -> ControlFlow<()>,
 ) {
-    run::sweep_here(jobs, workers, mode, Lenient, begins, |run| each(run.into()));
+    let mut pool = run::Pool::in_process(&Setting { mode, ..Setting::of(workers) }, worker::execute);
+    let begins = |worker, job: run::Job| begins(worker, job.into());
+    pool.sweep(&jobs.0, &mut FailFast::default(), begins, |report| each(flat(report))).expect("no process is started");
 }
 
-impl Pool<'_> {
-    /// [`Pool::replay`].
+/// A view of [`run::Pool`]. If the setting has no workers, runs are made in this process.
+pub struct Pool<'a>(run::Pool, PhantomData<&'a Setting>);
+
+impl<'a> Pool<'a> {
+    pub fn new(setting: &'a Setting) -> Self {
+        Self(worker::pool(setting), PhantomData)
+    }
+
+    pub fn replay(&mut self, job: Job, strictness: Strictness, saved: &Saved) -> Option<Run> {
+        self.0.replay(job.with(strictness), saved).map(Run::from)
+    }
+
     pub fn run_saved(&mut self, job: Job, saved: &Saved) -> Option<RunResult> {
         self.replay(job, Lenient, saved).map(Run::into)
     }
 }
 
+#[doc(hidden)]
 impl Saved {
-    /// [`Saved::replay`].
+    pub fn job(&self, registry: &Registry) -> Result<Job, String> {
+        self.find_job(registry, Lenient).map(Job::from)
+    }
+
+    pub fn replay(&self, test: &'static LabTest, strictness: Strictness) -> (Run, Record) {
+        let (report, record) = self.record(Job { test, seed: self.file.seed }.with(strictness));
+        (report.into(), record)
+    }
+
     pub fn run(&self, test: &'static LabTest) -> (RunResult, Record) {
         let (run, record) = self.replay(test, Lenient);
         (run.into(), record)
     }
 }
 
-/// A [`ShrunkRun`].
+/// A view of [`ShrinkResult`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ShrunkRun {
+    pub run: Run,
+    pub trials: u64,
+    pub cpu: Duration,
+    pub is_minimal: bool,
+    pub signal: Option<u8>,
+}
+
+impl From<ShrinkResult> for ShrunkRun {
+    fn from(ShrinkResult { report, trials, cpu, is_minimal, signal }: ShrinkResult) -> Self {
+        Self { run: report.into(), trials, cpu, is_minimal, signal }
+    }
+}
+
+/// A view of [`ShrinkResult`] without findings.
 #[derive(Debug)]
 pub struct Smaller {
-    /// The smallest run that was found, with its file.
     pub result: RunResult,
-    /// How many runs were tried.
     pub trials: u64,
-    /// Their CPU time.
     pub cpu: Duration,
-    /// Each single decision is needed.
     pub is_minimal: bool,
-    /// The exit code for the signal that has ended the search.
     pub signal: Option<u8>,
 }
 
@@ -138,34 +480,31 @@ impl From<ShrunkRun> for Smaller {
     }
 }
 
-/// [`Run::shrink`].
 pub fn smaller(red: &RunResult, pool: &mut Pool<'_>) -> Option<Smaller> {
     Run::from(red.clone()).shrink(pool).map(Smaller::from)
 }
 
-/// A search for a smaller run of one job.
+/// A search for the smallest failing run of one job.
 pub struct Shrinker<'a, 'b> {
-    search: Search<'a, 'b>,
-    /// The run to begin with, in which every promise was checked against the disk.
+    search: Search<'a>,
+    pool: PhantomData<Pool<'b>>,
     pub first: RunResult,
 }
 
 impl<'a, 'b> Shrinker<'a, 'b> {
-    /// Makes the first run. None after a signal, or if the machine does not let it finish.
-    pub fn begin(pool: &'a mut Pool<'b>, job: Job, kept: Kept, effort: ShrinkBudget) -> Option<Self> {
-        let search = Search::begin(pool, job, Lenient, kept, effort)?;
-        Some(Self { first: search.first.clone().into(), search })
+    pub fn begin(pool: &'a mut Pool<'b>, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
+        let search = Search::begin(&mut pool.0, job.with(Lenient), kept, budget)?;
+        Some(Self { first: flat(search.original.clone().into()), pool: PhantomData, search })
     }
 
-    /// The same search for a user who watches its progress. A signal then ends only the search, which still has a result.
     #[must_use]
-    pub fn watched(self, watcher: &'a dyn Fn(u64, &Tried)) -> Self {
-        Self { search: self.search.watched(watcher), ..self }
+    pub fn watched(mut self, watcher: &'a dyn Fn(u64, &Tried)) -> Self {
+        self.search.on_progress = Some(watcher);
+        self
     }
 
-    /// Searches. None if the smallest run does not fail again, in a process of its own.
     pub fn finish(self, path: &str) -> Option<Smaller> {
-        self.search.finish(path).map(Smaller::from)
+        self.search.finish(path).map(|shrunk| ShrunkRun::from(shrunk).into())
     }
 }
 
@@ -183,31 +522,79 @@ impl Runner for Shrinker<'_, '_> {
     }
 }
 
-/// The long report of a failed run.
 pub fn failure(result: &RunResult) -> String {
-    report::long_report(&result.clone().into())
+    report::long_report(&result.report())
 }
 
-/// The line about the run of a file that does not fail; and what that is worth, if the file has lost its meaning.
 pub fn passed(result: &RunResult) -> String {
-    report::file_verdict(&result.clone().into())
+    report::file_verdict(&result.report())
 }
 
-/// A run as a line of JSON.
+pub fn notices(result: &RunResult) -> String {
+    report::remarks(&result.report().run)
+}
+
 pub fn run_line(result: &RunResult) -> String {
     RunLine::of(result).json()
 }
 
-impl ReportDeduplicator {
-    /// The report of a failed run: a short one if an earlier report was about the same mistake.
-    pub fn report(&mut self, result: &RunResult) -> String {
-        self.long_report(&result.clone().into())
+pub fn summary_line(card: &Card, registry: &Registry, made_from: Option<&str>) -> String {
+    report::sweep_summary(card, registry, lenient_scoring(), Lenient, made_from)
+}
+
+/// Returns the scoring of the workspace, or the default weights if its file is damaged.
+fn lenient_scoring() -> Scoring {
+    Scoring::of_workspace().unwrap_or(Scoring::ByHarm(Weights::default()))
+}
+
+#[doc(hidden)]
+impl Card {
+    pub fn add(&mut self, run: &RunLine) {
+        self.count(&run.clone().into());
+    }
+
+    pub fn revise(&mut self, run: &RunLine, was_unknown: bool) {
+        self.count_again(&run.clone().into(), was_unknown);
+    }
+
+    pub fn render(&self, registry: &Registry, wall: Duration) -> String {
+        self.long(registry, lenient_scoring(), wall)
     }
 }
 
-/// How a run fails, without what differs from run to run: the rule, the kind, the source line and the thread.
+#[doc(hidden)]
+impl RunLine {
+    pub fn of(result: &RunResult) -> Self {
+        // A program may have named a rule that the course does not have.
+        let rule = result.broken.as_ref().and_then(|broken| broken.rule).map(str::to_owned);
+        Self { rule, ..RunSummary::from(&result.report().run).line }
+    }
+}
+
+#[doc(hidden)]
+impl RunSummary {
+    pub fn of(run: &Run) -> Self {
+        Self::from(&Report::from(run.clone()).run)
+    }
+}
+
+#[doc(hidden)]
+impl ReportDeduplicator {
+    pub fn report(&mut self, result: &RunResult) -> String {
+        self.long_report(&result.report())
+    }
+
+    pub fn notices(&mut self, result: &RunResult) -> String {
+        self.remarks(&result.report().run)
+    }
+
+    pub fn more_notices(&self) -> String {
+        self.repeat_counts()
+    }
+}
+
 pub fn way_to_fail(run: &RunResult) -> Option<String> {
-    Run::from(run.clone()).failure_signature().map(|signature| format!("{signature:?}"))
+    run.report().run.failure_signature().map(|signature| format!("{signature:?}"))
 }
 
 /// True if two runs break the same rule; for a panic or a blocked thread, at the same place.
@@ -221,26 +608,21 @@ pub fn are_alike(one: &RunResult, other: &RunResult) -> bool {
     how(one) == how(other)
 }
 
-/// Writes a header and all events, a line each.
-///
-/// # Errors
-///
-/// The errors of `to`.
+pub fn file_of(job: Job, suffix: &str) -> String {
+    paths::run_file_of(job.with(Lenient), suffix)
+}
+
 pub fn write_record(result: &RunResult, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    report::write_run_record(&result.clone().into(), record, to)
+    report::write_run_record(&result.report(), record, to)
 }
 
-/// Writes a page that shows the run.
-///
-/// # Errors
-///
-/// The errors of `to`.
 pub fn write_page(result: &RunResult, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    report::write_run_page(&result.clone().into(), record, to)
+    report::write_run_page(&result.report(), record, to)
 }
 
-/// Writes the page of a failed run into its workspace, in place of that test's last one. Returns its path from there;
-/// None if the run passed, there is no workspace, or the file cannot be written.
 pub fn keep_page(result: &RunResult, record: &Record) -> Option<String> {
-    report::store_page(&result.clone().into(), record)
+    report::store_page(&result.report(), record)
 }
+
+pub use crate::run::paths::page_of;
+pub use crate::units::micros;

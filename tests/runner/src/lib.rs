@@ -1,32 +1,27 @@
 //! Runs the tests of the labs, and reports the results.
 //!
-//! Each module knows those above it in this table and none below; only [`run`] and [`report`] know each other.
+//! Each module depends only on the modules above it in this table.
 //!
-//! | module | is |
+//! | module | job |
 //! |---|---|
-//! | [`run`] | a test under a seed, and many runs at once, in worker processes |
-//! | [`report`] | results as text and JSON |
-//! | `compat` | the functions that take and return a [`RunResult`](run::RunResult), as views of a [`Run`](run::Run) |
-//! | [`cli`] | the `lab` command |
+//! | `units` | formats times and sizes |
+//! | [`run`] | runs a test under a seed, and many tests in a pool of worker processes |
+//! | [`report`] | turns results into text, JSON and pages |
+//! | [`worker`] | carries out the requests of a pool |
+//! | [`cargo_test`] | runs a lab test as a `#[test]` |
+//! | [`cli`] | is the `lab` command |
+//! | `compat` | keeps the types and functions of earlier releases, as views of the modules above |
 //!
-//! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry: the first one
-//! by one, for editors and debuggers, with few seeds; the second with many seeds at a time.
+//! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry. The first command runs few seeds,
+//! one by one, for editors and debuggers. The second runs many seeds at a time.
 //!
 //! Boundary: knows tests by their registry, and no rule of Raft.
 
+pub mod cargo_test;
 pub mod cli;
-mod compat;
+#[doc(hidden)]
+pub mod compat;
 pub mod report;
 pub mod run;
-
-/// The tests of this crate run the solution.
-#[cfg(test)]
-#[path = "../../src/student.rs"]
-mod own_student;
-#[cfg(test)]
-#[allow(clippy::single_component_path_imports, reason = "student.rs is compiled elsewhere too")]
-mod programs {
-    pub(crate) use {grading, kvraft, raft};
-}
-#[cfg(test)]
-labsim::interpose!();
+mod units;
+pub mod worker;

@@ -9,9 +9,9 @@ use clap::Args;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
-use super::chosen::{Chosen, Named};
 use super::flags::StrictFlag;
 use super::print;
+use super::run_selector::{RunSelector, SelectedRun};
 use crate::run::parse_seed;
 use grading::check::Violation;
 use grading::suites::Registry;
@@ -35,10 +35,10 @@ pub(super) struct Diff {
 /// One of the two runs.
 struct Side {
     test: String,
-    /// Its name, and how it ends.
+    /// The name of the run, and how it ends.
     title: String,
     record: Record,
-    /// Its file ends before its run did.
+    /// The file ends before the run did.
     is_cut: bool,
 }
 
@@ -86,7 +86,7 @@ fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result
     if !RunFile::is_at(Path::new(file)) {
         return Err(USAGE.to_owned());
     }
-    let own = Named { what: file.to_owned(), seed: None, only: None, strict }.choose(registry)?;
+    let own = RunSelector { what: file.to_owned(), seed: None, only: None, strict }.choose(registry)?;
     let found = own
         .saved
         .as_ref()
@@ -94,19 +94,19 @@ fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result
     let (neighbour, decision) =
         found.ok_or_else(|| format!("{file} has no decision without which it passes; {USAGE}"))?;
     let without = format!(" without \"{}\"", decision.text);
-    Ok([Side::made(&own, "")?, Side::made(&Chosen { saved: Some(neighbour), ..own }, &without)?])
+    Ok([Side::made(&own, "")?, Side::made(&SelectedRun { saved: Some(neighbour), ..own }, &without)?])
 }
 
 impl Side {
     fn named(word: &str, test: Option<String>, strict: StrictFlag, registry: &Registry) -> Result<Self, String> {
         let run = match parse_seed(word) {
-            Ok(seed) => Named {
+            Ok(seed) => RunSelector {
                 what: test.ok_or(format!("of which test are these seeds? {USAGE}"))?,
                 seed: Some(seed),
                 only: None,
                 strict,
             },
-            Err(_) => Named { what: word.to_owned(), seed: None, only: None, strict },
+            Err(_) => RunSelector { what: word.to_owned(), seed: None, only: None, strict },
         };
         if run.seed.is_some() || RunFile::is_at(Path::new(word)) {
             return Self::made(&run.choose(registry)?, "");
@@ -126,19 +126,19 @@ impl Side {
         })
     }
 
-    fn made(run: &Chosen, remark: &str) -> Result<Self, String> {
-        let (result, record) = run.recorded();
-        let name = result.arguments();
+    fn made(run: &SelectedRun, remark: &str) -> Result<Self, String> {
+        let (report, record) = run.recorded();
+        let (name, run) = (report.arguments(), report.run);
         let record = record
             .ok_or_else(|| format!("{name} does not end by itself, so it has no record; see `cargo lab run {name}`"))?;
-        let title = if result.has_no_verdict() {
+        let title = if run.excused_wait().is_some() {
             format!("{name}{remark} has no verdict")
-        } else if let (None, Some(warning)) = (&result.finding, result.warnings.first()) {
+        } else if let (None, Some(warning)) = (run.finding(), run.warnings.first()) {
             format!("{name}{remark} passes with warnings; --strict={} ends it at the first", warning.code)
         } else {
-            title(&(name + remark), result.broken.as_ref())
+            title(&(name + remark), run.violation().as_ref())
         };
-        Ok(Self { test: result.test.name.to_owned(), title, record, is_cut: false })
+        Ok(Self { test: run.job.case.to_string(), title, record, is_cut: false })
     }
 }
 

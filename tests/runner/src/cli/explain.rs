@@ -4,7 +4,8 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::select::suggestion;
+use super::print;
+use super::test_selector::suggestion;
 use grading::check::{Code, Rule, sections};
 
 /// Explain a rule or a code that a report names, as Leaders.4 or heartbeat-late
@@ -18,7 +19,7 @@ pub(super) struct Explain {
 impl Explain {
     pub(super) fn execute(self) -> Result<ExitCode, String> {
         let text = if self.rules.is_empty() { list() } else { explained(&self.rules)? };
-        super::record::print(&text);
+        print(&text);
         Ok(ExitCode::SUCCESS)
     }
 }

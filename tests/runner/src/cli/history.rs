@@ -13,9 +13,10 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use serde::Serialize;
 
-use super::{processors, record, replay};
+use super::{print, processors, replay};
 use crate::report;
 use crate::run::sources::quoted;
+use crate::units::micros;
 use linear::{self, Clock, Limits, Model, Verdict};
 
 /// The memory of the search for states that it has visited, in bytes.
@@ -150,7 +151,7 @@ impl History {
             verdict,
             operations: operations.len(),
             keys: judgement.keys,
-            wall_us: u64::try_from(wall.as_micros()).unwrap_or(u64::MAX),
+            wall_us: micros(wall),
             states: judgement.states,
             message: message.as_deref(),
         };
@@ -162,7 +163,7 @@ impl History {
                 replay::show(&page);
             }
         }
-        record::print(&if self.json {
+        print(&if self.json {
             serde_json::to_string(&line).expect("it has no maps with other keys than texts") + "\n"
         } else {
             line.text(&input::name(file), wall, history.by_pairs)
@@ -191,7 +192,7 @@ impl History {
 }
 
 impl Line<'_> {
-    /// The same for a reader.
+    /// Formats the verdict as sentences.
     fn text(&self, file: &str, wall: Duration, by_pairs: bool) -> String {
         let words = if self.verdict == "not" { "not linearizable" } else { self.verdict };
         let (operations, ms) = (self.operations, wall.as_secs_f64() * 1e3);

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::print;
 use crate::report;
 use grading::suites::Registry;
 
@@ -19,7 +20,7 @@ impl List {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let mut text = String::new();
         for part in registry.parts {
-            let tests: Vec<_> = registry.all().filter(|test| test.part == *part).collect();
+            let tests: Vec<_> = registry.all().filter(|test| test.part.name == part.name).collect();
             if self.json {
                 tests.iter().for_each(|test| text += &(report::test_line(test) + "\n"));
                 continue;
@@ -30,7 +31,7 @@ impl List {
                 text += &format!("  {:<26} {:>3}  {}\n", test.name, test.points, test.title);
             }
         }
-        super::record::print(&text);
+        print(&text);
         Ok(ExitCode::SUCCESS)
     }
 }

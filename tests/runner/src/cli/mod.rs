@@ -2,24 +2,24 @@
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
-mod chosen;
-mod course;
 mod delegate;
 mod diff;
 mod explain;
 mod flags;
 mod history;
 mod list;
-mod record;
+mod mit_parts;
 mod replay;
 mod report;
 mod run;
-mod saved;
-mod select;
+mod run_selector;
+mod saved_runs;
 mod shrink;
 mod sweep;
+mod sweep_record;
+mod test_selector;
 
-use std::io::IsTerminal;
+use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -27,8 +27,8 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 pub use self::delegate::COURSE_VERBS;
-pub use self::record::print;
-use crate::run::{VERB, serve, sources};
+use crate::run::{VERB, sources};
+use crate::worker;
 use grading::check::Kind;
 use grading::suites::Registry;
 
@@ -46,8 +46,8 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Verb {
     List(list::List),
-    Run(run::Run),
-    Report(report::Report),
+    Run(run::RunCommand),
+    Report(report::ReportCommand),
     Replay(replay::Replay),
     Why(replay::Why),
     Shrink(shrink::Shrink),
@@ -95,7 +95,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Diff(diff) => with_own_code().and_then(|()| diff.execute(registry)),
         Verb::Explain(explain) => explain.execute(),
         Verb::History(history) => history.execute(),
-        Verb::Worker => return serve(registry),
+        Verb::Worker => return worker::serve(registry),
     })
 }
 
@@ -104,7 +104,7 @@ fn exit_code(worst: Option<Kind>) -> ExitCode {
     worst.map_or(ExitCode::SUCCESS, |kind| ExitCode::from(kind.exit_code()))
 }
 
-/// The exit code of a command. An error is printed.
+/// Returns the exit code of a command, and prints its error if it has one.
 pub fn finish(done: Result<ExitCode, String>) -> ExitCode {
     done.unwrap_or_else(|message| {
         eprintln!("error: {message}");
@@ -112,11 +112,11 @@ pub fn finish(done: Result<ExitCode, String>) -> ExitCode {
     })
 }
 
-/// Commands that run or list tests use the tests and the Raft of the workspace in which they are called.
+/// Checks that this program was built from the tests and the Raft of the workspace in which it is called.
 ///
 /// # Errors
 ///
-/// If this program was built from others; with the command that does what was asked for.
+/// If it was built from other sources. The message has the command that does what was asked for.
 pub fn with_own_code() -> Result<(), String> {
     let Some(difference) = sources::difference() else { return Ok(()) };
     if difference.is_of_late() {
@@ -131,7 +131,7 @@ pub fn with_own_code() -> Result<(), String> {
 ///
 /// # Errors
 ///
-/// If it is in none.
+/// If the working folder is in no workspace.
 pub fn workspace() -> Result<PathBuf, String> {
     let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
     let is_root =
@@ -140,12 +140,23 @@ pub fn workspace() -> Result<PathBuf, String> {
     root.ok_or_else(|| "this folder is not in a Raftlab workspace; change into it first".to_owned())
 }
 
+/// Prints to standard output. If the reader has closed it, this process ends.
+pub fn print(text: &str) {
+    let mut out = std::io::stdout().lock();
+    if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        if error.kind() != ErrorKind::BrokenPipe {
+            eprintln!("error: what there is to say cannot be written: {error}");
+        }
+        std::process::exit(i32::from(USAGE));
+    }
+}
+
 /// How many runs this machine can make at a time.
 pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// A bar on standard error, if that is a terminal.
+/// Makes a progress bar, which is shown if standard error is a terminal.
 pub fn progress_bar(count: u64) -> ProgressBar {
     if !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();

@@ -1,8 +1,6 @@
 //! `lab replay` and `lab why`: one run again, with the record on.
 //!
 //! A file with a record is shown as it is, without a run.
-//!
-//! The contents of the record are the work of `events`.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, ErrorKind, Write};
@@ -13,10 +11,11 @@ use clap::{Args, ValueEnum};
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
-use super::chosen::Named;
-use super::{exit_code, record, workspace};
+use super::run_selector::RunSelector;
+use super::{exit_code, print, workspace};
 use crate::report::{self, Style};
-use crate::run::Run;
+use crate::run::Report;
+use crate::run::paths::page_of;
 use grading::suites::Registry;
 use story::events::{LogFormat, read_ndjson, why, write_log};
 
@@ -24,7 +23,7 @@ use story::events::{LogFormat, read_ndjson, why, write_log};
 #[derive(Args)]
 pub(super) struct Replay {
     #[command(flatten)]
-    run: Named,
+    run: RunSelector,
     /// Write the record to this file, or - to print it: a header, then an event a line
     #[arg(long, value_name = "FILE")]
     ndjson: Option<PathBuf>,
@@ -57,12 +56,12 @@ impl Log {
             Self::Dslogs => LogFormat::Dslogs,
             Self::Short => LogFormat::Short,
         };
-        print(|out| write_log(format, record, out))
+        print_record(|out| write_log(format, record, out))
     }
 }
 
 /// Prints a record. Its reader may close the output early.
-fn print(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
+fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
     let mut out = BufWriter::new(std::io::stdout().lock());
     match write(&mut out).and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("the record cannot be printed: {error}")),
@@ -76,19 +75,19 @@ pub(super) fn page(
     is_opened: bool,
     name: &str,
     kept: &[&Path],
-) -> Result<Option<Output>, String> {
+) -> Result<Option<OutputFile>, String> {
     if let Some(page) = html.as_ref().and_then(|html| html.canonicalize().ok())
         && let Some(same) = kept.iter().find(|kept| kept.canonicalize().is_ok_and(|kept| kept == page))
     {
         return Err(format!("the page would replace {}; give --html another name", same.display()));
     }
     if html.is_some() || !is_opened {
-        return html.map(Output::open).transpose();
+        return html.map(OutputFile::open).transpose();
     }
-    let path = workspace().map_err(|_| "in which file? say --html FILE too")?.join(report::page_of(name));
+    let path = workspace().map_err(|_| "in which file? say --html FILE too")?.join(page_of(name));
     let folder = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
-    Output::open(path).map(Some)
+    OutputFile::open(path).map(Some)
 }
 
 /// Shows a page in the user's browser.
@@ -102,7 +101,7 @@ pub(super) fn show(page: &Path) {
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]
-    run: Named,
+    run: RunSelector,
     /// The server, as 0 or S0
     #[arg(long, value_parser = |word: &str| word.trim_start_matches(['S', 's']).parse::<usize>())]
     server: usize,
@@ -113,21 +112,21 @@ pub(super) struct Why {
 
 /// A file that is opened before the run, so that a path that cannot be written is reported at once. An existing file
 /// stays until there is a record.
-pub(super) struct Output {
+pub(super) struct OutputFile {
     pub(super) path: PathBuf,
     file: File,
     is_new: bool,
 }
 
-impl Output {
+impl OutputFile {
     fn open(path: PathBuf) -> Result<Self, String> {
         let is_new = !path.exists();
         let file = File::options().create(true).write(true).truncate(false).open(&path);
         file.map_err(|error| unwritable(&path, &error)).map(|file| Self { path, file, is_new })
     }
 
-    /// There is nothing to write.
-    fn forget(self) {
+    /// Removes the file if it is new, because there is nothing to write.
+    fn discard(self) {
         if self.is_new {
             let _ = std::fs::remove_file(self.path); // It is empty, and will stay so.
         }
@@ -149,7 +148,7 @@ impl Replay {
         if is_shown && self.ndjson.is_none() && self.run.is_record() {
             return self.draw();
         }
-        let chosen = self.run.choose(registry)?;
+        let selected = self.run.choose(registry)?;
         if let Some(path) =
             [&self.ndjson, &self.html].into_iter().flatten().find(|path| path.is_file() && RunFile::is_at(path))
         {
@@ -159,13 +158,13 @@ impl Replay {
         if self.log.is_some() && prints_ndjson {
             return Err("--log and --ndjson - both print; name a file for one, as --ndjson FILE".to_owned());
         }
-        let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(Output::open).transpose()?;
+        let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(OutputFile::open).transpose()?;
         let kept: Vec<&Path> = ndjson.iter().map(|file| &*file.path).chain([Path::new(&self.run.what)]).collect();
-        let html = page(self.html, self.open, chosen.job.test.name, &kept)?;
+        let html = page(self.html, self.open, &selected.job.case.to_string(), &kept)?;
         let shown = html.as_ref().filter(|_| self.open).map(|page| page.path.clone());
-        let (result, record) = chosen.recorded();
+        let (result, record) = selected.recorded();
         let Some(record) = record else {
-            [ndjson, html].into_iter().flatten().for_each(Output::forget);
+            [ndjson, html].into_iter().flatten().for_each(OutputFile::discard);
             return Ok(without_record(&result, self.verbose));
         };
         let written = [
@@ -175,15 +174,15 @@ impl Replay {
         // If the record goes to standard output, the report goes to standard error.
         if prints_ndjson || self.log.is_some() {
             let done = match self.log {
-                None => print(|out| report::write_run_record(&result, &record, out)),
+                None => print_record(|out| report::write_run_record(&result, &record, out)),
                 Some(log) => log.print(&record),
             };
-            eprint!("{}", told(&result, &record, Style::for_stderr(self.verbose)));
+            eprint!("{}", describe(&result, &record, Style::for_stderr(self.verbose)));
             done?;
         } else {
-            record::print(&told(&result, &record, Style::for_stdout(self.verbose)));
+            print(&describe(&result, &record, Style::for_stdout(self.verbose)));
         }
-        say_dropped(&record);
+        note_dropped_events(&record);
         written.into_iter().flatten().collect::<Result<(), _>>()?;
         shown.iter().for_each(|page| show(page));
         Ok(exit(&result))
@@ -222,7 +221,7 @@ impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let (result, record) = self.run.choose(registry)?.recorded();
         let Some(record) = record else { return Ok(without_record(&result, false)) };
-        let servers = result.servers;
+        let servers = result.run.stats.servers;
         if self.server >= servers {
             return Err(match servers {
                 0 => "this run has no servers".to_owned(),
@@ -234,14 +233,14 @@ impl Why {
         if lines.is_empty() {
             text = format!("S{}'s {} has not changed in this run\n", self.server, self.field);
         }
-        record::print(&text);
-        say_dropped(&record);
+        print(&text);
+        note_dropped_events(&record);
         Ok(exit(&result))
     }
 }
 
-fn without_record(result: &Run, is_verbose: bool) -> ExitCode {
-    record::print(&report::whole(result, Style::for_stdout(is_verbose)));
+fn without_record(result: &Report, is_verbose: bool) -> ExitCode {
+    print(&report::full_report(result, Style::for_stdout(is_verbose)));
     eprintln!("note: there is no record: the run did not come to an end of its own");
     exit(result)
 }
@@ -250,29 +249,33 @@ fn unwritable(path: &Path, error: &std::io::Error) -> String {
     format!("{} cannot be written: {error}", path.display())
 }
 
-/// A record has room for a limited number of events.
-fn say_dropped(record: &Record) {
+/// Prints a note if the record had no room for all events.
+fn note_dropped_events(record: &Record) {
     if record.dropped > 0 {
         let (kept, dropped) = (record.events.len(), record.dropped);
         eprintln!("note: the record has {kept} events; {dropped} of the oldest details had no room in it");
     }
 }
 
-fn exit(result: &Run) -> ExitCode {
-    exit_code(result.broken.as_ref().map(|broken| broken.kind))
+fn exit(result: &Report) -> ExitCode {
+    exit_code(result.run.kind())
 }
 
 /// The report of a failed run, or the warnings and a line about a run that passed.
-fn told(run: &Run, record: &Record, style: Style) -> String {
-    if run.finding.is_some() {
-        return report::whole(run, style);
+fn describe(result: &Report, record: &Record, style: Style) -> String {
+    if result.run.failure().is_some() {
+        return report::full_report(result, style);
     }
     let count = record.events.last().map_or(0, |event| event.number);
-    let verdict = match run.saved {
-        Some(_) => report::file_verdict(run),
+    let verdict = match result.saved {
+        Some(_) => report::file_verdict(result),
         None => {
-            format!("passed {}: {count} events in {:.3}s of virtual time\n", run.arguments(), run.elapsed.as_secs_f64())
+            format!(
+                "passed {}: {count} events in {:.3}s of virtual time\n",
+                result.arguments(),
+                result.run.stats.elapsed.as_secs_f64()
+            )
         }
     };
-    report::warnings(run, style, |_| true) + &verdict
+    report::warnings(result, style, |_| true) + &verdict
 }

@@ -1,20 +1,18 @@
 //! `lab report`: one card of several sweeps.
-//!
-//! `record` reads them.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
 
-use super::exit_code;
-use super::record::{self, Found, Made, Runs, Shelf};
+use super::sweep_record::{self, RunSet, SweepFile, SweepResults, SweepStore};
+use super::{exit_code, print};
 use crate::report::{Style, sweep_summary};
 use grading::suites::{Registry, Scoring};
 
 /// Make one report card of the records of several sweeps.
 #[derive(Args)]
-pub(super) struct Report {
+pub(super) struct ReportCommand {
     /// Records, which are target/lab/1.ndjson and so on, by number or as files; or what `run --json` has printed
     #[arg(value_name = "FILE", required = true)]
     files: Vec<String>,
@@ -26,57 +24,58 @@ pub(super) struct Report {
     verbose: bool,
 }
 
-impl Report {
+impl ReportCommand {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let scoring = Scoring::of_workspace()?;
-        let mut made = Made::default();
-        let mut asked = Runs::default();
-        let mut first: Option<(&str, Found)> = None;
+        let mut results = SweepResults::default();
+        let mut plan = RunSet::default();
+        let mut first: Option<(&str, SweepFile)> = None;
         for word in &self.files {
-            let path = Shelf::here().map_or_else(|_| Ok(PathBuf::from(word)), |shelf| shelf.find(word))?;
-            let found = record::read(&path, registry, &mut made)?;
-            if let Some((count, line)) = found.damaged {
+            let path = SweepStore::here().map_or_else(|_| Ok(PathBuf::from(word)), |store| store.find(word))?;
+            let file = sweep_record::read(&path, registry, &mut results)?;
+            if let Some((count, line)) = file.damaged {
                 eprintln!("note: {word}: {count} damaged lines are left out, the first of them is line {line}");
             }
-            match (&found.asked, found.summed) {
-                (Some(theirs), _) => asked = asked.and(&theirs.runs),
+            match (&file.plan, file.summed) {
+                (Some(theirs), _) => plan = plan.and(&theirs.runs),
                 (None, None) => {
                     eprintln!("note: {word} has no summary at its end: the sweep was stopped, or the file was cut off");
                 }
-                (None, Some(runs)) if runs > found.runs => {
-                    eprintln!("note: {word} has {} runs, and its summary counts {runs}", found.runs);
+                (None, Some(runs)) if runs > file.runs => {
+                    eprintln!("note: {word} has {} runs, and its summary counts {runs}", file.runs);
                 }
                 _ => {}
             }
             match &first {
-                Some((name, first)) => first.may_be_joined(&found).map_err(|why| format!("{name} and {word} {why}"))?,
-                None => first = Some((word, found)),
+                Some((name, first)) => first.may_be_joined(&file).map_err(|why| format!("{name} and {word} {why}"))?,
+                None => first = Some((word, file)),
             }
         }
-        for test in made.runs.unknown(registry) {
+        for test in results.runs.unknown(registry) {
             eprintln!("note: there is no test {test} in this workspace, so it is in no line but the total");
         }
-        if made.repeated > 0 {
-            eprintln!("note: {} runs are there more than once, and are counted once", made.repeated);
+        if results.repeated > 0 {
+            eprintln!("note: {} runs are there more than once, and are counted once", results.repeated);
         }
-        if !made.contradicted.is_empty() {
+        if !results.contradicted.is_empty() {
             eprintln!(
                 "note: {} of them passed in one place and failed in another, and count as failed: run them again",
-                made.contradicted.len()
+                results.contradicted.len()
             );
         }
-        let missing = asked.without(&made.runs).len();
+        let missing = plan.without(&results.runs).len();
         if missing > 0 {
             eprintln!("note: {missing} runs were to be made, and are not there: the sweep was stopped, or still runs");
         }
-        record::print(&if self.json {
-            let found = first.map(|(_, found)| found).unwrap_or_default();
-            sweep_summary(&made.card, registry, scoring, found.strictness, found.sources.as_deref()) + "\n"
+        print(&if self.json {
+            let file = first.map(|(_, file)| file).unwrap_or_default();
+            sweep_summary(&results.card, registry, scoring, file.strictness, file.sources.as_deref()) + "\n"
         } else if self.verbose {
-            made.card.long(registry, scoring, made.wall)
+            results.card.long(registry, scoring, results.wall)
         } else {
-            made.card.short(registry, scoring, made.wall) + &made.mistakes.render("", None, Style::for_stdout(false))
+            results.card.short(registry, scoring, results.wall)
+                + &results.mistakes.render("", None, Style::for_stdout(false))
         });
-        Ok(exit_code(made.card.worst()))
+        Ok(exit_code(results.card.worst()))
     }
 }

@@ -1,6 +1,4 @@
 //! `lab run`: runs tests under seeds, or the rest of an earlier sweep.
-//!
-//! `sweep.rs` carries it out.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -10,14 +8,14 @@ use clap::Args;
 use labsim::shrink::RunFile;
 
 use super::flags::StrictFlag;
-use super::record::{self, Asked, Found, Made, Runs, Shelf, Writer};
-use super::saved::{Verdicts, run_files, run_saved};
-use super::select::{only, select};
+use super::saved_runs::{SavedResults, run_files, run_saved};
 use super::sweep::{Sweep, SweepOptions};
-use super::{processors, workspace};
+use super::sweep_record::{self, RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, SweepStore};
+use super::test_selector::select_cases;
+use super::{print, processors, workspace};
 use crate::report::{Mistakes, Style};
-use crate::run::{Limits, Mode, SeedRange, Setting, note_signals, parse_seed, sources};
-use grading::suites::{self, LabTest, Registry, Scoring};
+use crate::run::{Limits, Mode, SeedRange, Setting, TestCase, note_signals, parse_seed, sources};
+use grading::suites::{self, Registry, Scoring};
 use grading::watch::Strictness;
 
 /// The seeds of a run on OS threads, which cannot be reproduced by a seed.
@@ -25,7 +23,7 @@ const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 
 /// Run tests: all of them, or those of the named parts and tests.
 #[derive(Args)]
-pub(super) struct Run {
+pub(super) struct RunCommand {
     /// Parts and tests; an exact name first, then any part of a name. Or .run files
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
@@ -79,7 +77,7 @@ pub(super) struct Run {
     limit_memory_mib: Option<u32>,
 }
 
-impl Run {
+impl RunCommand {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         if !sources::has_raft() && workspace().is_err() {
             eprintln!("note: there is no Raft in this folder; what runs is the one that this program was built with");
@@ -97,36 +95,44 @@ impl Run {
             return run_files(&self.words, registry, &setting, self.strict, self.json, style);
         }
         let scoring = Scoring::of_workspace()?;
-        let mut saved = Verdicts::default();
+        let mut saved = SavedResults::default();
         let sweep = if let Some(word) = &self.resume {
             self.rest(word, registry)?
         } else if let Some(word) = &self.failed {
-            let asked = failed(word, self.strict, registry)?;
-            saved = run_saved(&registry.tests, registry, &of_files, asked.strictness, self.json, style); // No record says which of them failed.
-            if asked.runs.jobs(registry).is_empty() {
+            let plan = failed(word, self.strict, registry)?;
+            // No record says which of the saved runs failed.
+            saved = run_saved(
+                &Vec::from_iter(registry.all().map(TestCase::whole)),
+                registry,
+                &of_files,
+                plan.strictness,
+                self.json,
+                style,
+            );
+            if plan.runs.jobs(registry, plan.strictness).is_empty() {
                 if let Some(code) = saved.code() {
                     eprint!("{}", saved.reminder());
                     let mut mistakes = Mistakes::default();
                     saved.unreported.into_iter().for_each(|run| mistakes.add(run));
                     let worst = mistakes.take_worst_run();
-                    record::print(&mistakes.render("", worst.as_ref(), style));
+                    print(&mistakes.render("", worst.as_ref(), style));
                     return Ok(ExitCode::from(code));
                 }
-                record::print("nothing failed in the last run\n");
+                print("nothing failed in the last run\n");
                 return Ok(ExitCode::SUCCESS);
             }
-            begin(asked, registry)
+            begin(plan, registry)
         } else {
-            let tests = only(select(registry, &self.words)?, self.only)?;
+            let cases = select_cases(registry, &self.words, self.only)?;
             let strictness = self.strict.strictness()?;
             if self.seed.is_none() && !self.real {
-                saved = run_saved(&tests, registry, &of_files, strictness, self.json, style);
+                saved = run_saved(&cases, registry, &of_files, strictness, self.json, style);
             }
-            self.sweep(&tests, strictness, registry)
+            self.sweep(&cases, strictness, registry)
         };
         // On OS threads two clusters at once would disturb each other's timers.
-        let alone = sweep.asked.mode == Mode::Real;
-        let workers = self.jobs.map_or_else(|| if alone { 1 } else { processors() }, usize::from);
+        let is_real = sweep.plan.mode == Mode::Real;
+        let workers = self.jobs.map_or_else(|| if is_real { 1 } else { processors() }, usize::from);
         let (limits, json, debug, shrinks) = (self.limits(), self.json, self.debug, !self.no_shrink);
         Ok(sweep.carry_out(registry, SweepOptions { workers, limits, json, debug, shrinks, style, scoring }, saved))
     }
@@ -147,49 +153,49 @@ impl Run {
     }
 
     /// The sweep that the arguments describe.
-    fn sweep(&self, tests: &[&'static LabTest], strictness: Strictness, registry: &Registry) -> Sweep {
+    fn sweep(&self, cases: &[TestCase], strictness: Strictness, registry: &Registry) -> Sweep {
         let mode = match (self.real, self.check_determinism) {
             (true, _) => Mode::Real,
             (_, true) => Mode::Twice,
             _ => Mode::Simulated,
         };
         let seeds = self.seed.map(SeedRange::only).or(self.seeds).or(self.real.then_some(REAL_SEEDS));
-        let mut runs = Runs::default();
-        for test in tests {
-            runs.add(test.name, seeds.unwrap_or(SeedRange { first: 0, end: test.seeds() }));
+        let mut runs = RunSet::default();
+        for case in cases {
+            runs.add(&case.to_string(), seeds.unwrap_or(SeedRange { first: 0, end: case.test.seeds() }));
         }
-        begin(Asked::new(&digest(registry), mode, strictness, runs), registry)
+        begin(SweepPlan::new(&digest(registry), mode, strictness, runs), registry)
     }
 
-    /// The rest of a sweep that was stopped.
+    /// Plans the rest of a sweep that was stopped.
     fn rest(&self, word: &str, registry: &Registry) -> Result<Sweep, String> {
-        let path = chosen(word, registry, Found::is_complete)?;
-        let mut record = Writer::open(&path)?;
-        let mut made = Made::default();
-        let found = record::read(&path, registry, &mut made)?;
-        let asked = found.asked.ok_or_else(|| format!("{} doesn't say which runs were to be made", path.display()))?;
-        if asked.sources != digest(registry) {
+        let path = find_record(word, registry, SweepFile::is_complete)?;
+        let mut record = RecordWriter::open(&path)?;
+        let mut results = SweepResults::default();
+        let file = sweep_record::read(&path, registry, &mut results)?;
+        let plan = file.plan.ok_or_else(|| format!("{} doesn't say which runs were to be made", path.display()))?;
+        if plan.sources != digest(registry) {
             return Err(format!(
                 "the program has changed since the last run, and its seeds mean other runs now; start over without \
                  --resume\nwhat it came to until then: cargo lab report {}",
                 path.display()
             ));
         }
-        let jobs = asked.runs.without(&made.runs).jobs(registry);
-        let (count, shelf) = (made.card.total().runs, Shelf::here()?);
+        let jobs = plan.runs.without(&results.runs).jobs(registry, plan.strictness);
+        let (count, store) = (results.card.total().runs, SweepStore::here()?);
         if jobs.is_empty() {
             if !self.json {
-                record::print("the last run is complete\n");
+                print("the last run is complete\n");
             }
-            for other in shelf.stopped(&asked.sources, registry) {
+            for other in store.stopped(&plan.sources, registry) {
                 eprintln!("note: another sweep was stopped: cargo lab run --resume={other}");
             }
-            return Ok(Sweep { asked, jobs, made, record: None });
+            return Ok(Sweep { plan, jobs, results, record: None });
         }
-        eprintln!("{count} of {} runs are made", count + jobs.len());
-        record.go_on_after(found.end).map_err(|error| format!("{}: {error}", path.display()))?;
-        shelf.call_last(&record);
-        Ok(Sweep { asked, jobs, made, record: Some(record) })
+        eprintln!("{count} of {} runs are results", count + jobs.len());
+        record.resume_after(file.end).map_err(|error| format!("{}: {error}", path.display()))?;
+        store.link_as_last(&record);
+        Ok(Sweep { plan, jobs, results, record: Some(record) })
     }
 
     fn limits(&self) -> Limits {
@@ -203,28 +209,28 @@ impl Run {
 }
 
 /// The failed runs of a sweep. If that was itself a sweep of failed runs, the runs that it did not make are included.
-fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<Asked, String> {
-    let path = chosen(word, registry, |_, made| made.failed.is_empty())?;
-    let mut made = Made::default();
-    let found = record::read(&path, registry, &mut made)?;
-    let (mut mode, mut runs) = (Mode::Simulated, made.failed);
-    let strictness = strict.or_recorded(found.strictness)?;
-    if let Some(asked) = found.asked {
-        mode = asked.mode;
-        let left = asked.runs.without(&made.runs);
-        if asked.have_failed {
+fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPlan, String> {
+    let path = find_record(word, registry, |_, results| results.failed.is_empty())?;
+    let mut results = SweepResults::default();
+    let file = sweep_record::read(&path, registry, &mut results)?;
+    let (mut mode, mut runs) = (Mode::Simulated, results.failed);
+    let strictness = strict.or_recorded(file.strictness)?;
+    if let Some(plan) = file.plan {
+        mode = plan.mode;
+        let left = plan.runs.without(&results.runs);
+        if plan.have_failed {
             runs = runs.and(&left);
         } else if !left.is_empty() {
             let sweep = if word.is_empty() { String::new() } else { format!("={word}") };
-            eprintln!("note: {} runs of that sweep were not made: cargo lab run --resume{sweep}", left.len());
+            eprintln!("note: {} runs of that sweep were not results: cargo lab run --resume{sweep}", left.len());
         }
     }
     for test in runs.unknown(registry) {
         eprintln!("note: there is no test {test} any more, so it is left out");
     }
-    let mut asked = Asked::new(&digest(registry), mode, strictness, runs);
-    asked.have_failed = true;
-    Ok(asked)
+    let mut plan = SweepPlan::new(&digest(registry), mode, strictness, runs);
+    plan.have_failed = true;
+    Ok(plan)
 }
 
 /// A digest of the sources on which the runs of these tests depend. If some tests are not of the labs, their sources
@@ -234,11 +240,11 @@ fn digest(registry: &Registry) -> String {
     if is_of_labs { sources::digest().to_owned() } else { sources::digest_of_program() }
 }
 
-/// A new sweep, with a record.
-fn begin(asked: Asked, registry: &Registry) -> Sweep {
-    let jobs = asked.runs.jobs(registry);
+/// Begins a new sweep and its record.
+fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
+    let jobs = plan.runs.jobs(registry, plan.strictness);
     // Outside a workspace there is no place for it.
-    let record = Shelf::here().ok().and_then(|shelf| match shelf.begin(&asked) {
+    let record = SweepStore::here().ok().and_then(|store| match store.begin(&plan) {
         Ok(record) => Some(record),
         Err(why) => {
             if jobs.len() > 1 {
@@ -247,15 +253,19 @@ fn begin(asked: Asked, registry: &Registry) -> Sweep {
             None
         }
     });
-    Sweep { asked, jobs, made: Made::default(), record }
+    Sweep { plan, jobs, results: SweepResults::default(), record }
 }
 
 /// The record that a word names, or the last one. The record of a single run is skipped if `is_over` is true for it.
-fn chosen(word: &str, registry: &Registry, is_over: fn(&Found, &Made) -> bool) -> Result<PathBuf, String> {
-    let shelf = Shelf::here()?;
+fn find_record(
+    word: &str,
+    registry: &Registry,
+    is_over: fn(&SweepFile, &SweepResults) -> bool,
+) -> Result<PathBuf, String> {
+    let store = SweepStore::here()?;
     if !word.is_empty() {
-        return shelf.find(word);
+        return store.find(word);
     }
     let nothing = || "there is no earlier run to go on with; start one without this flag".to_owned();
-    shelf.last(registry, is_over).ok_or_else(nothing)
+    store.last(registry, is_over).ok_or_else(nothing)
 }

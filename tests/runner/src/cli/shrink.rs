@@ -1,6 +1,4 @@
 //! `lab shrink`: the smallest run that fails as a given one does.
-//!
-//! The search is in `run/smaller.rs`.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -11,10 +9,12 @@ use labsim::decision::{Kept, Kind, Taken};
 use labsim::shrink::{RunFile, Tried};
 use serde_json::json;
 
-use super::chosen::{Chosen, Named};
+use super::run_selector::{RunSelector, SelectedRun};
 use super::{exit_code, print, processors, progress_bar};
-use crate::report::{self, Style, seconds};
-use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrunkRun, has_ended, interrupted, note_signals, sources};
+use crate::report::{self, Style};
+use crate::run::paths::run_file_of;
+use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted, note_signals, sources};
+use crate::units::{micros, seconds};
 use grading::suites::Registry;
 
 /// More workers do not help: most of their trials would come after one that succeeds.
@@ -26,7 +26,7 @@ const LINES_PRINTED: usize = 60;
 #[derive(Args)]
 pub(super) struct Shrink {
     #[command(flatten)]
-    run: Named,
+    run: RunSelector,
     /// The file; one in raft/runs is tried before all seeds from now on [default: one in target/lab]
     #[arg(short, long, value_name = "FILE")]
     output: Option<String>,
@@ -43,11 +43,11 @@ pub(super) struct Shrink {
 
 impl Shrink {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let Chosen { job, saved, strictness } = self.run.choose(registry)?;
+        let SelectedRun { job, saved } = self.run.choose(registry)?;
         let (name, path) = match &self.output {
             Some(name) => (name.clone(), PathBuf::from(name)),
             None => {
-                let name = report::file_of(job, "-shrunk");
+                let name = run_file_of(job, "-shrunk");
                 let path = sources::root().ok_or("in which file? say -o FILE")?.join(&name);
                 (name, path)
             }
@@ -57,53 +57,53 @@ impl Shrink {
             eprintln!("note: Ctrl-C will end this at once, without a file: {error}");
         }
         let setting = Setting::of(self.jobs.map_or(processors().min(WORKERS_MAX), usize::from));
-        let (pool, effort) = (&mut Pool::new(&setting), ShrinkBudget { steps: self.steps, cpu: Duration::MAX });
-        let Some(search) =
-            Search::begin(pool, job, strictness, saved.map_or_else(Kept::all, |saved| saved.file.kept), effort)
+        let (pool, budget) = (&mut Pool::new(&setting), ShrinkBudget { steps: self.steps, cpu: Duration::MAX });
+        let Some(mut search) = Search::begin(pool, job, saved.map_or_else(Kept::all, |saved| saved.file.kept), budget)
         else {
             return stopped_or("the machine does not let this run finish; try again when it is less busy");
         };
-        if let (None, Some(warning)) = (&search.first.finding, search.first.warnings.first()) {
+        if let (None, Some(warning)) = (search.original.finding(), search.original.warnings.first()) {
             return Err(format!(
                 "this run has only warnings; to shrink it for the first of them, add --strict={}",
                 warning.code
             ));
         }
-        if search.first.finding.is_none() {
+        if search.original.failure().is_none() {
             return Err(format!(
                 "this run does not fail, so there is nothing to shrink; `cargo lab run {}` looks for one that fails",
-                job.test.name
+                job.case
             ));
         }
-        if !has_ended(&search.first) {
-            eprint!("{}", report::whole(&search.first, Style::for_stderr(false)));
+        if !search.original.has_ended_cleanly() {
+            eprint!("{}", report::full_report(&search.original.into(), Style::for_stderr(false)));
             return Err("a run that has to be ended by force cannot be made smaller; begin with what its report says"
                 .to_owned());
         }
         let bar = progress_bar(100);
-        let watcher = |spent: u64, best: &Tried| {
+        let show_progress = |spent: u64, best: &Tried| {
             bar.set_position((spent / (self.steps / 100).max(1)).min(100));
             bar.set_message(format!("of the budget; so far {}, in {}", best.taken, seconds(best.elapsed)));
         };
-        let smaller = search.watched(&watcher).finish(&name);
+        search.on_progress = Some(&show_progress);
+        let shrunk = search.finish(&name);
         bar.finish_and_clear();
-        let Some((smaller, saved)) = smaller.as_ref().and_then(|smaller| Some((smaller, smaller.run.saved.as_ref()?)))
+        let Some((shrunk, saved)) = shrunk.as_ref().and_then(|shrunk| Some((shrunk, shrunk.report.saved.as_ref()?)))
         else {
             return stopped_or(&format!(
                 "the same run ends in two ways; find out why: cargo lab run {} --check-determinism",
-                job.test.name
+                job.case
             ));
         };
         if let Err(error) = keep_former(&path, &saved.file).and_then(|()| saved.file.write(&path)) {
             print(&saved.file.to_string());
             return Err(format!("{name} cannot be written: {error}; its text is above"));
         }
-        print(&if self.json { line(smaller, &name) } else { self.text(smaller, &saved.file) });
-        Ok(smaller.signal.map_or(exit_code(smaller.run.broken.as_ref().map(|broken| broken.kind)), ExitCode::from))
+        print(&if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
+        Ok(shrunk.signal.map_or(exit_code(shrunk.report.run.kind()), ExitCode::from))
     }
 
-    fn text(&self, ShrunkRun { run: result, trials, is_minimal, signal, .. }: &ShrunkRun, file: &RunFile) -> String {
-        let (name, again) = (result.arguments(), result.command_arguments());
+    fn text(&self, ShrinkResult { report, trials, is_minimal, signal, .. }: &ShrinkResult, file: &RunFile) -> String {
+        let (name, again) = (report.arguments(), report.command_arguments());
         let end = match (signal, is_minimal) {
             (Some(_), _) => {
                 format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {again} -o {name}")
@@ -114,13 +114,14 @@ impl Shrink {
                 self.steps.max(ShrinkBudget::REPORT.steps).saturating_mul(10)
             ),
         };
+        let (run, original) = (&report.run, report.original.as_ref().expect("the run was shrunk"));
         format!(
             "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {again}\n",
             if file.story.len() <= LINES_PRINTED { format!("{file}\n") } else { String::new() },
-            result.taken_by_whole,
-            seconds(result.whole.unwrap_or_default()),
-            result.taken,
-            seconds(result.elapsed),
+            original.decisions,
+            seconds(original.elapsed),
+            run.decisions,
+            seconds(run.stats.elapsed),
         )
     }
 }
@@ -149,7 +150,7 @@ fn may_write(path: &Path) -> Result<(), String> {
         .map_err(|error| format!("{} cannot be written: {error}", path.display()))
 }
 
-/// Another run in that place may have taken a long search.
+/// Copies the run that the file has now to another name, because it may have taken a long search.
 fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     if path.is_file() && RunFile::read(path).is_ok_and(|former| former.hash != new.hash) {
         let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));
@@ -160,29 +161,30 @@ fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     Ok(())
 }
 
-fn line(ShrunkRun { run: result, trials, cpu, is_minimal, .. }: &ShrunkRun, name: &str) -> String {
+fn line(ShrinkResult { report, trials, cpu, is_minimal, .. }: &ShrinkResult, name: &str) -> String {
     let size = |taken: &Taken, elapsed| {
         json!({
             "faults": taken.count(Kind::is_fault),
             "preemptions": taken.count(Kind::is_preemption),
             "decisions": taken.count(|_| true),
-            "virtual_us": report::micros(elapsed),
+            "virtual_us": micros(elapsed),
         })
     };
+    let (run, original) = (&report.run, report.original.as_ref().expect("the run was shrunk"));
     let line = json!({
-        "test": result.test.name,
-        "seed": result.seed.to_string(),
+        "test": run.job.case.to_string(),
+        "seed": run.job.seed.to_string(),
         "file": name,
-        "kind": result.broken.as_ref().map(|broken| broken.kind.name()),
-        "rule": result.broken.as_ref().and_then(|broken| broken.rule),
-        "code": result.finding.as_ref().map(|finding| finding.code),
-        "class": result.finding.as_ref().map(|finding| finding.class()),
-        "before": size(&result.taken_by_whole, result.whole.unwrap_or_default()),
-        "after": size(&result.taken, result.elapsed),
-        "neighbour": result.story.as_ref().and_then(|story| Some(&story.neighbour.as_ref()?.text)),
+        "kind": run.kind().map(|kind| kind.name()),
+        "rule": run.violation().and_then(|violation| violation.rule),
+        "code": run.finding().map(|finding| finding.code),
+        "class": run.finding().map(|finding| finding.class()),
+        "before": size(&original.decisions, original.elapsed),
+        "after": size(&run.decisions, run.stats.elapsed),
+        "neighbour": report.story.as_ref().and_then(|story| Some(&story.neighbour.as_ref()?.text)),
         "minimal": is_minimal,
         "trials": trials,
-        "cpu_us": report::micros(*cpu),
+        "cpu_us": micros(*cpu),
     });
     format!("{line}\n")
 }

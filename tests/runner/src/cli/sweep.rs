@@ -1,6 +1,4 @@
-//! A sweep: makes, reports, records and counts its runs, and ends with a card and the worst mistake.
-//!
-//! The plan is made in `run.rs`.
+//! Carries out a sweep: makes, reports, records and counts its runs, and ends with a card and the worst mistake.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -9,26 +7,28 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
-use super::progress_bar;
-use super::record::{self, Asked, Made, Writer};
-use super::saved::Verdicts;
+use super::saved_runs::SavedResults;
+use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
+use super::{print, progress_bar};
 use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};
-use crate::run::{Job, Jobs, Limits, Mode, Pool, Run, Setting, interrupted, supervise_rest, sweep_here};
+use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
+use crate::units::micros;
+use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
 /// A command that finishes sooner shows no bar.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
-/// The plan of a sweep.
+/// A sweep that is about to begin or to continue.
 pub(super) struct Sweep {
-    pub(super) asked: Asked,
+    pub(super) plan: SweepPlan,
     /// The runs that are left to make.
     pub(super) jobs: Jobs,
     /// The runs that were made before the sweep was stopped.
-    pub(super) made: Made,
+    pub(super) results: SweepResults,
     /// The file for the lines of the runs.
-    pub(super) record: Option<Writer>,
+    pub(super) record: Option<RecordWriter>,
 }
 
 /// How a sweep is made and reported.
@@ -37,7 +37,7 @@ pub(super) struct SweepOptions {
     pub(super) workers: usize,
     pub(super) limits: Limits,
     pub(super) json: bool,
-    /// In this process.
+    /// The runs are made in this process.
     pub(super) debug: bool,
     pub(super) shrinks: bool,
     pub(super) style: Style,
@@ -45,132 +45,132 @@ pub(super) struct SweepOptions {
 }
 
 impl SweepOptions {
-    /// The run that is reported for a failed one, with its story. It is made anew, which also checks that the command in
-    /// the report repeats it.
-    fn reported(self, red: Run, mode: Mode, bar: &ProgressBar) -> Run {
-        if mode != Mode::Simulated || self.debug || red.saved.is_some() {
-            return red;
-        }
-        if self.shrinks {
-            bar.set_message(format!("{} fails; looking for a smaller run", red.arguments()));
-        }
-        let setting = Setting { limits: self.limits, ..Setting::of(1) };
-        let shrunk = self.shrinks.then(|| red.shrink(&mut Pool::new(&setting))).flatten();
-        shrunk.map_or_else(|| red.again_alone(self.limits, None), |shrunk| shrunk.run)
+    /// Makes the pool that shrinks and repeats failed runs.
+    fn rerun_pool(self) -> Pool {
+        Pool::new(&Setting { limits: self.limits, ..Setting::of(1) })
     }
 
-    /// The run for the last report. It is made now if it has only a warning, or was made before the sweep was stopped.
-    fn worst_run(self, mistakes: &mut Mistakes, asked: &Asked, registry: &Registry, bar: &ProgressBar) -> Option<Run> {
-        if let Some(red) = mistakes.take_worst_run() {
-            return Some(self.reported(red, asked.mode, bar));
+    /// Shrinks or repeats a failed run to get its story. This also checks that the command in the report repeats the run.
+    fn investigate(self, failed: Report, mode: Mode, bar: &ProgressBar) -> Report {
+        if mode != Mode::Simulated || self.debug || failed.saved.is_some() {
+            return failed;
         }
-        let (job, strictness) =
-            mistakes.worst_job(registry, asked.strictness).filter(|_| asked.mode == Mode::Simulated && !self.debug)?;
-        Run::alone(job, strictness, self.limits, None)
+        if self.shrinks {
+            bar.set_message(format!("{} fails; looking for a smaller run", failed.arguments()));
+        }
+        let mut pool = self.rerun_pool();
+        let shrunk = self.shrinks.then(|| pool.shrink(&failed.run)).flatten();
+        shrunk.map_or_else(|| pool.explain(failed.run), |shrunk| shrunk.report)
+    }
+
+    /// Returns the run for the last report. It is made now if it has only a warning, or if it was made before the sweep
+    /// was stopped.
+    fn worst_run(
+        self,
+        mistakes: &mut Mistakes,
+        plan: &SweepPlan,
+        registry: &Registry,
+        bar: &ProgressBar,
+    ) -> Option<Report> {
+        if let Some(failed) = mistakes.take_worst_run() {
+            return Some(self.investigate(failed, plan.mode, bar));
+        }
+        let job =
+            mistakes.worst_job(registry, plan.strictness).filter(|_| plan.mode == Mode::Simulated && !self.debug)?;
+        self.rerun_pool().rerun(job)
     }
 }
 
 impl Sweep {
     /// Makes the runs, after the `saved` ones.
-    pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: Verdicts) -> ExitCode {
+    pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
         let SweepOptions { workers, limits, json, debug, style, scoring, .. } = options;
-        let Self { asked, jobs, mut made, record } = self;
-        let (begun, earlier) = (Instant::now(), made.card.total().runs);
+        let Self { plan, jobs, mut results, record } = self;
+        let (begun, earlier) = (Instant::now(), results.card.total().runs);
         // The output of a single run is shown as it comes.
         let shows_output = jobs.len() == 1 && earlier == 0;
         let bar = if shows_output { ProgressBar::hidden() } else { progress_bar(earlier.saturating_add(jobs.len())) };
-        let (mut record, mut card, mut mistakes) = (record, made.card, made.mistakes);
+        let (mut record, mut card, mut mistakes) = (record, results.card, results.mistakes);
         saved.unreported.drain(..).for_each(|run| mistakes.add(run));
         let mut reported = BTreeSet::new();
-        let (mut told, mut short_card) = (ReportDeduplicator::default(), String::new());
+        let (mut dedup, mut short_card) = (ReportDeduplicator::default(), String::new());
 
         // The current run of each worker: if a sweep is killed, these are on the screen.
         let mut at_work = BTreeMap::new();
         let begins = |worker: usize, job: Job| {
-            if shows_output {
-                report::announce(job.test.name, job.seed);
+            if shows_output || debug {
+                report::announce(&job.case.to_string(), job.seed);
             } else if !bar.is_hidden() {
-                at_work.insert(worker, format!("{} --seed {}", job.test.name, job.seed));
+                at_work.insert(worker, job.to_string());
                 bar.set_message(at_work.values().cloned().collect::<Vec<_>>().join(", "));
             }
         };
         // In this process a run may be the last one, if the program has damaged the process.
-        let mut is_fatal = false;
-        let each = |run: Run| {
-            is_fatal |= debug && run.fatal;
-            let mut summary = RunSummary::of(&run);
+        let mut must_exit = false;
+        let each = |result: Report| {
+            let run = &result.run;
+            must_exit |= debug && run.process.must_exit();
+            let mut summary = RunSummary::from(run);
             let mut text = String::new();
             match (json, style.is_verbose) {
                 (true, _) => text = summary.json() + "\n",
-                (false, true) => text = told.notices(&run),
-                (false, false) => short_card += &told.short_notices(&run),
+                (false, true) => text = dedup.remarks(run),
+                (false, false) => short_card += &dedup.short_remarks(run),
             }
-            record::mark_untimed(&mut summary.line);
-            summary.line.swept_us = report::micros(made.wall + begun.elapsed());
+            sweep_record::mark_untimed(&mut summary.line);
+            summary.line.swept_us = micros(results.wall + begun.elapsed());
             card.strip(&mut summary.line);
             add(&mut record, &summary.whole());
             card.count(&summary);
             // The long report of each test's first failed run is printed as soon as that run is known.
-            if !json && style.is_verbose && run.finding.is_some() && reported.insert(run.test.name) {
-                text = told.long_report(&options.reported(run.clone(), asked.mode, &bar)) + "\n" + &text;
+            if !json && style.is_verbose && run.failure().is_some() && reported.insert(summary.test.clone()) {
+                text = dedup.long_report(&options.investigate(result.clone(), plan.mode, &bar)) + "\n" + &text;
             }
             if !text.is_empty() {
-                bar.suspend(|| record::print(&text));
+                bar.suspend(|| print(&text));
             }
-            if run.finding.is_some() {
+            if run.failure().is_some() {
                 bar.set_prefix(format!("{} failed  ", card.total().failed));
             }
             if !json {
-                mistakes.add(run);
+                mistakes.add(result);
             }
             if begun.elapsed() > BAR_AFTER {
                 bar.set_position(card.total().runs);
             }
-            if is_fatal { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            if must_exit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
-        let done = if debug {
-            sweep_here(
-                &jobs,
-                workers,
-                asked.mode,
-                asked.strictness,
-                |_, job| report::announce(job.test.name, job.seed),
-                each,
-            );
-            Ok(())
-        } else {
-            let setting = Setting { workers, mode: asked.mode, limits, shows_output, program: None };
-            supervise_rest(&mut made.patience, &jobs, &setting, asked.strictness, begins, each)
-        };
-        let wall = made.wall + begun.elapsed();
+        let setting = Setting { workers, mode: plan.mode, limits, shows_output, program: None };
+        let mut pool = if debug { Pool::in_process(&setting, worker::execute) } else { Pool::new(&setting) };
+        let done = pool.sweep(&jobs, &mut results.fail_fast, begins, each);
+        drop(pool);
+        let wall = results.wall + begun.elapsed();
         let is_short = !json && !style.is_verbose;
-        let worst_run = is_short.then(|| options.worst_run(&mut mistakes, &asked, registry, &bar)).flatten();
+        let worst_run = is_short.then(|| options.worst_run(&mut mistakes, &plan, registry, &bar)).flatten();
         bar.finish_and_clear();
 
         short_card += &card.short(registry, scoring, wall);
         let missing = jobs.len() - (card.total().runs - earlier);
         if json {
-            record::print(
-                &(report::sweep_summary(&card, registry, scoring, asked.strictness, Some(&asked.sources)) + "\n"),
-            );
+            print(&(report::sweep_summary(&card, registry, scoring, plan.strictness, Some(&plan.sources)) + "\n"));
         } else if is_short {
-            record::print(&short_card);
+            print(&short_card);
         } else {
             mistakes.keep_warnings();
             let warnings = mistakes.render("", None, style);
             let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
-            record::print(&(warnings + &told.more_notices() + &card.long(registry, scoring, wall)));
+            print(&(warnings + &dedup.repeat_counts() + &card.long(registry, scoring, wall)));
         }
         eprint!("{}", saved.reminder());
         if is_short {
-            record::print(&mistakes.render(&short_card, worst_run.as_ref(), style));
+            print(&mistakes.render(&short_card, worst_run.as_ref(), style));
         }
         let fault = done.err().map(|fault| {
             eprintln!("error: {fault}\n{missing} runs were not made; this is a fault of the tests or of the machine");
             Kind::Harness
         });
         let worst = card.worst().into_iter().chain(fault).min();
-        if is_fatal {
+        if must_exit {
             eprintln!("the last of these runs has ended the process; {missing} were not made");
             labsim::exit(worst.map_or(0, |kind| i32::from(kind.exit_code())));
         }
@@ -187,8 +187,8 @@ impl Sweep {
     }
 }
 
-/// Adds a line, while that is possible.
-fn add(record: &mut Option<Writer>, line: &str) {
+/// Adds a line to the record. After an error, no further line is added.
+fn add(record: &mut Option<RecordWriter>, line: &str) {
     if let Some(Err(error)) = record.as_mut().map(|record| record.add(line)) {
         eprintln!("note: the record of this sweep ends here, and so does what --resume knows: {error}");
         *record = None;

@@ -1,20 +1,18 @@
 //! The report card: what each test cost and earned.
 //!
 //! Runs with an unknown result are left out: they count neither as passed nor as failed.
-//!
-//! `points.rs` has what findings cost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::diagnostic::{COLUMNS, wrapped};
-use super::line::{RunLine, RunSummary, Verdict};
 use super::points::{PartPoints, Points};
-use super::text::seconds;
-use crate::run::sources;
+use super::run_line::{RunLine, RunSummary, Verdict};
+use crate::run::{TestCase, sources};
+use crate::units::seconds;
 use grading::check::{Class, Kind, ResourceUsage, Rule};
 use grading::harness::advice;
-use grading::suites::{LabTest, Registry, Scoring, Weights};
+use grading::suites::{Part, Registry, Scoring};
 use grading::watch::Goal;
 
 /// Sums over runs.
@@ -22,19 +20,19 @@ use grading::watch::Goal;
 pub struct Tally {
     /// The number of runs.
     pub runs: u64,
-    /// How many of them failed.
+    /// The number of failed runs.
     pub failed: u64,
-    /// How many of them have an unknown result.
+    /// The number of runs with an unknown result.
     pub unknown: u64,
-    /// Virtual time that passed in them.
+    /// The virtual time of all runs.
     pub elapsed: Duration,
-    /// Wall time that passed in them, one after the other.
+    /// The wall time of all runs, as if they had been made one after the other.
     pub wall: Duration,
-    /// CPU time that they used.
+    /// The CPU time of all runs.
     pub cpu: Duration,
-    /// Calls that they made.
+    /// The number of calls in all runs.
     pub rpcs: u64,
-    /// Bytes that crossed their networks.
+    /// The bytes that crossed the network in all runs.
     pub bytes: u64,
 }
 
@@ -71,9 +69,9 @@ impl Tally {
 #[derive(Debug, Default)]
 struct Row {
     tally: Tally,
-    sights: BTreeSet<Goal>,
-    spent: BTreeMap<String, ResourceUsage>,
-    /// The shortest failed run: its time, and its seed.
+    goals: BTreeSet<Goal>,
+    usage: BTreeMap<String, ResourceUsage>,
+    /// The virtual time and the seed of the shortest failed run.
     shortest: Option<(Duration, u64)>,
     /// The ids of the rules of its warnings.
     warned_rules: BTreeSet<String>,
@@ -83,16 +81,16 @@ struct Row {
 impl Row {
     /// How many figures are above the usual ones.
     fn wasted(&self) -> u64 {
-        self.spent.values().filter(|spent| is_waste(spent)).count() as u64
+        self.usage.values().filter(|usage| is_waste(usage)).count() as u64
     }
 
-    /// The points for the seeds that passed, and the same after thrift is paid for.
-    fn points(&self, test: &LabTest, scoring: Scoring) -> [Points; 2] {
+    /// Returns the points for the seeds that passed, before and after the cost of waste.
+    fn points(&self, case: TestCase, scoring: Scoring) -> [Points; 2] {
         let known = self.tally.runs - self.tally.unknown;
         if known == 0 {
             return Default::default();
         }
-        let of = u64::from(test.points);
+        let of = u64::from(case.points());
         let wasted = if scoring == Scoring::Thrift { self.wasted().min(10) } else { 0 };
         [10, 10 - wasted].map(|kept| Points { tenths: of * kept * self.tally.passed() / known, of })
     }
@@ -111,8 +109,8 @@ impl Row {
     }
 }
 
-fn is_waste(spent: &ResourceUsage) -> bool {
-    spent.is_usual && spent.most > spent.allowed
+fn is_waste(usage: &ResourceUsage) -> bool {
+    usage.is_usual && usage.most > usage.allowed
 }
 
 /// How many rows of tests the short card has at most: if all runs passed, and if a report follows.
@@ -125,29 +123,24 @@ const SHORT_NAME_WIDTH_MAX: usize = 44;
 /// The width of the column of names in the long card, unless a name is longer.
 const NAME_WIDTH: usize = 31;
 
-/// A report card in the making.
+/// A report card, to which runs are added one by one.
 #[derive(Debug, Default)]
 pub struct Card {
     rows: BTreeMap<String, Row>,
     total: Tally,
     worst: Option<Kind>,
-    /// Some of its runs lack their coverage goals.
-    lacks_sights: bool,
+    /// The coverage goals of some runs are not known.
+    lacks_goals: bool,
 }
 
 impl Card {
-    /// Adds a run of which no findings are known.
-    pub fn add(&mut self, run: &RunLine) {
-        self.count(&run.clone().into());
-    }
-
     /// Adds a run.
     pub fn count(&mut self, run: &RunSummary) {
         let row = self.rows.entry(run.test.clone()).or_default();
         row.tally.add(run);
-        row.sights.extend(&run.sights);
-        for (what, spent) in &run.spent {
-            row.spent.entry(what.clone()).or_insert(*spent).merge(*spent);
+        row.goals.extend(&run.sights);
+        for (what, usage) in &run.spent {
+            row.usage.entry(what.clone()).or_insert(*usage).merge(*usage);
         }
         row.note_findings(run);
         self.total.add(run);
@@ -155,11 +148,6 @@ impl Card {
     }
 
     /// Adds another verdict on a run that is on the card already, and did not fail there.
-    pub fn revise(&mut self, run: &RunLine, was_unknown: bool) {
-        self.count_again(&run.clone().into(), was_unknown);
-    }
-
-    /// As [`revise`](Self::revise), with the run's findings.
     pub(crate) fn count_again(&mut self, run: &RunSummary, was_unknown: bool) {
         let Some(row) = self.rows.get_mut(&run.test) else { return };
         for tally in [&mut row.tally, &mut self.total] {
@@ -170,48 +158,48 @@ impl Card {
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
-    /// Some of the runs come from a source that does not keep coverage goals. So it is uncertain which goals are
-    /// missing.
+    /// Notes that some runs come from a file without coverage goals. The card then names no goal as missed.
     pub fn lacks_sights(&mut self) {
-        self.lacks_sights = true;
+        self.lacks_goals = true;
     }
 
-    /// Of the fields that are not summed up, keeps in a run only those that are new to this card. The card stays the
-    /// same, and a record of many runs stays short.
+    /// Removes the goals and the figures of a run that the card knows already. The card stays the same, and a record of
+    /// many runs stays short.
     pub fn strip(&self, run: &mut RunLine) {
         let Some(row) = self.rows.get(&run.test) else { return };
-        run.sights.retain(|sight| !row.sights.contains(sight));
-        run.spent.retain(|what, spent| row.spent.get(what).is_none_or(|known| known.most < spent.most));
+        run.sights.retain(|goal| !row.goals.contains(goal));
+        run.spent.retain(|what, usage| row.usage.get(what).is_none_or(|known| known.most < usage.most));
     }
 
-    /// All runs together.
+    /// Returns the sums over all runs.
     pub fn total(&self) -> &Tally {
         &self.total
     }
 
-    /// The failure with the lowest exit code. If there is none, and some test has no known result, the machine is at
-    /// fault.
+    /// Returns the kind of failure with the lowest exit code. If no run has failed but some test has no known result,
+    /// the machine is at fault.
     pub fn worst(&self) -> Option<Kind> {
         let is_unknown = |row: &Row| row.tally.unknown == row.tally.runs;
         self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
     }
 
-    /// The rows of the tests that were run, in the order of the registry; and of single scenarios, which are in no
-    /// registry.
-    fn rows(&self, registry: &Registry) -> Vec<(&'static LabTest, &Row)> {
-        let place = |test: &LabTest| registry.all().position(|other| other.name == test.name).unwrap_or(usize::MAX);
-        let mut rows: Vec<_> = self.rows.iter().filter_map(|(name, row)| Some((registry.find(name)?, row))).collect();
-        rows.sort_by_key(|(test, _)| place(test));
+    /// Returns the rows of the tests in the order of the registry, and then the rows of single scenarios.
+    fn rows(&self, registry: &Registry) -> Vec<(TestCase, &Row)> {
+        let position =
+            |case: &TestCase| registry.all().position(|test| test.name == case.test.name && case.scenario.is_none());
+        let mut rows =
+            Vec::from_iter(self.rows.iter().filter_map(|(name, row)| Some((TestCase::find(registry, name)?, row))));
+        rows.sort_by_key(|(case, _)| position(case).unwrap_or(usize::MAX));
         rows
     }
 
     /// The points of each part of which a test was run.
     pub fn points(&self, registry: &Registry, scoring: Scoring) -> Vec<PartPoints> {
         let rows = self.rows(registry);
-        let of_part = |part| {
-            let rows = Vec::from_iter(rows.iter().filter(|(test, _)| test.part == part));
+        let of_part = |part: Part| {
+            let rows = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.name));
             let sum = |[a, b]: [Points; 2], [c, d]: [Points; 2]| [a.and(c), b.and(d)];
-            let points = rows.iter().map(|(test, row)| row.points(test, scoring)).reduce(sum)?;
+            let points = rows.iter().map(|(case, row)| row.points(*case, scoring)).reduce(sum)?;
             let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
             Some(PartPoints::new(
                 part,
@@ -224,23 +212,18 @@ impl Card {
         registry.parts.iter().copied().filter_map(of_part).collect()
     }
 
-    /// The long card, with the scoring of the workspace. `wall` is the total time.
-    pub fn render(&self, registry: &Registry, wall: Duration) -> String {
-        self.long(registry, lenient_scoring(), wall)
-    }
-
     /// The rows of the table: the tests that are shown, their parts, and the total.
     fn table(&self, registry: &Registry, scoring: Scoring, is_shown: impl Fn(&Row) -> bool) -> Vec<TableRow> {
         let (rows, mut table, mut total) = (self.rows(registry), Vec::new(), Points::default());
         for part in self.points(registry, scoring) {
-            let tests = Vec::from_iter(rows.iter().filter(|(test, _)| test.part == part.part));
+            let tests = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.part.name));
             let (mut tally, mut hidden_failures, mut is_sum_needed) = (Tally::default(), 0, tests.len() > 1);
-            for (test, row) in &tests {
+            for (case, row) in &tests {
                 tally.merge(&row.tally);
-                let [_, points] = row.points(test, scoring);
+                let [_, points] = row.points(*case, scoring);
                 is_sum_needed |= !is_shown(row) || points != part.points();
                 if is_shown(row) {
-                    table.push(TableRow { name: test.name.to_owned(), points, tally: row.tally.clone(), remark: None });
+                    table.push(TableRow { name: case.to_string(), points, tally: row.tally.clone(), remark: None });
                 } else {
                     hidden_failures += usize::from(row.tally.failed > 0);
                 }
@@ -288,7 +271,7 @@ impl Card {
     /// The card with a row for each test, with times and traffic, and with the figures that have limits.
     pub(crate) fn long(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
         let rows = self.rows(registry);
-        let width = rows.iter().map(|(test, _)| test.name.len()).fold(NAME_WIDTH, usize::max);
+        let width = rows.iter().map(|(case, _)| case.to_string().len()).fold(NAME_WIDTH, usize::max);
         let columns = |[name, points, seeds, elapsed, wall, rpcs, bytes]: [&str; 7]| {
             format!("{name:<width$} {points:>10} {seeds:>13} {elapsed:>11} {wall:>9} {rpcs:>10} {bytes:>12}")
         };
@@ -301,19 +284,24 @@ impl Card {
         lines.extend(self.costs(registry, scoring));
         let (limits, waste) = self.figures(registry);
         lines.extend(limits.into_iter().chain(self.unknown_runs(registry)));
-        for (LabTest { name, .. }, Row { tally: Tally { failed, runs, .. }, shortest, .. }) in &rows {
+        for (name, Row { tally: Tally { failed, runs, .. }, shortest, .. }) in &rows {
             if let Some((elapsed, seed)) = shortest.filter(|_| *runs > 1) {
                 let time = seconds(elapsed);
                 lines.push(format!("{name}: {failed} of {runs} seeds failed; the shortest is --seed {seed}, {time}"));
             }
         }
         lines.extend(self.lack_of_views());
-        for (test, Row { tally, sights, .. }) in &rows {
-            if tally.passed() < tally.runs || self.lacks_sights || !sights.contains(&Goal::View) {
-                continue; // A failed run ended before it could reach its goals.
+        for (case, Row { tally, goals, .. }) in &rows {
+            if tally.passed() < tally.runs
+                || self.lacks_goals
+                || !goals.contains(&Goal::View)
+                || case.scenario.is_some()
+            {
+                continue; // A failed run ended before it could reach its goals, and a single scenario has none.
             }
+            let test = case.test;
             let advice = if tally.runs < test.seeds() { "try more seeds" } else { "that costs no points" };
-            for what in test.must_see.iter().filter(|sight| !sights.contains(sight)).map(|sight| sight.describe()) {
+            for what in test.must_see.iter().filter(|goal| !goals.contains(goal)).map(|goal| goal.describe()) {
                 lines.push(format!("note: {} should test {what}, and no seed came to that: {advice}", test.name));
             }
         }
@@ -329,7 +317,7 @@ impl Card {
         let Scoring::ByHarm(weights) = scoring else {
             let rows =
                 self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
-            let tests = Vec::from_iter(rows.map(|(test, _)| test.name)).join(", ");
+            let tests = Vec::from_iter(rows.map(|(case, _)| case.to_string())).join(", ");
             let cost = format!("{tests}: each figure with a warning about thrift costs a tenth of the test's points");
             return Vec::from_iter((!tests.is_empty()).then_some(cost));
         };
@@ -358,24 +346,24 @@ impl Card {
 
     /// For each figure with a limit, the test that used most; and for each figure that was wasted, all tests that did.
     fn figures(&self, registry: &Registry) -> (Vec<String>, Vec<String>) {
-        let mut figures: Vec<(&str, Vec<(&str, ResourceUsage)>)> = Vec::new();
-        for (test, row) in self.rows(registry) {
-            for (what, spent) in row.spent.iter().filter(|(_, spent)| !spent.is_usual || is_waste(spent)) {
+        let mut figures: Vec<(&str, Vec<(TestCase, ResourceUsage)>)> = Vec::new();
+        for (case, row) in self.rows(registry) {
+            for (what, usage) in row.usage.iter().filter(|(_, usage)| !usage.is_usual || is_waste(usage)) {
                 match figures.iter_mut().find(|(known, _)| known == what) {
-                    Some((_, tests)) => tests.push((test.name, *spent)),
-                    None => figures.push((what, vec![(test.name, *spent)])),
+                    Some((_, tests)) => tests.push((case, *usage)),
+                    None => figures.push((what, vec![(case, *usage)])),
                 }
             }
         }
         let (mut limits, mut waste) = (Vec::new(), Vec::new());
         for (what, tests) in figures {
-            let highest = tests.iter().rev().max_by_key(|(_, spent)| spent.most);
+            let highest = tests.iter().rev().max_by_key(|(_, usage)| usage.most);
             let Some((name, ResourceUsage { most, allowed, is_usual })) = highest else { continue };
             if !is_usual {
                 limits.push(format!("{name}: up to {most} {what} (limit {allowed})"));
                 continue;
             }
-            let names = Vec::from_iter(tests.iter().map(|(name, _)| *name)).join(", ");
+            let names = Vec::from_iter(tests.iter().map(|(case, _)| case.to_string())).join(", ");
             let needed = if *allowed == 0 { "none".to_owned() } else { format!("at most {allowed}") };
             let advice = advice(what).map_or(String::new(), |advice| format!(": {advice}"));
             waste.push(format!("warning: {names}: up to {most} {what}; a frugal program needs {needed}{advice}"));
@@ -385,23 +373,18 @@ impl Card {
 
     fn unknown_runs(&self, registry: &Registry) -> Vec<String> {
         let rows = self.rows(registry).into_iter().filter(|(_, row)| row.tally.unknown > 0);
-        rows.map(|(test, Row { tally: Tally { unknown, runs, .. }, .. })| {
-            format!("{}: {unknown} of {runs} runs are unknown, and left out of the points", test.name)
+        rows.map(|(case, Row { tally: Tally { unknown, runs, .. }, .. })| {
+            format!("{case}: {unknown} of {runs} runs are unknown, and left out of the points")
         })
         .collect()
     }
 
-    /// Runs that all fail at once had no time to show a state.
+    /// Returns a note if no server shows its state. Runs that all fail at once had no time to show a state.
     fn lack_of_views(&self) -> Option<String> {
-        let has_views = self.rows.values().any(|row| row.sights.contains(&Goal::View));
+        let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
         let note = "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later";
-        (self.total.passed() > 0 && !has_views && !self.lacks_sights).then(|| note.to_owned())
+        (self.total.passed() > 0 && !has_views && !self.lacks_goals).then(|| note.to_owned())
     }
-}
-
-/// The scoring of the workspace, for callers that cannot be told of a damaged file: they get the usual weights.
-pub(super) fn lenient_scoring() -> Scoring {
-    Scoring::of_workspace().unwrap_or(Scoring::ByHarm(Weights::default()))
 }
 
 /// A test, a part or the total.
@@ -421,30 +404,25 @@ impl TableRow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Job, Mode, Run, RunResult, run_once};
-    use grading::check::{Code, Finding, Violation};
-    use grading::watch::Strictness;
+    use crate::run::{Outcome, Run};
+    use grading::check::{Code, Finding};
+    use grading::suites::Weights;
 
     #[test]
-    fn a_card_of_lines_that_were_kept_is_the_same_card() {
-        let registry = Registry::labs();
-        let (mut whole, mut kept) = (Card::default(), Card::default());
+    fn a_card_of_stripped_lines_is_the_same_card() {
+        let (mut whole, mut stored) = (Card::default(), Card::default());
         for (name, seed) in [("rpc_bytes_2b", 0), ("rpc_bytes_2b", 1), ("backup_2b", 0), ("backup_2b", 1)] {
-            let test = grading::suites::find(name).expect("it is in the registry");
-            let mut result = run_once(test, seed, Mode::Simulated);
-            if (name, seed) == ("backup_2b", 1) {
-                result.broken = Some(Violation::new(Kind::Liveness, "NoLeader", "nobody leads"));
-            }
-            let mut run = RunLine::of(&result);
-            whole.add(&run);
-            kept.strip(&mut run);
-            assert_eq!(run.sights.is_empty(), seed == 1, "what seed 0 has shown is no news: {run:?}");
-            kept.add(&serde_json::from_str(&run.whole()).expect("it is a line"));
+            let mut run = run(name, ((name, seed) == ("backup_2b", 1)).then_some(Code::NoProgress), &[]);
+            run.line.seed = seed;
+            run.line.spent.insert("bytes".to_owned(), ResourceUsage { most: 7 - seed, allowed: 9, is_usual: false });
+            whole.count(&run);
+            stored.strip(&mut run.line);
+            assert_eq!((run.sights.is_empty(), run.spent.is_empty()), (seed == 1, seed == 1), "{run:?}");
+            stored.count(&serde_json::from_str(&run.whole()).expect("it is a line"));
         }
-        let card = kept.render(&registry, Duration::ZERO);
-        assert_eq!(card, whole.render(&registry, Duration::ZERO));
-        assert_eq!(kept.worst(), Some(Kind::Liveness));
-        for part in ["bytes for ten commands", "backup_2b: 1 of 2 seeds failed; the shortest is --seed 1", "3/4"] {
+        let [card, expected] = [&stored, &whole].map(|card| card.long(&Registry::labs(), by_harm(), Duration::ZERO));
+        assert_eq!((&card, stored.worst()), (&expected, Some(Kind::Liveness)));
+        for part in ["up to 7 bytes (limit 9)", "backup_2b: 1 of 2 seeds failed; the shortest is --seed 1", "3/4"] {
             assert!(card.contains(part), "{part}: {card}");
         }
     }
@@ -452,19 +430,16 @@ mod tests {
     /// An unknown result is no fault of the program, and no merit.
     #[test]
     fn what_is_unknown_is_left_out_of_the_points() {
-        let registry = Registry::labs();
-        let test = grading::suites::find("reelection_2a").expect("it is in the registry");
         let card_of = |runs: &str| {
             let mut card = Card::default();
-            for (run, seed) in runs.bytes().zip(0..) {
-                let broken = Violation::new(Kind::Liveness, "NoLeader", "nobody leads");
-                card.add(&RunLine::of(&RunResult {
-                    broken: (run == b'f').then_some(broken),
-                    unknown: (run == b'?').then(|| "it had no processor".to_owned()),
-                    ..run_once(test, seed, Mode::Simulated)
-                }));
+            for letter in runs.chars() {
+                let mut run = Run::sample("reelection_2a", 0, (letter == 'f').then(|| Finding::new(Code::NoProgress)));
+                if letter == '?' {
+                    run.outcome = Outcome::Unknown("it had no processor".to_owned());
+                }
+                card.count(&(&run).into());
             }
-            (card.render(&registry, Duration::ZERO), card.worst())
+            (card.long(&Registry::labs(), by_harm(), Duration::ZERO), card.worst())
         };
         let (card, worst) = card_of(".?.?f.");
         let row = card.lines().nth(1).expect("there is a row").split_whitespace().take(3).collect::<Vec<_>>();
@@ -476,23 +451,12 @@ mod tests {
         assert!(card.contains("0.0/0") && worst == Some(Kind::Harness), "nothing is known of it: {card}");
     }
 
-    /// Each figure with a warning also has advice.
-    #[test]
-    fn a_warning_says_what_helps_3b() {
-        let result = run_once(grading::suites::find("snapshot_size_3b").expect("it is there"), 0, Mode::Simulated);
-        let usual: Vec<&String> =
-            result.spent.iter().filter(|(_, spent)| spent.is_usual).map(|(what, _)| what).collect();
-        assert!(usual.len() >= 3, "{usual:?}");
-        assert!(usual.iter().all(|what| advice(what).is_some()), "{usual:?}");
-    }
-
     /// A run that ends with this finding, if any, and has these warnings.
     fn run(test: &str, finding: Option<Code>, warnings: &[Code]) -> RunSummary {
-        let job = Job { test: Registry::labs().find(test).expect("it is there"), seed: 0 };
-        let mut run = Run::empty(job, Mode::Simulated, Strictness::Lenient).with_finding(finding.map(Finding::new));
+        let mut run = Run::sample(test, 0, finding.map(Finding::new));
         run.warnings = warnings.iter().copied().map(Finding::new).collect();
-        run.sights.insert(Goal::View);
-        RunSummary::of(&run)
+        run.stats.goals.insert(Goal::View);
+        RunSummary::from(&run)
     }
 
     fn by_harm() -> Scoring {

@@ -1,6 +1,4 @@
 //! A message in the form of rustc's: a title with a code, source lines with a mark, and named notes.
-//!
-//! `screen.rs` and `mistakes.rs` decide what is said.
 
 use std::io::IsTerminal;
 

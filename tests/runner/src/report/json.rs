@@ -1,13 +1,13 @@
-//! Results for programs: one compact object a line.
+//! The summary of a sweep and the list of tests, as one JSON object per line.
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::card::{Card, lenient_scoring};
-use super::line::micros;
+use super::card::Card;
 use super::points::PartPoints;
-use crate::run::{sources, strict_value};
+use crate::run::{sources, strictness};
+use crate::units::micros;
 use grading::suites::{LabTest, Registry, Scoring};
 use grading::watch::Strictness;
 
@@ -22,11 +22,11 @@ struct SummaryLine<'a> {
     points: f64,
     of: u64,
     parts: Vec<PartLine<'a>>,
-    /// As `LAB_STRICT` would say it; null if no warning has ended a run.
+    /// The strictness, as a value of `LAB_STRICT`. It is null if no warning ends a run.
     strict: Option<&'static str>,
     /// The version of the tests.
     tests: &'static str,
-    /// With other sources, the same seeds make other runs.
+    /// The digest of the sources. With other sources, the same seeds make other runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     sources: Option<&'a str>,
 }
@@ -67,13 +67,7 @@ fn points(tenths: u64) -> f64 {
     tenths as f64 / 10.0
 }
 
-/// The last line of many runs, with the scoring of the workspace. `made_from` is a digest of the sources that they were
-/// made from.
-pub fn summary_line(card: &Card, registry: &Registry, made_from: Option<&str>) -> String {
-    sweep_summary(card, registry, lenient_scoring(), Strictness::Lenient, made_from)
-}
-
-/// As [`summary_line`], for runs of any strictness.
+/// Formats the last line of a sweep. `made_from` is a digest of the sources that its runs were made from.
 pub(crate) fn sweep_summary(
     card: &Card,
     registry: &Registry,
@@ -86,7 +80,7 @@ pub(crate) fn sweep_summary(
         points: points(parts.iter().map(|part| part.tenths).sum()),
         of: parts.iter().map(|part| part.of).sum(),
         parts: parts.iter().map(PartLine::of).collect(),
-        strict: strict_value(strictness),
+        strict: strictness::value(strictness),
         summary: true,
         runs: total.runs,
         passed: total.passed(),
@@ -106,7 +100,7 @@ struct TestLine<'a> {
     points: u32,
 }
 
-/// A test of the registry.
+/// Formats a test for `cargo lab list --json`.
 pub fn test_line(test: &LabTest) -> String {
     line(&TestLine { part: test.part.name, test: test.name, title: test.title, points: test.points })
 }

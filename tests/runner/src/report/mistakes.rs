@@ -12,10 +12,10 @@ use grading::watch::Strictness;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
 use super::excerpt::split_place;
-use super::line::{FindingFields, RunSummary};
+use super::run_line::{FindingFields, RunSummary};
 use super::screen::screen;
-use super::text::command;
-use crate::run::{Job, Run, strict_flag};
+use super::verbose::command;
+use crate::run::{Job, Report, Run, TestCase, strictness};
 
 /// How many errors have a report, unless the style is verbose. One mistake can break a dozen rules.
 const ERRORS_SHOWN: usize = 3;
@@ -25,7 +25,7 @@ const WARNINGS_BESIDE_ERROR: usize = 2;
 const PLACES_SHOWN: usize = 2;
 const TESTS_SHOWN: usize = 2;
 /// How many source lines of a mistake are kept.
-const CASES_MAX: usize = 64;
+const OCCURRENCES_MAX: usize = 64;
 
 /// The mistakes that some runs have shown, in the order in which they were found.
 #[derive(Debug, Default)]
@@ -37,22 +37,22 @@ struct Mistake {
     name: String,
     rule: Option<String>,
     class: Class,
-    /// The runs went on.
+    /// The findings are warnings, after which the runs went on.
     is_warning: bool,
     runs: u64,
     tests: Vec<String>,
     /// The first run for each source line and figure.
-    cases: Vec<Case>,
-    /// The run of the first case, if it has failed, and this process has seen it.
-    run: Option<Run>,
+    occurrences: Vec<Occurrence>,
+    /// The run of the first occurrence, if it has failed and this process has seen it.
+    report: Option<Report>,
 }
 
 #[derive(Debug)]
-struct Case {
+struct Occurrence {
     test: String,
-    /// None if it is the run of a file.
+    /// The seed, unless the run is that of a file.
     seed: Option<u64>,
-    /// The words by which a command names the run.
+    /// The arguments that select the run in a command.
     arguments: String,
     /// The flags with which the run ends with this finding.
     flags: String,
@@ -63,10 +63,10 @@ struct Case {
 
 impl Mistakes {
     /// Adds the findings of a run that has just ended.
-    pub(crate) fn add(&mut self, run: Run) {
-        let file = run.saved.as_ref().map(|_| run.arguments());
-        if let Some(new) = self.add_findings(&RunSummary::of(&run), file.as_deref(), run.strictness, run.real) {
-            self.0[new].run = Some(run);
+    pub(crate) fn add(&mut self, report: Report) {
+        let (file, run) = (report.saved.as_ref().map(|_| report.arguments()), &report.run);
+        if let Some(new) = self.add_findings(&run.into(), file.as_deref(), run.job.strictness, run.stats.is_real) {
+            self.0[new].report = Some(report);
         }
     }
 
@@ -83,7 +83,7 @@ impl Mistakes {
         strictness: Strictness,
         is_real: bool,
     ) -> Option<usize> {
-        let case = |finding: &FindingFields, message: &str, flags: String| Case {
+        let case = |finding: &FindingFields, message: &str, flags: String| Occurrence {
             test: run.test.clone(),
             seed: file.is_none().then_some(run.seed),
             arguments: file.map_or_else(|| format!("{} --seed {}", run.test, run.seed), str::to_owned),
@@ -104,8 +104,10 @@ impl Mistakes {
         let class = run.class().filter(|_| name != Code::NotTried.name())?;
         let twice = if run.kind == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
         let number = self.find_or_add(name, &run.rule, class, false);
-        self.0[number]
-            .add(case(&run.finding, run.message.as_deref().unwrap_or_default(), strict_flag(strictness) + twice), true);
+        self.0[number].add(
+            case(&run.finding, run.message.as_deref().unwrap_or_default(), strictness::flag(strictness) + twice),
+            true,
+        );
         (self.0[number].runs == 1).then_some(number)
     }
 
@@ -121,8 +123,8 @@ impl Mistakes {
                 is_warning,
                 runs: 0,
                 tests: Vec::new(),
-                cases: Vec::new(),
-                run: None,
+                occurrences: Vec::new(),
+                report: None,
             });
             self.0.len() - 1
         })
@@ -142,29 +144,33 @@ impl Mistakes {
     }
 
     /// The first run of the worst mistake, if it has failed and this process has seen it.
-    pub(crate) fn take_worst_run(&mut self) -> Option<Run> {
+    pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
         let worst = *self.ranked().first()?;
-        self.0[worst].run.take()
+        self.0[worst].report.take()
     }
 
-    /// The first seed of the worst mistake, and the strictness with which that mistake ends the run. `strictness` is
-    /// that of the sweep.
-    pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<(Job, Strictness)> {
+    /// Returns the first job of the worst mistake, with the strictness under which that mistake ends the run.
+    /// `strictness` is the strictness of the sweep.
+    pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
         let worst = &self.0[*self.ranked().first()?];
-        let job = Job { test: registry.find(&worst.cases[0].test)?, seed: worst.cases[0].seed? };
-        Some((job, if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness }))
+        let strictness = if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness };
+        Some(Job {
+            case: TestCase::find(registry, &worst.occurrences[0].test)?,
+            seed: worst.occurrences[0].seed?,
+            strictness,
+        })
     }
 
     /// A report for each mistake, each after an empty line. The last report is the whole report of `worst_run`.
     /// `card` is what was printed before.
-    pub(crate) fn render(&self, card: &str, worst_run: Option<&Run>, style: Style) -> String {
+    pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
         let Some((worst, others)) = ranked.split_first() else { return String::new() };
         let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
         // Warnings that mark the same line are one habit, which the worst of them explains.
-        let mut places = BTreeSet::from_iter(worst.cases[0].place.clone().filter(|_| worst.is_warning));
+        let mut places = BTreeSet::from_iter(worst.occurrences[0].place.clone().filter(|_| worst.is_warning));
         let is_new = |warning: &&Mistake| {
-            style.is_verbose || warning.cases[0].place.clone().is_none_or(|place| places.insert(place))
+            style.is_verbose || warning.occurrences[0].place.clone().is_none_or(|place| places.insert(place))
         };
         let (warnings, repeats): (Vec<&Mistake>, Vec<&Mistake>) = warnings.into_iter().partition(is_new);
         let has_room = worst.is_warning && warnings.len() <= 1;
@@ -192,11 +198,11 @@ impl Mistakes {
         }
         reports.extend(shown.iter().rev().map(|error| error.short(SourceLines::None, style)));
         // The run that was made for a warning may have ended with something else.
-        let found = worst_run.and_then(|run| Some((run, run.finding.as_ref()?)));
+        let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
         let lines_above =
             card.lines().count() + reports.iter().map(|report| report.lines().count() + 1).sum::<usize>() + 1;
         reports.push(match found.filter(|(_, finding)| !worst.is_warning || finding.code.name() == worst.name) {
-            Some((run, finding)) => screen(run, finding, worst.is_warning, worst.elsewhere(), lines_above, style),
+            Some((report, finding)) => screen(report, finding, worst.is_warning, worst.elsewhere(), lines_above, style),
             None => worst.short(SourceLines::Marked, style),
         });
         reports.iter().flat_map(|report| ["\n", report]).collect()
@@ -211,23 +217,23 @@ fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
 }
 
 impl Mistake {
-    fn add(&mut self, case: Case, is_new_run: bool) {
+    fn add(&mut self, case: Occurrence, is_new_run: bool) {
         self.runs += u64::from(is_new_run);
         if !self.tests.contains(&case.test) {
             self.tests.push(case.test.clone());
         }
         let is_known = self
-            .cases
+            .occurrences
             .iter()
             .any(|known| known.figure == case.figure && (known.place == case.place || case.place.is_none()));
-        if !is_known && self.cases.len() < CASES_MAX {
-            self.cases.push(case);
+        if !is_known && self.occurrences.len() < OCCURRENCES_MAX {
+            self.occurrences.push(case);
         }
     }
 
     /// The code, the source line and the run of a warning.
     fn line(&self) -> String {
-        let Case { place, arguments, .. } = &self.cases[0];
+        let Occurrence { place, arguments, .. } = &self.occurrences[0];
         let place =
             place.as_deref().and_then(split_place).map_or(String::new(), |(file, line, _)| format!("{file}:{line}, "));
         let start = format!("warning[{}]: {place}", self.name);
@@ -240,7 +246,7 @@ impl Mistake {
 
     /// A report that needs no further run.
     fn short(&self, source_lines: SourceLines, style: Style) -> String {
-        let first = &self.cases[0];
+        let first = &self.occurrences[0];
         let mut notes = Vec::new();
         if self.class == Class::Warning {
             notes.push(Note::of("why", Code::from_name(&self.name).map(Code::reason), 0));
@@ -259,38 +265,39 @@ impl Mistake {
             many => format!("{} tests", many.len()),
         };
         let seen = (self.runs > 1).then(|| format!("in {} runs of {tests}", self.runs));
-        let other = |case: &Case| {
-            let what = match (&case.place, case.figure == self.cases[0].figure) {
+        let other = |case: &Occurrence| {
+            let what = match (&case.place, case.figure == self.occurrences[0].figure) {
                 (Some(place), true) => format!("at {place}"),
                 (Some(place), false) => format!("{}, at {place}", case.sentence),
                 (None, _) => case.sentence.clone(),
             };
             format!("{what} ({})", case.arguments)
         };
-        let others = &self.cases[1..];
+        let others = &self.occurrences[1..];
         let shown = if self.is_warning { others.len() } else { others.len().min(PLACES_SHOWN) };
         let more = (shown < others.len()).then(|| format!("at {} more lines", others.len() - shown));
         vec![Note::of("seen", seen, 0), Note::of("also", others[..shown].iter().map(other).chain(more), 2)]
     }
 }
 
-/// The reports of those warnings of a run that are wanted, each followed by an empty line.
-pub(crate) fn warnings(run: &Run, style: Style, mut is_wanted: impl FnMut(&Finding) -> bool) -> String {
-    let warnings = Vec::from_iter(run.warnings.iter().filter(|warning| is_wanted(warning)).cloned());
+/// Formats the wanted warnings of a run, each followed by an empty line.
+pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(&Finding) -> bool) -> String {
+    let warnings = Vec::from_iter(report.run.warnings.iter().filter(|warning| is_wanted(warning)).cloned());
     if warnings.is_empty() {
         return String::new();
     }
     let mut mistakes = Mistakes::default();
-    mistakes.add(Run { warnings, ..run.clone() }.with_finding(None));
+    let run = Run { warnings, outcome: Default::default(), ..report.run.clone() };
+    mistakes.add(Report { saved: report.saved.clone(), ..run.into() });
     mistakes.0.iter().map(|mistake| mistake.short(SourceLines::Marked, style) + "\n").collect()
 }
 
 /// The report of a failed run whose mistake has its whole report under another test.
-pub(crate) fn repeated(run: &Run, first_test: &str, style: Style) -> String {
-    let Some(finding) = &run.finding else { return String::new() };
+pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
+    let Some(finding) = report.run.finding() else { return String::new() };
     let title = format!("see {first_test}");
     let (code, place) = (finding.code.name(), finding.place.as_deref());
-    let notes = vec![Note::verbatim("report", [command(run)])];
+    let notes = vec![Note::verbatim("report", [command(report)])];
     Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines: SourceLines::None, notes }
         .render(style)
 }
@@ -298,7 +305,6 @@ pub(crate) fn repeated(run: &Run, first_test: &str, style: Style) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::Mode;
 
     fn finding(code: Code, line: u32) -> Finding {
         let mut finding = Finding::quoting(code, format!("words of {code}"));
@@ -306,9 +312,9 @@ mod tests {
         finding
     }
 
-    fn run(test: usize, seed: u64, fatal: Option<Finding>, warnings: Vec<Finding>) -> Run {
-        let job = Job { test: grading::suites::all().nth(test).expect("there are many"), seed };
-        Run { warnings, ..Run::empty(job, Mode::Simulated, Strictness::Lenient) }.with_finding(fatal)
+    fn run(test: usize, seed: u64, fatal: Option<Finding>, warnings: Vec<Finding>) -> Report {
+        let test = grading::suites::all().nth(test).expect("there are many");
+        Run { warnings, ..Run::sample(test.name, seed, fatal) }.into()
     }
 
     fn rendered(mut mistakes: Mistakes) -> String {

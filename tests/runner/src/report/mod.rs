@@ -1,48 +1,61 @@
-//! Results as text and JSON.
+//! Turns results into text, JSON and pages.
 //!
-//! | file | has |
+//! | file | job |
 //! |---|---|
-//! | `line.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
+//! | `run_line.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
 //! | `card.rs`, `points.rs` | the table of tests, and what findings cost |
 //! | `mistakes.rs` | the findings of many runs, grouped by mistake |
 //! | `screen.rs` | the report of one run that fits a screen |
 //! | `diagnostic.rs`, `excerpt.rs` | the form of rustc's messages, and the source lines in them |
-//! | `text.rs`, `small.rs`, `told.rs` | the long reports of `--verbose` |
-//! | `recorded.rs`, `history.rs` | pages and records |
+//! | `verbose.rs`, `dedup.rs` | the long reports of `--verbose` |
+//! | `shrink.rs` | what reports say about shrunk and saved runs |
+//! | `run_page.rs`, `history_page.rs` | pages and recorded runs |
 //!
-//! Boundary: turns results into lines. Runs nothing and decides nothing.
+//! Boundary: makes no run, and changes no verdict.
 
 mod card;
+mod dedup;
 mod diagnostic;
 mod excerpt;
-mod history;
+mod history_page;
 mod json;
-mod line;
 mod mistakes;
 mod points;
-mod recorded;
+mod run_line;
+mod run_page;
 mod screen;
-mod small;
-mod text;
-mod told;
+mod shrink;
+mod verbose;
+
+use std::io::Write;
 
 pub use self::card::{Card, Tally};
+pub use self::dedup::ReportDeduplicator;
+pub(crate) use self::dedup::remarks;
 pub(crate) use self::diagnostic::Style;
-pub use self::history::write_history;
+pub use self::history_page::write_history;
 pub(crate) use self::json::sweep_summary;
-pub use self::json::{summary_line, test_line};
-pub use self::line::{RunLine, RunSummary, Verdict, micros};
+pub use self::json::test_line;
 pub(crate) use self::mistakes::{Mistakes, repeated, warnings};
 pub use self::points::PartPoints;
-pub(crate) use self::recorded::{
-    USUAL_FOLDER, lab_folder, store_page, write_page_of_error, write_run_page, write_run_record,
-};
-pub use self::recorded::{file_of, page_of, write_page_of};
-pub(crate) use self::screen::whole;
-pub(crate) use self::small::file_verdict;
-pub use self::text::{announce, to_stderr};
-pub(crate) use self::text::{long_report, seconds};
-pub use self::told::{ReportDeduplicator, notices};
-#[expect(deprecated, reason = "programs may use it")]
-pub use crate::compat::are_alike;
-pub use crate::compat::{failure, keep_page, passed, run_line, way_to_fail, write_page, write_record};
+pub use self::run_line::{RunLine, RunSummary, Verdict};
+pub use self::run_page::write_page_of;
+pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
+pub(crate) use self::screen::full_report;
+pub(crate) use self::shrink::file_verdict;
+pub(crate) use self::verbose::long_report;
+
+/// Prints on standard error that a run begins, so that the seed of a run that is killed is known.
+pub fn announce(test: &str, seed: u64) {
+    to_stderr(&format!("run {test} --seed {seed}\n"));
+}
+
+/// Prints on standard error, in one write. This bypasses the output capture of the test runner, and std's lock, which a
+/// dead thread of a run may still hold.
+pub fn to_stderr(text: &str) {
+    #[cfg(unix)]
+    let stderr = std::os::fd::AsFd::as_fd(&std::io::stderr()).try_clone_to_owned().map(std::fs::File::from);
+    #[cfg(not(unix))]
+    let stderr = std::io::Result::Ok(std::io::stderr());
+    let _ = stderr.and_then(|mut stderr| stderr.write_all(text.as_bytes()));
+}

@@ -3,8 +3,6 @@
 //! A test earns its points in proportion to the seeds that it passed. Warnings and safety violations count for a whole
 //! part: for those of its tests that were run, if the others were not. Points are counted in tenths and never rounded
 //! up, so the last tenth needs the last seed.
-//!
-//! `card.rs` collects the runs, and the weights are the workspace's.
 
 use std::collections::BTreeSet;
 
@@ -35,24 +33,24 @@ impl std::fmt::Display for Points {
 pub struct PartPoints {
     /// The part.
     pub part: Part,
-    /// The whole points of those of its tests that were run.
+    /// The points of the part's tests that were run, in whole points.
     pub of: u64,
-    /// What it has earned.
+    /// The tenths that the part has earned.
     pub tenths: u64,
-    /// What its failed runs cost.
+    /// The tenths that failed runs cost.
     pub lost_to_failures: u64,
-    /// What its warnings cost.
+    /// The tenths that warnings cost.
     pub lost_to_warnings: u64,
-    /// What it lost besides, because it has a safety violation.
+    /// The further tenths that a safety violation costs.
     pub lost_to_safety_cap: u64,
-    /// The ids of the rules of its warnings.
+    /// The ids of the rules of the part's warnings.
     pub warned_rules: BTreeSet<String>,
     /// True if a run has a safety violation.
     pub has_safety_violation: bool,
 }
 
 impl PartPoints {
-    /// `passed` is the share of the seeds that passed, and `earned` the same after each test has paid for its thrift.
+    /// `passed` has the points for the seeds that passed, and `earned` what is left of them after the cost of waste.
     pub(super) fn new(
         part: Part,
         [passed, earned]: [Points; 2],

@@ -1,13 +1,12 @@
 //! The report of one run that fits a screen: the finding, the source lines, the story, the page and the command.
-//!
-//! `diagnostic.rs` has the form, and `text.rs` the long report.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
-use super::{small, text};
-use crate::run::Run;
+use super::{shrink, verbose};
+use crate::run::{Report, Run};
+use crate::units::timestamp;
 
 /// The height of the screen. Details are shown while the whole output has at most this number of lines.
 const SCREEN_LINES: usize = 40;
@@ -21,17 +20,17 @@ const OUTPUT_LINES_MAX: usize = 4;
 const MOMENT_WIDTH: usize = 6;
 
 /// The whole report of a failed run, in the style that is wanted.
-pub(crate) fn whole(run: &Run, style: Style) -> String {
-    match &run.finding {
-        Some(finding) if !style.is_verbose => screen(run, finding, false, Vec::new(), LINES_OF_OTHERS, style),
-        _ => text::long_report(run),
+pub(crate) fn full_report(report: &Report, style: Style) -> String {
+    match report.run.finding() {
+        Some(finding) if !style.is_verbose => screen(report, finding, false, Vec::new(), LINES_OF_OTHERS, style),
+        _ => verbose::long_report(report),
     }
 }
 
 /// The report of a run's finding. `elsewhere` says in which other runs and at which other lines it was found.
 /// `lines_above` is the height of what was printed before it.
 pub(super) fn screen(
-    run: &Run,
+    report: &Report,
     finding: &Finding,
     is_warning: bool,
     elsewhere: Vec<Note>,
@@ -39,7 +38,7 @@ pub(super) fn screen(
     style: Style,
 ) -> String {
     let no_story = Story::default();
-    let story = run.story.as_ref().unwrap_or(&no_story);
+    let story = report.story.as_ref().unwrap_or(&no_story);
     // A long message of labsim or of a panic has more room below the source lines.
     let (sentence, headline) = (finding.sentence(), finding.headline());
     let is_moved = finding.quoted.is_some() && sentence != headline && !suits_as_title(finding.code.name(), &sentence);
@@ -51,59 +50,53 @@ pub(super) fn screen(
         .map(str::trim);
     let mut notes = vec![
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(FACT_LINES_MAX),
-        Note::of("called by", text::callers(run).1.iter().take(CALLERS_MAX), 2),
+        Note::of("called by", verbose::callers(&report.run).1.iter().take(CALLERS_MAX), 2),
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.code.reason()), 0),
-        Note::of("story", text::steps(story), MOMENT_WIDTH),
-        Note::of("note", text::symptom(run), 0),
-        Note::of("possible cause", text::possible_causes(run), 2),
+        Note::of("story", verbose::steps(story), MOMENT_WIDTH),
+        Note::of("note", verbose::symptom(report), 0),
+        Note::of("possible cause", verbose::possible_causes(&report.run), 2),
         Note::of("help", &story.hint, 0),
-        Note::of("printed", last_output(run), 2).at_most(2 * OUTPUT_LINES_MAX),
+        Note::of("printed", last_output(&report.run), 2).at_most(2 * OUTPUT_LINES_MAX),
     ];
     let details_at = notes.len();
-    notes.push(Note::of("run", [origin(run, finding)], 0));
+    notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
-    notes.push(Note::of("note", text::caveats(run), 0));
-    notes.push(Note::verbatim("page", text::page(run)));
+    notes.push(Note::of("note", verbose::caveats(report), 0));
+    notes.push(Note::verbatim("page", verbose::page(report)));
     // The run of a warning is reported whole, and the command would otherwise show a smaller run.
-    let whole = if is_warning && run.saved.is_none() { " --no-shrink" } else { "" };
-    notes.push(Note::verbatim("again", [text::command(run) + whole]));
+    let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
+    notes.push(Note::verbatim("again", [verbose::command(report) + whole]));
 
     let mut diagnostic = Diagnostic {
         is_warning,
         code: finding.code.name(),
         title: if is_moved { &headline } else { &sentence },
         place: finding.place.as_deref(),
-        label: text::is_critical_section(run, finding).then_some("in the critical section that begins here"),
+        label: verbose::is_critical_section(&report.run, finding).then_some("in the critical section that begins here"),
         source_lines: SourceLines::Around,
         notes,
     };
     let mut room = SCREEN_LINES.saturating_sub(lines_above + diagnostic.render(style).lines().count());
     let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
-    diagnostic.notes.splice(details_at..details_at, details(run, finding, story).into_iter().filter(has_room));
-    diagnostic.render(style) + &text::stacks(&run.stacks)
+    diagnostic.notes.splice(details_at..details_at, details(report, finding, story).into_iter().filter(has_room));
+    diagnostic.render(style) + &verbose::stacks(&report.run)
 }
 
-/// What is shown if there is room, the most useful first.
-fn details(run: &Run, finding: &Finding, story: &Story) -> Vec<Note> {
+/// Returns the notes that are shown if there is room, the most useful first.
+fn details(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
     let neighbour = story.neighbour.iter().map(|step| &step.text);
-    let faults = if run.saved.is_some() { small::story(run, FACT_LINES_MAX) } else { story.faults.clone() };
+    let faults = if report.saved.is_some() { shrink::story(report, FACT_LINES_MAX) } else { story.faults.clone() };
     let servers = if story.servers.is_empty() { &finding.servers } else { &story.servers };
-    let last_notes = run.notes[run.notes.len().saturating_sub(3)..].iter().map(|note| {
-        let moment = text::seconds(note.at);
-        format!(
-            "{} {} {}: {}",
-            moment.trim_end_matches('s'),
-            note.node.as_deref().unwrap_or("-"),
-            note.topic,
-            note.text
-        )
+    let notes = report.run.failure().map_or(&[][..], |failure| &failure.notes);
+    let last_notes = notes[notes.len().saturating_sub(3)..].iter().map(|note| {
+        format!("{} {} {}: {}", timestamp(note.at), note.node.as_deref().unwrap_or("-"), note.topic, note.text)
     });
     let mut details = vec![
         Note::of("passes without", neighbour, 0),
         Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
         Note::verbatim("servers", servers).cut(),
-        Note::verbatim("after a fix", run.saved.as_ref().map(|_| small::sweep_like(run))),
+        Note::verbatim("after a fix", report.saved.as_ref().map(|_| shrink::sweep_command(&report.run))),
         Note::of("notes", last_notes, MOMENT_WIDTH),
     ];
     // If a test has waited in vain, no line is at fault, and the servers' states say most.
@@ -120,20 +113,20 @@ fn rule_of(finding: &Finding) -> Option<String> {
     Some(format!("{rule}{place}: {}", rule.summary()))
 }
 
-/// The run, and the thread at fault.
-fn origin(run: &Run, finding: &Finding) -> String {
-    let smaller = if small::is_smaller(run) { ", made smaller" } else { "" };
+/// Names the run and the thread at fault.
+fn origin(report: &Report, finding: &Finding) -> String {
+    let smaller = if shrink::has_shrunk(report) { ", made smaller" } else { "" };
     // Any thread may be the one that runs when a history is judged, or when the time is over.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
     // A finding that leads back to an earlier critical section names no thread.
-    let by = run
-        .caused_by
-        .as_ref()
+    let by = report
+        .run
+        .caused_by()
         .filter(|by| !is_by_chance && finding.thread.is_some() && (by.node.is_some() || finding.place.is_some()));
     let thread = by.map_or(String::new(), |by| {
         format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
     });
-    format!("{}, seed {}{smaller}{thread}", run.test.name, run.seed)
+    format!("{}, seed {}{smaller}{thread}", report.run.job.case, report.run.job.seed)
 }
 
 fn last_output(run: &Run) -> Vec<&String> {

@@ -1,13 +1,13 @@
-//! Ctrl-C: the first one ends a sweep, which then reports its progress; the second one ends the process.
+//! Handles Ctrl-C. The first signal ends a sweep, which then reports its progress. The second signal ends the process.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 
-/// The signals that ask a process to end: that of Ctrl-C, and that of `kill` and of job schedulers.
+/// The signals that ask a process to end: Ctrl-C sends SIGINT, and `kill` and job schedulers send SIGTERM.
 const SIGNALS: [i32; 2] = [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM];
 
 /// The exit code that is due after a signal, or 0.
-static DUE: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
+static EXIT_CODE: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
 
 /// From now on the first signal is noted, and the second one ends the process at once.
 pub fn note_signals() -> std::io::Result<()> {
@@ -17,17 +17,18 @@ pub fn note_signals() -> std::io::Result<()> {
         // In this order: the first signal finds it unset.
         signal_hook::flag::register_conditional_shutdown(signal, code, Arc::clone(&is_second))?;
         signal_hook::flag::register(signal, Arc::clone(&is_second))?;
-        signal_hook::flag::register_usize(signal, Arc::clone(&DUE), code.unsigned_abs() as usize)?;
+        signal_hook::flag::register_usize(signal, Arc::clone(&EXIT_CODE), code.unsigned_abs() as usize)?;
     }
     Ok(())
 }
 
-/// The exit code for a signal, if one has come.
+/// Returns the exit code for a signal, if a signal has arrived.
 pub fn interrupted() -> Option<u8> {
-    u8::try_from(DUE.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
+    u8::try_from(EXIT_CODE.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
 }
 
-/// The same, and runs are made again from now on. A second signal still ends the process.
+/// Returns the exit code for a signal and forgets the signal, so that pools make runs again. A second signal still ends
+/// the process.
 pub(super) fn take_signal() -> Option<u8> {
-    interrupted().inspect(|_| DUE.store(0, Ordering::Relaxed))
+    interrupted().inspect(|_| EXIT_CODE.store(0, Ordering::Relaxed))
 }

@@ -1,48 +1,40 @@
-//! A test under a seed, and many of them at once.
+//! Runs tests under seeds.
 //!
-//! [`Run::once`] makes a run in this process. [`supervise_runs`], which `lab run` uses, makes them in other
-//! processes, so that a run may kill its process.
+//! A [`Job`] names a test and a seed, and a [`Run`] is its result. [`Run::once`] makes a run in this process. A
+//! [`Pool`] makes runs in worker processes, so that a run may kill its process. Sweeps, shrinking and reruns all use a
+//! pool. A [`Report`] is a run together with what shrinking or a rerun has found out about it.
 //!
-//! Boundary: runs tests and returns their results. Only `under_cargo.rs` prints.
+//! Boundary: runs tests and returns their results. It formats no report.
 
-mod alone;
+mod determinism;
 mod interrupt;
-mod lateness;
-mod once;
+mod job;
+mod machine_delay;
+pub(crate) mod once;
 mod output;
+pub(crate) mod paths;
+pub(crate) mod pool;
+mod rerun;
 mod result;
 mod saved;
 mod seeds;
-mod smaller;
+mod shrink;
 pub mod sources;
-mod strict;
-mod supervisor;
-mod sweep;
-mod trace;
-mod twice;
-mod under_cargo;
-mod wire;
-mod witness;
-mod worker;
+pub(crate) mod strictness;
+pub(crate) mod trace_diff;
 
 pub use self::interrupt::{interrupted, note_signals};
-pub use self::once::run_watching;
+pub use self::job::{Job, Jobs, Mode, TestCase};
 pub use self::output::Output;
+pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};
 pub(crate) use self::result::FailureSignature;
-pub use self::result::{CausedBy, Died, Mode, Run, RunResult};
+pub use self::result::{CausedBy, Failure, Original, Outcome, ProcessState, Report, Run, Stats};
 pub use self::saved::Saved;
 pub use self::seeds::{SeedRange, parse_seed};
-pub(crate) use self::smaller::Search;
-pub use self::smaller::{ShrinkBudget, ShrunkRun};
-pub(crate) use self::strict::{parse_strictness, strict_flag, strict_value, strictness_from_environment};
-pub(crate) use self::supervisor::supervise_rest;
-pub use self::supervisor::{FailFast, Limits, Pool, Setting, VERB, had_to_be_stopped, supervise_runs};
-pub(crate) use self::sweep::sweep_here;
-pub use self::sweep::{Job, Jobs};
-pub use self::twice::has_ended;
-pub use self::under_cargo::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
-pub use self::worker::serve;
-pub use crate::compat::{
-    Shrinker, Smaller, again_alone, run_alone, run_once, run_recorded, run_until_known, smaller, supervise,
-    supervise_after, sweep,
-};
+pub(crate) use self::shrink::Search;
+pub use self::shrink::{ShrinkBudget, ShrinkResult};
+
+/// Returns the value of an environment variable, unless it is unset or empty.
+pub(crate) fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}

@@ -17,16 +17,16 @@ const LINE_CHARS_MAX: usize = 160;
 pub struct Output {
     /// The first lines.
     pub first: Vec<String>,
-    /// The last of those that came after them.
+    /// The last lines, without any of the first lines.
     pub last: VecDeque<String>,
-    /// How many lines came between the two.
+    /// How many lines were dropped between the first and the last lines.
     pub left_out: u64,
     /// How many bytes there were, line ends included.
     pub bytes: u64,
 }
 
 impl Output {
-    /// Takes in a line, without its end.
+    /// Adds a line, which has no line end.
     pub fn add(&mut self, line: &[u8]) {
         self.bytes += line.len() as u64 + 1;
         if self.first.len() < FIRST_LINES {
@@ -56,7 +56,7 @@ impl Output {
     }
 }
 
-/// A line that can't move the cursor of the reader's terminal.
+/// Shortens a line, and replaces the characters that could move the cursor of the reader's terminal.
 fn printable(line: &[u8]) -> String {
     // A character has at most four bytes, so the part that is cut need not be decoded.
     let text = String::from_utf8_lossy(&line[..line.len().min(4 * LINE_CHARS_MAX)]);

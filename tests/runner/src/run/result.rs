@@ -1,57 +1,177 @@
-//! The result of one run.
-//!
-//! `once.rs` fills it in.
+//! The result of a job: a [`Run`] with its [`Outcome`], and a [`Report`] with what was found out about it later.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
+use grading::check::{Finding, Kind, ResourceUsage, Rule, Signature, Violation};
+use grading::watch::Goal;
 use labsim::ThreadStack;
 use labsim::decision::Taken;
 use labsim::note::Note;
 use serde::{Deserialize, Serialize};
+use story::Story;
 
+use super::job::Job;
 use super::output::Output;
 use super::saved::Saved;
 use super::sources::quoted;
-use super::strict::strict_flag;
-use super::sweep::Job;
-use grading::check::{Finding, Kind, ResourceUsage, Signature, Violation};
-use grading::suites::LabTest;
-use grading::watch::{Goal, Strictness};
-use story::Story;
+use super::strictness;
 
-/// How a test is run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Mode {
-    /// In virtual time, under its seed.
-    Simulated,
-    /// Simulated, with the record on and every promise checked against the disk. It is the same
-    /// run, unless the checks find something earlier.
-    Recorded,
-    /// Twice, with results that must be the same: in two processes if there are workers, and
-    /// otherwise in this one.
-    Twice,
-    /// On OS threads, in real time.
-    Real,
-}
-
-/// A run that is over: its findings, and its result. A worker process sends it to its supervisor.
+/// A run that is over. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Run {
-    /// Its figures and files. The field `broken` is a view of `finding`.
-    pub result: RunResult,
-    /// The finding that has ended it. None if it has passed, or if its result is unknown.
-    pub finding: Option<Finding>,
-    /// The first of each distinct warning after which it went on, in their order.
+pub struct Run<J = Job> {
+    /// The test and the seed.
+    pub job: J,
+    /// Whether the run passed.
+    pub outcome: Outcome,
+    /// What the run has measured.
+    pub stats: Stats,
+    /// What the run has done to its process.
+    pub process: ProcessState,
+    /// The first of each distinct warning that did not end the run, in the order in which they were found.
     pub warnings: Vec<Finding>,
-    /// Which warnings would have ended it.
-    pub strictness: Strictness,
+    /// Remarks for the reader that cost no points.
+    pub remarks: Vec<String>,
+    /// The faults that the test has injected, one per line.
+    pub faults: Vec<String>,
+    /// The decisions that were taken. The run of a plain seed does not list them.
+    pub decisions: Taken,
+    /// What the run printed in a worker process, unless that was shown at once.
+    #[serde(skip)]
+    pub output: Output,
 }
 
-/// How a run fails, without what differs from run to run. A smaller run has to fail in the same way.
+/// The verdict on a run.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub enum Outcome {
+    /// No check failed.
+    #[default]
+    Passed,
+    /// A check failed, or the program panicked, hung or died.
+    Failed(Box<Failure>),
+    /// The test failed, but that counts as a pass: the test may need a fault that shrinking has left out.
+    Excused(Violation),
+    /// The machine did not let the run finish, for this reason.
+    Unknown(String),
+}
+
+/// The finding that has failed a run, and the evidence for it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Failure {
+    /// What went wrong.
+    pub finding: Finding,
+    /// The step during which it was found.
+    pub caused_by: Option<CausedBy>,
+    /// The run reached a limit of the machine. Another time, that may happen earlier, later, or not at all.
+    pub depends_on_machine: bool,
+    /// The last notes that the program has left with `labsim::note!`.
+    pub notes: Vec<Note>,
+    /// The stack of every thread that was alive, if `LAB_STACKS` asked for them.
+    pub stacks: Vec<ThreadStack>,
+}
+
+impl From<Finding> for Failure {
+    fn from(finding: Finding) -> Self {
+        Self { finding, caused_by: None, depends_on_machine: false, notes: Vec::new(), stacks: Vec::new() }
+    }
+}
+
+impl From<Finding> for Outcome {
+    fn from(finding: Finding) -> Self {
+        Self::Failed(Box::new(finding.into()))
+    }
+}
+
+/// The step that failed a run: its thread, time and place.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CausedBy {
+    /// The name of the thread's node, if it belongs to a node.
+    pub node: Option<String>,
+    /// The name of the thread.
+    pub thread: String,
+    /// The time of the step.
+    pub at: Duration,
+    /// The source line, if one is to blame.
+    pub place: Option<String>,
+    /// The stack of a panic, if it was asked for.
+    pub backtrace: Option<String>,
+}
+
+/// The state in which a run has left its process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum ProcessState {
+    /// The process can make further runs.
+    #[default]
+    Intact,
+    /// The OS thread of the run could not be ended. It still spins or sleeps, with every lock that it holds.
+    ThreadAbandoned,
+    /// The process has to end, through `labsim::exit`.
+    MustExit {
+        /// The OS thread of the run was abandoned too.
+        is_thread_abandoned: bool,
+    },
+    /// The process died or was killed. Only the run's output and its wall time are known.
+    Died {
+        /// How many runs the process had made before. Each may have left something behind.
+        runs_before: u64,
+    },
+}
+
+impl ProcessState {
+    pub(crate) fn new(is_thread_abandoned: bool, must_exit: bool) -> Self {
+        match (must_exit, is_thread_abandoned) {
+            (true, _) => Self::MustExit { is_thread_abandoned },
+            (false, true) => Self::ThreadAbandoned,
+            (false, false) => Self::Intact,
+        }
+    }
+
+    pub(crate) fn is_thread_abandoned(self) -> bool {
+        matches!(self, Self::ThreadAbandoned | Self::MustExit { is_thread_abandoned: true })
+    }
+
+    pub(crate) fn must_exit(self) -> bool {
+        matches!(self, Self::MustExit { .. })
+    }
+
+    pub(crate) fn has_died(self) -> bool {
+        matches!(self, Self::Died { .. })
+    }
+}
+
+/// The measurements of a run.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Stats {
+    /// The run was made on OS threads, so no seed reproduces it.
+    pub is_real: bool,
+    /// The number of servers.
+    pub servers: usize,
+    /// The virtual time that passed; on OS threads, the real time.
+    pub elapsed: Duration,
+    /// The wall time that passed.
+    pub wall: Duration,
+    /// The part of the wall time in which a worker process did not wait for a processor.
+    pub usable: Duration,
+    /// The CPU time of the simulation's thread; in [`Mode::Twice`](super::Mode::Twice), of both runs.
+    pub cpu: Duration,
+    /// The number of steps of all threads.
+    pub steps: u64,
+    /// The number of calls.
+    pub rpcs: u64,
+    /// The bytes that crossed the network.
+    pub bytes: u64,
+    /// The digest of every step.
+    pub hash: u64,
+    /// The coverage goals that the run has reached.
+    pub goals: BTreeSet<Goal>,
+    /// How much the run used of each resource that has a limit, by the resource's name.
+    pub usage: BTreeMap<String, ResourceUsage>,
+}
+
+/// How a run fails, without the facts that differ from run to run. A shrunk run has the signature of its original.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct FailureSignature {
     finding: Signature,
@@ -60,193 +180,170 @@ pub(crate) struct FailureSignature {
     thread: Option<String>,
 }
 
+impl<J> Run<J> {
+    fn with_job<K>(self, job: K) -> Run<K> {
+        let Self { job: _, outcome, stats, process, warnings, remarks, faults, decisions, output } = self;
+        Run { job, outcome, stats, process, warnings, remarks, faults, decisions, output }
+    }
+}
+
 impl Run {
-    /// A run of which nothing is known yet.
-    pub(crate) fn empty(Job { test, seed }: Job, mode: Mode, strictness: Strictness) -> Self {
-        let result = RunResult { test, seed, real: mode == Mode::Real, ..RunResult::default() };
-        Self { result, strictness, ..Self::default() }
+    /// Makes a result of which only the outcome is known.
+    pub(crate) fn new(job: Job, outcome: Outcome) -> Self {
+        Run { outcome, ..Run::<()>::default() }.with_job(job)
     }
 
-    /// The same run, ended by this finding or by none.
-    pub(crate) fn with_finding(mut self, finding: Option<Finding>) -> Self {
-        self.result.broken = finding.as_ref().map(Violation::from);
-        Self { finding, ..self }
+    /// Returns the failure, if the run has failed.
+    pub fn failure(&self) -> Option<&Failure> {
+        if let Outcome::Failed(failure) = &self.outcome { Some(failure) } else { None }
     }
 
-    /// The words with which a command makes the same run, as strictly.
-    pub fn command_arguments(&self) -> String {
-        self.arguments() + &strict_flag(self.strictness)
+    pub(crate) fn failure_mut(&mut self) -> Option<&mut Failure> {
+        if let Outcome::Failed(failure) = &mut self.outcome { Some(failure) } else { None }
     }
 
-    /// How it has failed, if it has.
+    /// Returns the finding that has failed the run.
+    pub fn finding(&self) -> Option<&Finding> {
+        self.failure().map(|failure| &failure.finding)
+    }
+
+    /// Returns the rule, the kind and the message of the finding that has failed the run.
+    pub(crate) fn violation(&self) -> Option<Violation> {
+        self.finding().map(Violation::from)
+    }
+
+    /// Returns the kind of the failure, which decides the exit code.
+    pub fn kind(&self) -> Option<Kind> {
+        self.finding().map(|finding| finding.kind)
+    }
+
+    pub(crate) fn caused_by(&self) -> Option<&CausedBy> {
+        self.failure()?.caused_by.as_ref()
+    }
+
+    pub(crate) fn is_unknown(&self) -> bool {
+        matches!(self.outcome, Outcome::Unknown(_))
+    }
+
+    pub(crate) fn depends_on_machine(&self) -> bool {
+        self.failure().is_some_and(|failure| failure.depends_on_machine)
+    }
+
+    /// True if the run passed or failed by itself, and left its process intact.
+    pub(crate) fn has_ended_cleanly(&self) -> bool {
+        self.process == ProcessState::Intact && !self.depends_on_machine()
+    }
+
+    /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
+    pub(crate) fn can_be_recorded(&self) -> bool {
+        !self.process.has_died() && !self.process.must_exit() && !self.depends_on_machine()
+    }
+
+    /// Returns the test's complaint, if the test waited in vain after a fault was left out. Such a run proves nothing.
+    pub(crate) fn excused_wait(&self) -> Option<&Violation> {
+        match &self.outcome {
+            Outcome::Excused(violation) if violation.waited_since.is_some() => Some(violation),
+            _ => None,
+        }
+    }
+
     pub(crate) fn failure_signature(&self) -> Option<FailureSignature> {
-        let finding = self.finding.as_ref()?;
-        let thread = finding.thread.as_ref().or(self.caused_by.as_ref().map(|by| &by.thread));
-        // A history is judged by the thread that looks first.
+        let finding = self.finding()?;
+        let thread = finding.thread.as_ref().or(self.caused_by().map(|by| &by.thread));
+        // A history is judged by whichever thread looks first.
         let thread = thread.filter(|_| !finding.is_omission && finding.kind != Kind::NotLinearizable);
         let thread = thread.map(|name| name.replace(|letter: char| letter.is_ascii_digit(), ""));
         Some(FailureSignature { finding: finding.signature(), kind: finding.kind, thread })
     }
 
-    /// The last try of a run whose result is unknown, with a remark on that.
-    pub(super) fn left_out(mut self) -> Self {
-        let why = self.unknown.as_deref().unwrap_or_default();
-        let remark = format!("unknown after {TRIES_MAX} tries, and left out of the points: {why}");
-        self.result.warnings.push(remark);
-        Self { warnings: Vec::new(), ..self }
+    /// True if both runs took the same steps, and ended in the same way.
+    pub(crate) fn is_same_as(&self, other: &Self) -> bool {
+        let digest = |Self { stats, process, .. }: &Self| {
+            (stats.hash, stats.steps, stats.elapsed, stats.rpcs, stats.bytes, process.has_died())
+        };
+        digest(self) == digest(other) && self.violation() == other.violation()
+    }
+
+    /// Describes the end of the run in one line.
+    pub(crate) fn ending(&self) -> String {
+        self.finding().map_or("it passed".to_owned(), Finding::sentence)
     }
 }
 
-impl Deref for Run {
-    type Target = RunResult;
-
-    fn deref(&self) -> &RunResult {
-        &self.result
-    }
-}
-
-impl DerefMut for Run {
-    fn deref_mut(&mut self) -> &mut RunResult {
-        &mut self.result
-    }
-}
-
-/// The result of one run. A worker process does not send the facts that only its supervisor knows.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct RunResult {
-    /// The test.
-    #[serde(skip)]
-    pub test: &'static LabTest,
-    /// Its seed.
-    pub seed: u64,
-    /// On OS threads: no seed reproduces it.
-    pub real: bool,
-    /// The broken promise, if there is one.
-    pub broken: Option<Violation>,
-    /// Why the result is unknown, if the machine did not let the run finish. Then nothing was
-    /// broken.
-    pub unknown: Option<String>,
-    /// The step that broke it.
-    pub caused_by: Option<CausedBy>,
-    /// Its OS thread could not be ended.
-    pub abandoned: bool,
-    /// It reached a limit of the machine: on another machine, or the next time, that may happen
-    /// earlier, later, or not at all.
-    pub by_machine: bool,
-    /// It will also end the process: see `labsim::exit`.
-    pub fatal: bool,
-    /// The stack of every thread that was alive, if `LAB_STACKS` asked for them.
-    pub stacks: Vec<ThreadStack>,
-    /// Its process ended with it. Only its output and `wall` are known; other times, coverage goals
-    /// and notes are lost.
-    #[serde(skip)]
-    pub died: Option<Died>,
-    /// Its result when it was made once more in a process of its own, if that differs.
-    #[serde(skip)]
-    pub alone: Option<String>,
-    /// When the whole run broke the same rule, if this one was made smaller.
-    #[serde(skip)]
-    pub whole: Option<Duration>,
-    /// The decisions of that whole run.
-    #[serde(skip)]
-    pub taken_by_whole: Taken,
-    /// The search for it ended before each decision was known to be needed.
-    #[serde(skip)]
-    pub may_shrink: bool,
-    /// When its faults ended, if it is the run of a file.
-    pub repairs: Vec<(Duration, String)>,
-    /// Its file, if it is not the run of the plain seed.
+/// A run with everything that its report shows.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Report<J = Job> {
+    /// The run that is reported. After shrinking, this is the shrunk run.
+    pub run: Run<J>,
+    /// The file with the run's decisions, unless it is the run of a plain seed.
     pub saved: Option<Saved>,
-    /// Its decisions. The run of a plain seed does not list them.
-    pub taken: Taken,
-    /// The test's verdict, if that does not count: it needs a fault that the run has left out.
-    pub excused: Option<Violation>,
-    /// The number of its servers.
-    pub servers: usize,
-    /// The events that led to its failure, if it was recorded.
+    /// The run from which this run was shrunk.
+    pub original: Option<Original>,
+    /// The events that led to the failure, if the run was recorded.
     pub story: Option<Story>,
-    /// The file with its page, from the root of the workspace, if it was recorded and there is one.
+    /// The path of the run's page, from the root of the workspace.
     pub page: Option<String>,
-    /// The rule that the run broke at first, and when, before its record showed an earlier cause.
-    #[serde(skip)]
-    pub symptom: Option<(&'static str, Duration)>,
-    /// Its output, if it failed in a worker process and the output was not shown.
-    #[serde(skip)]
-    pub output: Output,
-    /// The last notes.
-    pub notes: Vec<Note>,
-    /// Things worth a mention that are no failures.
-    pub warnings: Vec<String>,
-    /// The faults of its servers, one per line.
-    pub faults: Vec<String>,
-    /// The coverage goals that it has reached.
-    pub sights: BTreeSet<Goal>,
-    /// How much it used of things that have a limit, by their names.
-    pub spent: BTreeMap<String, ResourceUsage>,
-    /// Virtual time that passed; on OS threads, real time.
+    /// When each fault ended, in the run of a file.
+    pub repairs: Vec<(Duration, String)>,
+    /// The rule that the run breaks later, and when, if a check of the disks does not end it first.
+    pub symptom: Option<(Rule, Duration)>,
+    /// How the run ended in a process that made no other run, if it ended differently there.
+    pub isolated_ending: Option<String>,
+}
+
+/// What is kept of a run that was shrunk.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Original {
+    /// When the original run failed.
     pub elapsed: Duration,
-    /// Wall time that passed.
-    pub wall: Duration,
-    /// How much of the wall time a worker process could use: on a busy machine it waits for a processor.
-    #[serde(skip)]
-    pub usable: Duration,
-    /// CPU time of the simulation's thread; of both runs, if there were two.
-    pub cpu: Duration,
-    /// Steps of all threads.
-    pub steps: u64,
-    /// The number of calls.
-    pub rpcs: u64,
-    /// Bytes that crossed the network.
-    pub bytes: u64,
-    /// The digest of every step.
-    pub hash: u64,
+    /// The decisions of the original run.
+    pub decisions: Taken,
+    /// The search has shown that the shrunk run needs each of its decisions.
+    pub is_fully_shrunk: bool,
 }
 
-impl RunResult {
-    /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
-    pub(crate) fn has_record(&self) -> bool {
-        self.died.is_none() && !self.fatal && !self.by_machine
+impl From<Run> for Report {
+    fn from(run: Run) -> Self {
+        Self {
+            run,
+            saved: None,
+            original: None,
+            story: None,
+            page: None,
+            repairs: Vec::new(),
+            symptom: None,
+            isolated_ending: None,
+        }
     }
+}
 
-    /// True if it has ended as the test waited in vain, after a fault was left out. That proves nothing.
-    pub(crate) fn has_no_verdict(&self) -> bool {
-        self.excused.as_ref().is_some_and(|broken| broken.waited_since.is_some())
+impl<J> Report<J> {
+    /// Replaces the job, which does not cross the pipe of a worker process.
+    pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
+        let Self { run, saved, original, story, page, repairs, symptom, isolated_ending } = self;
+        Report { run: run.with_job(job), saved, original, story, page, repairs, symptom, isolated_ending }
     }
+}
 
-    /// The words by which a command names it.
+impl Report {
+    /// Returns the arguments by which a command selects the run: a file, or a test and a seed.
     pub fn arguments(&self) -> String {
-        self.saved
-            .as_ref()
-            .map_or_else(|| format!("{} --seed {}", self.test.name, self.seed), |saved| quoted(&saved.path))
+        self.saved.as_ref().map_or_else(|| self.run.job.to_string(), |saved| quoted(&saved.path))
     }
 
-    /// Its test and its seed.
-    pub fn job(&self) -> Job {
-        Job { test: self.test, seed: self.seed }
+    /// Returns the arguments that select the run, and the flag for its strictness.
+    pub fn command_arguments(&self) -> String {
+        self.arguments() + &strictness::flag(self.run.job.strictness)
     }
 }
 
-/// How often a run is tried if the machine does not let it finish.
-pub(super) const TRIES_MAX: u32 = 3;
-
-/// A run that ended with its process, whichever of the two ended first.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Died {
-    /// How many runs the process had made before. Each may have left something behind.
-    pub runs_before: u64,
-}
-
-/// The step that failed a run: its thread, time and place.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct CausedBy {
-    /// The node, if the thread belongs to one.
-    pub node: Option<String>,
-    /// The thread.
-    pub thread: String,
-    /// When.
-    pub at: Duration,
-    /// The source line, if one is to blame.
-    pub place: Option<String>,
-    /// The stack of a panic, if it was asked for.
-    pub backtrace: Option<String>,
+#[cfg(test)]
+impl Run {
+    /// Makes the result of a lab test that ends with this finding, or passes.
+    pub(crate) fn sample(test: &str, seed: u64, finding: Option<Finding>) -> Self {
+        let case = super::TestCase::find(&grading::suites::Registry::labs(), test).expect("the test exists");
+        Self::new(Job { case, ..Job::new(case.test, seed) }, finding.map_or(Outcome::Passed, Outcome::from))
+    }
 }

@@ -1,31 +1,29 @@
-//! Runs that are kept as files: a seed with the decisions that it keeps.
-//!
-//! `smaller.rs` writes them.
+//! Runs that are saved as `.run` files: a seed, and the decisions that shrinking has kept.
 
 use std::path::{Path, PathBuf};
 
+use grading::suites::{LabTest, Registry};
+use grading::watch::Strictness;
 use labsim::record::Record;
 use labsim::shrink::{RunFile, Trial};
 use serde::{Deserialize, Serialize};
-
-use super::once::record_trial;
-use super::result::Run;
-use super::sources::root;
-use super::sweep::Job;
-use crate::report::seconds;
-use grading::suites::{LabTest, Registry};
-use grading::watch::Strictness;
 use story::{between_faults, first_effect, repairs, stepped};
+
+use super::job::{Job, TestCase};
+use super::once;
+use super::result::Report;
+use super::sources::root;
+use crate::units::seconds;
 
 /// The folders of a student's runs, from the root of a workspace.
 const FOLDERS: [&str; 2] = ["raft/runs", "kvraft/runs"];
 
-/// A run with the name of its file.
+/// A `.run` file with its path.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Saved {
-    /// From the working folder, or from the root of the workspace.
+    /// The path, from the working folder or from the root of the workspace.
     pub path: String,
-    /// What the file says.
+    /// The contents of the file.
     pub file: RunFile,
 }
 
@@ -34,13 +32,13 @@ impl Saved {
     ///
     /// # Errors
     ///
-    /// If it cannot be read, or is no run.
+    /// If the file cannot be read, or is not a `.run` file.
     pub fn read(path: &str) -> Result<Self, String> {
         let from_root = root().map(|root| root.join(path)).filter(|there| there.exists() && !Path::new(path).exists());
         Ok(Self { path: path.to_owned(), file: RunFile::read(&from_root.unwrap_or_else(|| path.into()))? })
     }
 
-    /// The runs that the student has saved, in the order of their names.
+    /// Reads the runs that the student has saved, in the order of their names.
     pub fn all() -> Vec<Result<Self, String>> {
         let Some(root) = root() else { return Vec::new() };
         let entries = FOLDERS.iter().flat_map(|folder| std::fs::read_dir(root.join(folder))).flatten().flatten();
@@ -60,34 +58,31 @@ impl Saved {
         paths.iter().map(read).collect()
     }
 
-    /// Its test and its seed.
-    ///
-    /// # Errors
-    ///
-    /// If there is no such test.
-    pub fn job(&self, registry: &Registry) -> Result<Job, String> {
-        let unknown = || {
-            format!(
-                "{} is a run of `{}`, and there is no such test here; `cargo lab list` shows all",
-                self.path, self.file.test
-            )
-        };
-        Ok(Job { test: registry.find(&self.file.test).ok_or_else(unknown)?, seed: self.file.seed })
+    /// Returns the job that the file is a run of, or says that the registry has no such test.
+    pub(crate) fn find_job(&self, registry: &Registry, strictness: Strictness) -> Result<Job, String> {
+        let Self { path, file: RunFile { test, seed, .. } } = self;
+        let case = TestCase::find(registry, test).ok_or_else(|| {
+            format!("{path} is a run of `{test}`, and there is no such test here; `cargo lab list` shows all")
+        })?;
+        Ok(Job { case, seed: *seed, strictness })
     }
 
-    /// True if it is a run of this test, or of one of its scenarios.
+    /// True if the file is a run of this test, or of one of its scenarios.
     pub fn is_of(&self, test: &LabTest) -> bool {
         self.file.test == test.name || self.file.test.split(' ').next() == Some(test.name)
     }
 
-    /// Makes the run, with the record on.
-    pub fn replay(&self, test: &'static LabTest, strictness: Strictness) -> (Run, Record) {
-        let (job, trial) = (Job { test, seed: self.file.seed }, Trial::whole(self.file.kept.clone()));
-        let (mut run, record) = record_trial(job, strictness, Some(&trial));
-        let result = &mut run.result;
-        if let (Some(story), Some(decision)) =
-            (&mut result.story, self.file.neighbour_of(result.hash, &result.taken.story))
-        {
+    /// True if the file is a run of this scenario; or, for a whole test, of any of its scenarios.
+    pub(crate) fn belongs_to(&self, case: TestCase) -> bool {
+        if case.scenario.is_some() { self.file.test == case.to_string() } else { self.is_of(case.test) }
+    }
+
+    /// Makes the run in this process, with the record on.
+    pub(crate) fn record(&self, job: Job) -> (Report, Record) {
+        let trial = Trial::whole(self.file.kept.clone());
+        let (mut report, record) = once::record(Job { seed: self.file.seed, ..job }, Some(&trial));
+        let needed = self.file.neighbour_of(report.run.stats.hash, &report.run.decisions.story);
+        if let (Some(story), Some(decision)) = (&mut report.story, needed) {
             let name = decision.name.to_string();
             let event =
                 record.events.iter().find(|event| event.kind == "decision" && event.text_of("name") == Some(&name));
@@ -97,11 +92,11 @@ impl Saved {
             };
             story.neighbour = event.map(|event| stepped(event, text));
         }
-        (result.saved, result.repairs) = (Some(self.clone()), repairs(&record, result.servers));
-        (run, record)
+        (report.saved, report.repairs) = (Some(self.clone()), repairs(&record, report.run.stats.servers));
+        (report, record)
     }
 
-    /// The same run without the decision that it needs to fail, if one is known.
+    /// Returns this run without the decision that it needs in order to fail, if such a decision is known.
     pub fn neighbour(&self) -> Option<Self> {
         let mut other = self.clone();
         let name = other.file.neighbour.take()?;
@@ -110,26 +105,24 @@ impl Saved {
     }
 
     /// Makes the run and its neighbour. The file in the result says what happened in them.
-    pub(super) fn describe(&self, test: &'static LabTest, strictness: Strictness) -> Run {
-        let (mut result, record) = self.replay(test, strictness);
-        let green = self
-            .neighbour()
-            .map(|neighbour| neighbour.replay(test, strictness))
-            .filter(|(run, _)| run.broken.is_none());
-        let breaks = result.broken.as_ref().map(|broken| {
-            let headline = result.story.as_ref().map_or("", |story| &story.headline);
-            format!("{} at {}: {headline}", broken.rule.unwrap_or(broken.kind.name()), seconds(result.elapsed))
+    pub(crate) fn describe(&self, job: Job) -> Report {
+        let (report, record) = self.record(job);
+        let Report { run, story, .. } = &report;
+        let neighbour = self.neighbour().map(|neighbour| neighbour.record(job));
+        let passing = neighbour.filter(|(neighbour, _)| neighbour.run.failure().is_none());
+        let breaks = run.violation().map(|violation| {
+            let headline = story.as_ref().map_or("", |story| &story.headline);
+            format!("{} at {}: {headline}", violation.rule.unwrap_or(violation.kind.name()), seconds(run.stats.elapsed))
         });
         let file = RunFile {
             breaks: breaks.unwrap_or_default(),
-            hash: result.hash,
-            neighbour: self.file.neighbour.filter(|_| green.is_some()),
-            difference: green.and_then(|(_, passed)| first_effect(&record, &passed)).unwrap_or_default(),
-            comments: result.story.as_ref().map_or(Vec::new(), |story| between_faults(&record, result.servers, story)),
-            story: result.taken.story.clone(),
+            hash: run.stats.hash,
+            neighbour: self.file.neighbour.filter(|_| passing.is_some()),
+            difference: passing.and_then(|(_, passed)| first_effect(&record, &passed)).unwrap_or_default(),
+            comments: story.as_ref().map_or(Vec::new(), |story| between_faults(&record, run.stats.servers, story)),
+            story: run.decisions.story.clone(),
             ..self.file.clone()
         };
-        result.saved = Some(Self { file, path: self.path.clone() });
-        result
+        Report { saved: Some(Self { file, path: self.path.clone() }), ..report }
     }
 }

@@ -1,21 +1,19 @@
 //! Seeds as they are written: `17`, `0x11`, `20` for 0..20, `100..200`.
 
-use std::time::Duration;
-
 /// The greatest seed that is read: a range has to end after it.
 const SEED_MAX: u64 = u64::MAX - 1;
 
 /// Consecutive seeds; `end` is excluded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SeedRange {
-    /// The first one.
+    /// The first seed.
     pub first: u64,
-    /// One past the last.
+    /// The seed after the last seed.
     pub end: u64,
 }
 
 impl SeedRange {
-    /// Exactly this one.
+    /// Makes a range of one seed.
     pub fn only(seed: u64) -> Self {
         Self { first: seed, end: seed.saturating_add(1) }
     }
@@ -25,12 +23,12 @@ impl SeedRange {
         self.end - self.first
     }
 
-    /// True if there are none. A range that was parsed is never empty.
+    /// True if the range has no seed. A range that was parsed is never empty.
     pub fn is_empty(self) -> bool {
         self.first >= self.end
     }
 
-    /// One after the other.
+    /// Iterates over the seeds in ascending order.
     pub fn iter(self) -> impl Iterator<Item = u64> {
         self.first..self.end
     }
@@ -70,7 +68,7 @@ impl std::str::FromStr for SeedRange {
 ///
 /// # Errors
 ///
-/// If it is not a number, or does not fit in 64 bits.
+/// If the text is not a number, or does not fit in 64 bits.
 pub fn parse_seed(text: &str) -> Result<u64, String> {
     parse_up_to(text, SEED_MAX)
 }
@@ -90,39 +88,12 @@ fn parse_up_to(text: &str, max: u64) -> Result<u64, String> {
     }
 }
 
-/// The scenario in `LAB_ONLY`, if it is set.
-pub(super) fn only_from_environment() -> Result<Option<u64>, String> {
-    let number = |value: String| value.trim().parse().map_err(|_| format!("LAB_ONLY: `{value}` is not a number"));
-    from_variable("LAB_ONLY").map(number).transpose()
-}
-
-/// The CPU time in `LAB_CPU_LIMIT_MS`, with which the tests of that limit need not wait for the usual one.
-pub(super) fn cpu_limit_from_environment() -> Option<Duration> {
-    from_variable("LAB_CPU_LIMIT_MS")?.parse().ok().map(Duration::from_millis)
-}
-
-fn from_variable(name: &str) -> Option<String> {
-    std::env::var(name).ok().filter(|value| !value.is_empty())
-}
-
-/// The seeds in `LAB_SEED` or `LAB_SEEDS`, if one is set.
-pub(super) fn from_environment() -> Result<Option<SeedRange>, String> {
-    match (from_variable("LAB_SEED"), from_variable("LAB_SEEDS")) {
-        (Some(_), Some(_)) => Err("both LAB_SEED and LAB_SEEDS are set; unset one of them".to_owned()),
-        (Some(seed), None) => match parse_seed(&seed) {
-            Ok(seed) => Ok(Some(SeedRange::only(seed))),
-            Err(error) => Err(format!("LAB_SEED: {error}")),
-        },
-        (None, seeds) => seeds.map(|seeds| seeds.parse()).transpose().map_err(|error| format!("LAB_SEEDS: {error}")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn what_is_read() {
+    fn seeds_are_parsed() {
         let rows = [("20", 0, 20), ("0x10", 0, 16), ("5..8", 5, 8), ("0x10..0x20", 16, 32), (" 3 .. 4 ", 3, 4)];
         for (text, first, end) in rows {
             assert_eq!(text.parse(), Ok(SeedRange { first, end }), "{text}");
@@ -133,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_refused_says_what_to_write() {
+    fn an_error_says_what_to_write() {
         let rows = [
             ("x", "not a seed"),
             ("", "not a seed"),

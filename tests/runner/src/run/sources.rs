@@ -18,11 +18,11 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use grading::student::{digest_of, student};
+use grading::student::{STUDENTS, digest_of};
 
 /// Packages, each with the time at which it was compiled, followed by its files with their digests.
 fn listed() -> Vec<Package<'static>> {
-    packages(student().sources())
+    packages(STUDENTS.first().map_or("", |student| student.sources()))
 }
 
 /// A crate as it was compiled.

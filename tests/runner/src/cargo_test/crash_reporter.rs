@@ -1,0 +1,51 @@
+//! Names the run that was in progress if the process of `cargo test` dies, and prints nothing otherwise.
+//!
+//! A process that is killed cannot print. So a shell beside it reads the name of each run from a pipe, and prints the
+//! last name when the pipe closes. A test that comes to its end kills the shell before that.
+//!
+//! Where there is no shell, each run is announced as it begins.
+
+use std::io::Write;
+use std::process::Child;
+
+use crate::report;
+
+/// A shell that outlives this process by a moment, to name the last run.
+pub(super) struct CrashReporter(Option<Child>);
+
+impl CrashReporter {
+    #[cfg(unix)]
+    pub(super) fn start() -> Self {
+        use std::os::unix::process::CommandExt;
+        use std::process::{Command, Stdio};
+
+        const SCRIPT: &str = r#"while read -r line; do run=$line; done
+            [ -z "$run" ] || printf '\nthe process ended during this run: cargo lab run %s\n' "$run" >&2"#;
+        let mut shell = Command::new("/bin/sh");
+        // In a group of its own it survives Ctrl-C.
+        shell.args(["-c", SCRIPT]).stdin(Stdio::piped()).stdout(Stdio::null()).process_group(0);
+        Self(shell.spawn().ok())
+    }
+
+    #[cfg(not(unix))]
+    pub(super) fn start() -> Self {
+        Self(None)
+    }
+
+    /// Notes that a run begins. `arguments` select the run in a command.
+    pub(super) fn begins(&mut self, arguments: &str) {
+        let pipe = self.0.as_mut().and_then(|shell| shell.stdin.as_mut());
+        if pipe.is_none_or(|pipe| pipe.write_all(format!("{arguments}\n").as_bytes()).is_err()) {
+            report::to_stderr(&format!("run {arguments}\n"));
+        }
+    }
+}
+
+impl Drop for CrashReporter {
+    fn drop(&mut self) {
+        if let Some(shell) = &mut self.0 {
+            let _ = shell.kill();
+            let _ = shell.wait();
+        }
+    }
+}

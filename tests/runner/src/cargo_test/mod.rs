@@ -1,0 +1,199 @@
+//! Runs a lab test as a `#[test]`: its saved runs and a few seeds, in this process.
+//!
+//! Boundary: reads the `LAB_` variables, makes runs through `run`, and prints them through `report`.
+
+mod crash_reporter;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use grading::check::{Code, Signature};
+use grading::suites::{self, LabTest, Registry};
+use parking_lot::Mutex;
+
+use self::crash_reporter::CrashReporter;
+use crate::report::{self, Style};
+use crate::run::pool::AS_WORKER;
+use crate::run::pool::protocol::Task;
+use crate::run::sources::{self, Difference};
+use crate::run::{
+    Job, Mode, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, once, parse_seed, strictness, variable,
+};
+use crate::worker;
+
+/// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
+pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
+
+/// How long standard output may be locked after a run of `cargo test` that ended well. Other tests
+/// print, and the machine may be busy: after this time it counts as locked for ever.
+const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Runs a lab test as a `#[test]`: under a few seeds, in this process.
+///
+/// `LAB_SEED` chooses one seed, `LAB_SEEDS` several (`20`, or `100..200`), and `LAB_ONLY` one
+/// scenario of an adversary. `LAB_RUN` chooses the run of a file instead, and `LAB_SHRINK=0` reports a run as it is.
+/// Warnings are printed, and fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` asks for the long reports.
+///
+/// # Panics
+///
+/// If the test fails under any of them, with the report of the first.
+pub fn cargo_test(name: &str) {
+    cargo_test_of(
+        suites::find(name).unwrap_or_else(|| panic!("{name} is not in the registry of tests/grading/src/suites")),
+    );
+}
+
+/// Runs a test of your own as a `#[test]`, with the variables and reports of [`cargo_test`].
+pub fn cargo_test_of(test: &'static LabTest) {
+    let registry = Registry { parts: &[], tests: vec![test] };
+    if std::env::var_os(AS_WORKER).is_some() {
+        worker::serve(&registry);
+        labsim::exit(0);
+    }
+    // Files that were saved after cargo checked them are built next time; files that cargo missed are not.
+    static MISSED: LazyLock<Option<Difference>> =
+        LazyLock::new(|| sources::difference().filter(Difference::is_missed_by_cargo));
+    if let Some(missed) = &*MISSED {
+        panic!("{}", missed.refusal_of_tests());
+    }
+    // A filter that finds only tests of the bonus asks for them.
+    let finds_others = |word: &str| suites::all().any(|other| other.is_expected() && other.name.contains(word));
+    let is_named = |word: String| test.name.contains(&word) && !finds_others(&word);
+    if !test.is_expected() && !std::env::args().any(is_named) {
+        let (name, part) = (test.name, test.part.name);
+        return report::to_stderr(&format!(
+            "{name} is not run: it is a bonus that you have not begun (raft/docs/{part}.md)\n"
+        ));
+    }
+    let mut crash_reporter = CrashReporter::start();
+    let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
+    if let Some(report) = failed {
+        fail(report, crash_reporter);
+    }
+}
+
+/// Makes the runs that the variables ask for, and returns the first that fails. An error is about a variable or a file.
+fn first_failure(
+    test: &'static LabTest,
+    registry: &Registry,
+    crash_reporter: &mut CrashReporter,
+) -> Result<Option<Report>, String> {
+    let (seeds, case, strictness) = (chosen_seeds()?, chosen_case(test)?, strictness::from_environment()?);
+    let (files, seeds) = match variable("LAB_RUN") {
+        Some(path) => {
+            let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
+            if !saved.belongs_to(case) {
+                report::to_stderr(&format!("{case} is not run: LAB_RUN is a run of {}\n", saved.file.test));
+            }
+            (vec![Ok(saved)], SeedRange { first: 0, end: 0 })
+        }
+        None if seeds.len() == 1 => (Vec::new(), seeds),
+        None => (Saved::all(), seeds),
+    };
+    for saved in files {
+        let Some(saved) = Some(saved?).filter(|saved| saved.belongs_to(case)) else { continue };
+        let job = saved.find_job(registry, strictness)?;
+        crash_reporter.begins(&saved.path);
+        let report = worker::execute(job, Mode::Simulated, &Task::Replay(saved));
+        if report.run.failure().is_some() {
+            return Ok(Some(report));
+        }
+        report::to_stderr(&report::file_verdict(&report));
+        print_new_warnings(&report);
+    }
+    for job in seeds.iter().map(|seed| Job { case, seed, strictness }) {
+        crash_reporter.begins(&job.to_string());
+        let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
+        if !report.run.process.must_exit() {
+            // If the lock on the output is never free again, the test runner would wait for it too, and print nothing.
+            if !once::printing_works(PRINT_TIMEOUT) {
+                end_process(&format!("test {case} seed {} keeps the lock on what tests print to\n", job.seed));
+            }
+            print!("{}", report::remarks(&report.run));
+        }
+        if report.run.failure().is_some() {
+            return Ok(Some(report));
+        }
+        print_new_warnings(&report);
+        if report.run.process.is_thread_abandoned() {
+            break; // The thread may still spin.
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.
+fn chosen_seeds() -> Result<SeedRange, String> {
+    match (variable("LAB_SEED"), variable("LAB_SEEDS")) {
+        (Some(_), Some(_)) => Err("both LAB_SEED and LAB_SEEDS are set; unset one of them".to_owned()),
+        (Some(seed), None) => parse_seed(&seed).map(SeedRange::only).map_err(|error| format!("LAB_SEED: {error}")),
+        (None, Some(seeds)) => seeds.parse().map_err(|error| format!("LAB_SEEDS: {error}")),
+        (None, None) => Ok(CARGO_TEST_SEEDS),
+    }
+}
+
+/// Returns the scenario in `LAB_ONLY`, or the whole test.
+fn chosen_case(test: &'static LabTest) -> Result<TestCase, String> {
+    let number = |value: String| value.trim().parse().map_err(|_| format!("`{value}` is not a number"));
+    let scenario = variable("LAB_ONLY").map(number).transpose();
+    scenario.and_then(|scenario| TestCase::new(test, scenario)).map_err(|error| format!("LAB_ONLY: {error}"))
+}
+
+/// Prints the warnings that no test of this process has printed yet. The test runner would not show the captured
+/// output of a test that passes.
+fn print_new_warnings(report: &Report) {
+    static PRINTED: Mutex<BTreeSet<Signature>> = Mutex::new(BTreeSet::new());
+    let mut printed = PRINTED.lock();
+    let text = report::warnings(report, Style::for_stderr(false), |warning| printed.insert(warning.signature()));
+    if !text.is_empty() {
+        report::to_stderr(&format!("\n{text}"));
+    }
+}
+
+/// Shrinks a failed run, or else repeats it with the record on.
+///
+/// This very `#[test]` makes the trials in another process. So their output is not shown, they stop at no breakpoint,
+/// and a trial that dies harms no other test. The test runner names each thread after its test.
+fn investigate(run: Run) -> Report {
+    let thread = std::thread::current();
+    let is_wanted = variable("LAB_SHRINK").is_none_or(|value| value != "0");
+    let name = thread.name().filter(|name| is_wanted && name.ends_with(run.job.case.test.name));
+    let shrunk = name.and_then(|name| Pool::of_test(&Setting::of(1), name).shrink(&run));
+    shrunk.map_or_else(|| worker::pool(&Setting::of(0)).explain(run), |shrunk| shrunk.report)
+}
+
+/// Returns the test that has the full report of this run's mistake, if that is another test of this process.
+fn reported_by(run: &Run) -> Option<String> {
+    type Mistake = (Code, Option<String>);
+    static FIRST: Mutex<BTreeMap<Mistake, String>> = Mutex::new(BTreeMap::new());
+    let (finding, own) = (run.finding()?, run.job.case.to_string());
+    // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
+    let place = finding.place.clone().filter(|_| finding.rule.is_none());
+    let first = FIRST.lock().entry((finding.code, place)).or_insert(own.clone()).clone();
+    (first != own).then_some(first)
+}
+
+fn fail(failed: Report, crash_reporter: CrashReporter) -> ! {
+    let style = Style::for_stdout(variable("LAB_VERBOSE").is_some_and(|value| value != "0"));
+    let must_exit = failed.run.process.must_exit();
+    let report = match reported_by(&failed.run).filter(|_| !style.is_verbose && !must_exit) {
+        Some(first) => report::repeated(&failed, &first, style),
+        None if failed.saved.is_some() => report::full_report(&failed, style),
+        None => report::full_report(&investigate(failed.run), style),
+    };
+    drop(crash_reporter);
+    if must_exit {
+        end_process(&report);
+    }
+    print!("{report}");
+    // The report is complete. A panic message would only repeat it.
+    std::panic::resume_unwind(Box::new("see the report above"))
+}
+
+/// Prints the reason past the output capture of the test runner, which will not get to show it.
+fn end_process(why: &str) -> ! {
+    report::to_stderr(&format!("{why}  it has ended the process: the other tests of it are not run\n"));
+    labsim::exit(101)
+}

@@ -1,0 +1,113 @@
+//! Selects one run by a command's arguments: a test with a seed, a `.run` file, or a recorded run.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+
+use clap::Args;
+use labsim::record::Record;
+use labsim::shrink::RunFile;
+
+use super::flags::StrictFlag;
+use super::test_selector::select_cases;
+use crate::run::sources::digest;
+use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, once, parse_seed, strictness};
+use grading::suites::Registry;
+use story::events::read_ndjson;
+
+/// The arguments that name a run.
+#[derive(Args)]
+pub(super) struct RunSelector {
+    /// The test, a .run file, or a file that --ndjson has written
+    #[arg(value_name = "TEST or FILE")]
+    pub(super) what: String,
+    /// Its seed, decimal or 0x; a file has it
+    #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
+    pub(super) seed: Option<u64>,
+    /// Of an adversary's scenarios this one alone; a file has it
+    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
+    pub(super) only: Option<u64>,
+    #[command(flatten)]
+    pub(super) strict: StrictFlag,
+}
+
+/// The job that the arguments select, with its `.run` file if they name a file.
+pub(super) struct SelectedRun {
+    pub(super) job: Job,
+    pub(super) saved: Option<Saved>,
+}
+
+impl RunSelector {
+    /// True if the arguments name a recorded run, and nothing else.
+    pub(super) fn is_record(&self) -> bool {
+        let path = Path::new(&self.what);
+        self.seed.is_none() && self.only.is_none() && path.is_file() && !RunFile::is_at(path)
+    }
+
+    pub(super) fn choose(&self, registry: &Registry) -> Result<SelectedRun, String> {
+        let (path, shown) = (Path::new(&self.what), &self.what);
+        let is_run = RunFile::is_at(path);
+        if !path.is_file() && !is_run {
+            let case = one(registry, &self.what, self.only)?;
+            let seed = self.seed.ok_or("which run? say --seed S, as the report of a failure does")?;
+            return Ok(SelectedRun { job: Job { case, seed, strictness: self.strict.strictness()? }, saved: None });
+        }
+        if self.seed.is_some() || self.only.is_some() {
+            let what = if is_run { "run" } else { "record" };
+            return Err(format!("{shown} is a {what}, which has its seed and scenario: leave --seed and --only out"));
+        }
+        if is_run {
+            let saved = Saved::read(shown)?;
+            return Ok(SelectedRun { job: saved.find_job(registry, self.strict.strictness()?)?, saved: Some(saved) });
+        }
+        let mut first = String::new();
+        let read = File::open(path).and_then(|file| BufReader::new(file).read_line(&mut first));
+        read.map_err(|error| format!("{shown} cannot be read: {error}"))?;
+        let recorded = read_ndjson(first.as_bytes()).map_err(|error| format!("{shown}, {error}"))?;
+        let text = |name: &str| recorded.header.get(name).and_then(|value| value.as_str()).unwrap_or_default();
+        if text("fingerprint") != digest() {
+            eprintln!("note: {shown} was recorded by another build, in which this seed meant another run");
+        }
+        let seed = text("seed").parse().map_err(|_| format!("{shown}, line 1: no seed"))?;
+        let file = Some(text("run")).filter(|run| !run.is_empty()).map(str::parse).transpose();
+        let file = file.map_err(|error| format!("{shown}, line 1: in its `run`, {error}"))?;
+        let saved = file.map(|file| Saved { path: shown.clone(), file });
+        let recorded = strictness::parse(text("strict")).map_err(|error| format!("{shown}, line 1: {error}"))?;
+        let strictness = self.strict.or_recorded(recorded)?;
+        Ok(SelectedRun { job: Job { case: one(registry, text("test"), None)?, seed, strictness }, saved })
+    }
+}
+
+impl SelectedRun {
+    /// Makes the run, and returns its record too if it ended by itself. A run that ends its process loses its record,
+    /// and a run that hangs has none. So the run is first made in a worker process, and in this process only if it
+    /// finished there.
+    pub(super) fn recorded(&self) -> (Report, Option<Record>) {
+        let (job, mut pool) = (self.job, Pool::new(&Setting::of(1)));
+        let isolated = match &self.saved {
+            Some(saved) => pool.replay(job, saved),
+            None => pool.rerun(job),
+        };
+        match isolated {
+            Some(report) if !report.run.can_be_recorded() => (report, None),
+            isolated => {
+                let (report, record) =
+                    self.saved.as_ref().map_or_else(|| once::record(job, None), |saved| saved.record(job));
+                (Report { page: isolated.and_then(|isolated| isolated.page), ..report }, Some(record))
+            }
+        }
+    }
+}
+
+/// Returns the one test that `word` names, or a scenario of it.
+fn one(registry: &Registry, word: &str, scenario: Option<u64>) -> Result<TestCase, String> {
+    let named = select_cases(registry, &[word.to_owned()], None)?;
+    match named[..] {
+        [case] if scenario.is_none() => Ok(case),
+        [case] => TestCase::new(case.test, scenario),
+        _ => {
+            let names = Vec::from_iter(named.iter().map(TestCase::to_string));
+            Err(format!("`{word}` may be any of {}; say which", names.join(", ")))
+        }
+    }
+}

@@ -1,0 +1,425 @@
+//! The record of a sweep: the runs that it is to make, and a line for each run that it has made.
+//!
+//! The first line lists the runs to make, and a digest of the sources. When a run is over, its line is added, as in
+//! `--json` with a little more. So the record of a sweep that was killed is complete up to its last run, and the report
+//! card can be made again from it.
+//!
+//! The records of earlier releases begin with the names of tests, and a digest of the executable. They can be read as
+//! well, and so can the output of `--json`, which begins with a run and ends with a summary.
+
+mod run_set;
+mod store;
+mod writer;
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+pub(super) use self::run_set::RunSet;
+pub(super) use self::store::SweepStore;
+pub(super) use self::writer::RecordWriter;
+use crate::report::{Card, Mistakes, RunLine, RunSummary, Verdict};
+use crate::run::{FailFast, Mode, SeedRange, strictness};
+use grading::check::{Class, Kind};
+use grading::suites::Registry;
+use grading::watch::Strictness;
+
+/// The version of the format. It rises when an older program would misread what a newer one writes.
+const VERSION: u32 = 2;
+/// The longest line that is read: the first line of a sweep of failed runs lists each of their seeds.
+const LINE_BYTES_MAX: u64 = 64 << 20;
+
+/// The runs that a sweep is to make.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct SweepPlan {
+    version: u32,
+    /// A digest of the program's sources: with other sources, the same seeds make other runs.
+    pub(super) sources: String,
+    pub(super) mode: Mode,
+    #[serde(default)]
+    pub(super) strictness: Strictness,
+    /// All these runs failed in an earlier sweep, and count as failed until they are made again.
+    #[serde(default)]
+    pub(super) have_failed: bool,
+    pub(super) runs: RunSet,
+}
+
+impl SweepPlan {
+    pub(super) fn new(sources: &str, mode: Mode, strictness: Strictness, runs: RunSet) -> Self {
+        Self { version: VERSION, sources: sources.to_owned(), mode, strictness, have_failed: false, runs }
+    }
+
+    /// Reads the first line of a record.
+    fn of(path: &Path) -> Option<Self> {
+        let mut line = Vec::new();
+        BufReader::new(File::open(path).ok()?).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).ok()?;
+        serde_json::from_slice(&line).ok()
+    }
+
+    /// True if the sweep is a single run, which a user has asked for to examine it.
+    fn is_single(&self) -> bool {
+        self.runs.len() == 1 && !self.have_failed
+    }
+}
+
+/// The first line of a record of earlier releases.
+#[derive(Deserialize)]
+struct PlanVersion1 {
+    fingerprint: String,
+    tests: Vec<String>,
+    /// `A..B`, or `graded` if each test had the seeds of a graded run.
+    seeds: String,
+    mode: Mode,
+}
+
+impl PlanVersion1 {
+    fn upgrade(self, registry: &Registry) -> SweepPlan {
+        let mut runs = RunSet::default();
+        for test in &self.tests {
+            let graded = || SeedRange { first: 0, end: registry.find(test).map_or(0, |test| test.seeds()) };
+            runs.add(test, self.seeds.parse().unwrap_or_else(|_| graded()));
+        }
+        SweepPlan { version: 1, ..SweepPlan::new(&self.fingerprint, self.mode, Strictness::Lenient, runs) }
+    }
+}
+
+/// The part of a summary that is read: a summary counts runs that are in the file already.
+#[derive(Deserialize)]
+struct SummaryLine {
+    #[serde(rename = "summary")]
+    _is_one: bool,
+    sources: Option<String>,
+    runs: Option<u64>,
+    strict: Option<String>,
+}
+
+/// The runs that a sweep has made, and their totals.
+#[derive(Debug, Default)]
+pub(super) struct SweepResults {
+    pub(super) card: Card,
+    pub(super) mistakes: Mistakes,
+    pub(super) runs: RunSet,
+    pub(super) failed: RunSet,
+    /// How long the sweep took, without the time in which it was stopped.
+    pub(super) wall: Duration,
+    /// Counts the runs that had to be stopped, to skip a test that keeps hanging.
+    pub(super) fail_fast: FailFast,
+    /// How many runs were read a second time, and not counted again.
+    pub(super) repeated: u64,
+    /// Runs that passed in one file, and failed in another. They count as failed.
+    pub(super) contradicted: RunSet,
+    /// Runs of which nothing is known yet.
+    unknown: BTreeSet<(String, u64)>,
+}
+
+impl SweepResults {
+    fn add(&mut self, run: &RunSummary, plan: Option<&SweepPlan>) {
+        let is_real = plan.is_some_and(|plan| plan.mode == Mode::Real);
+        // The output of `--json` names its strictness only at its end. Only in a strict run is a warning a failure.
+        let own = if run.class() == Some(Class::Warning) { Strictness::Strict } else { Strictness::Lenient };
+        let strictness = plan.map_or(own, |plan| plan.strictness);
+        // In real time the same seed makes a different run.
+        if self.runs.contains(&run.test, run.seed) && !is_real {
+            self.repeated += 1;
+            if self.compare(run) {
+                self.mistakes.add_line(run, strictness, is_real);
+            }
+            return;
+        }
+        let seed = SeedRange::only(run.seed);
+        self.runs.add(&run.test, seed);
+        match run.verdict {
+            Verdict::Fail => self.failed.add(&run.test, seed),
+            Verdict::Unknown => _ = self.unknown.insert((run.test.clone(), run.seed)),
+            Verdict::Pass => {}
+        }
+        self.fail_fast.learn_of(&run.test, run.kind.filter(|_| run.stopped));
+        self.card.count(run);
+        self.mistakes.add_line(run, strictness, is_real);
+    }
+
+    /// When two lines are about the same run, the result does not depend on which was read first. Returns true if this
+    /// line counts in place of the other.
+    fn compare(&mut self, run: &RunSummary) -> bool {
+        let has_failed = self.failed.contains(&run.test, run.seed);
+        let was_unknown = run.verdict != Verdict::Unknown && self.unknown.remove(&(run.test.clone(), run.seed));
+        let fails = run.verdict == Verdict::Fail;
+        if !was_unknown && run.verdict != Verdict::Unknown && fails != has_failed {
+            self.contradicted.add(&run.test, SeedRange::only(run.seed));
+        }
+        let counts = was_unknown || fails && !has_failed;
+        if counts {
+            self.card.count_again(run, was_unknown);
+        }
+        if fails {
+            self.failed.add(&run.test, SeedRange::only(run.seed));
+        }
+        counts
+    }
+}
+
+/// What a sweep record or the output of `--json` says besides its runs.
+#[derive(Debug, Default)]
+pub(super) struct SweepFile {
+    /// The plan of the sweep. `--json` does not print it.
+    pub(super) plan: Option<SweepPlan>,
+    /// A digest of the sources that its runs were made from.
+    pub(super) sources: Option<String>,
+    /// Which warnings have ended its runs.
+    pub(super) strictness: Strictness,
+    /// The number of runs in the file.
+    pub(super) runs: u64,
+    /// The number of runs in the summary that `--json` prints at the end.
+    pub(super) summed: Option<u64>,
+    /// The end of the last line that could be read.
+    pub(super) end: u64,
+    /// How many lines are damaged, and the number of the first.
+    pub(super) damaged: Option<(u64, u64)>,
+}
+
+/// Reads a file, and adds its runs to those that are known. A run whose line is damaged counts as not made.
+pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults) -> Result<SweepFile, String> {
+    let name = path.display();
+    let failed = |error: std::io::Error| format!("{name}: {error}");
+    let mut lines = BufReader::new(File::open(path).map_err(failed)?);
+    let mut file = SweepFile::default();
+    let (mut line, mut position, mut swept_us) = (Vec::new(), 0, 0);
+    let wall_before = results.card.total().wall;
+    for number in 1.. {
+        line.clear();
+        let length = lines.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line).map_err(failed)?;
+        if length == 0 {
+            break;
+        }
+        position += length as u64;
+        if let Ok(mut run) = serde_json::from_slice::<RunSummary>(&line) {
+            mark_untimed(&mut run.line);
+            if run.verdict == Verdict::Fail {
+                run.line.kind.get_or_insert(Kind::Harness); // A card with a red run is red.
+            }
+            file.runs += 1;
+            swept_us = swept_us.max(run.swept_us);
+            results.add(&run, file.plan.as_ref());
+        } else if let Ok(SummaryLine { sources, runs, strict, .. }) = serde_json::from_slice(&line) {
+            file.strictness = strictness::parse(&strict.unwrap_or_default()).unwrap_or(Strictness::Strict);
+            file.sources = file.sources.or(sources);
+            file.summed = Some(file.summed.unwrap_or(0) + runs.unwrap_or(0));
+        } else if let Some(plan) = first_line(&line, registry).map_err(|why| format!("{name}: {why}"))? {
+            file.add_plan(plan).map_err(|why| format!("{name}, line {number}: {why}"))?;
+        } else if number == 1 {
+            return Err(format!("{name} is no record of a sweep, and nothing that `cargo lab run --json` prints"));
+        } else {
+            // A command that was killed may have left its last line incomplete.
+            if line.ends_with(b"\n") && !line.trim_ascii().is_empty() {
+                let (count, first) = file.damaged.unwrap_or((0, number));
+                file.damaged = Some((count + 1, first));
+            }
+            continue;
+        }
+        file.end = position;
+    }
+    if file.end == 0 {
+        return Err(format!("{name} is empty, and has no runs"));
+    }
+    if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION) {
+        results.card.lacks_sights();
+    }
+    // Without the duration of the sweep, the durations of its runs are used.
+    let runs = results.card.total().wall - wall_before;
+    results.wall += if swept_us > 0 { Duration::from_micros(swept_us) } else { runs };
+    Ok(file)
+}
+
+/// Marks a run without times: its process died, or its test was given up before. It is not the shortest that failed.
+/// The output of `--json` does not have this mark.
+pub(super) fn mark_untimed(run: &mut RunLine) {
+    run.died |= run.steps == 0 && run.virtual_us == 0;
+}
+
+impl SweepFile {
+    /// True if all runs of the sweep were made.
+    pub(super) fn is_complete(&self, results: &SweepResults) -> bool {
+        self.plan.as_ref().is_some_and(|plan| plan.runs.without(&results.runs).is_empty())
+    }
+
+    /// An error says why the runs of one file cannot be combined with those of the other.
+    pub(super) fn may_be_joined(&self, other: &Self) -> Result<(), String> {
+        let mode = |file: &Self| file.plan.as_ref().map(|plan| plan.mode);
+        match (&self.sources, &other.sources) {
+            (Some(ours), Some(theirs)) if ours != theirs => {
+                Err("are from different sources, where one seed is two different runs: make a card of each".to_owned())
+            }
+            (Some(_), Some(_)) if mode(self).zip(mode(other)).is_some_and(|(ours, theirs)| ours != theirs) => {
+                Err("were not made in the same way: one is of --real or --check-determinism".to_owned())
+            }
+            (Some(_), Some(_)) if self.strictness != other.strictness => {
+                Err("were not made in the same way: they differ in --strict".to_owned())
+            }
+            (Some(_), Some(_)) => Ok(()),
+            _ => Err("can't be joined: one of them doesn't say which sources its runs are from".to_owned()),
+        }
+    }
+
+    /// Adds the plan of a sweep. A file may consist of several records, one after the other.
+    fn add_plan(&mut self, plan: SweepPlan) -> Result<(), String> {
+        (self.sources, self.strictness) = (Some(plan.sources.clone()), plan.strictness);
+        self.plan = Some(match self.plan.take() {
+            None => plan,
+            Some(before)
+                if (&before.sources, before.mode, before.strictness) == (&plan.sources, plan.mode, plan.strictness) =>
+            {
+                SweepPlan { runs: before.runs.and(&plan.runs), ..plan }
+            }
+            Some(_) => return Err("a sweep begins that is from other sources, or was made in another way".to_owned()),
+        });
+        Ok(())
+    }
+}
+
+/// Parses a line as the plan of a sweep. None if it is no plan.
+fn first_line(line: &[u8], registry: &Registry) -> Result<Option<SweepPlan>, String> {
+    #[derive(Deserialize)]
+    struct Version {
+        version: u32,
+        #[serde(rename = "sources")]
+        _sources: String,
+    }
+    match serde_json::from_slice(line) {
+        Ok(Version { version, .. }) if version > VERSION => {
+            Err("a later release of the labs has written this, and can read it".to_owned())
+        }
+        Ok(_) => serde_json::from_slice(line).map(Some).map_err(|error| error.to_string()),
+        Err(_) => Ok(serde_json::from_slice::<PlanVersion1>(line).ok().map(|earlier| earlier.upgrade(registry))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    /// The line of a run of `reelection_2a`, as every release has written it.
+    fn run(seed: u64, verdict: &str) -> String {
+        let kind = if verdict == "fail" { r#""liveness""# } else { "null" };
+        format!(
+            r#"{{"test":"reelection_2a","part":"2a","seed":"{seed}","verdict":"{verdict}","kind":{kind},"rule":null,"message":null,"virtual_us":1000000,"wall_us":2000,"cpu_us":1000,"steps":1,"rpcs":2,"bytes":3,"hash":"00000000000000ff"}}"#
+        )
+    }
+
+    fn first_line(sources: &str, seeds: &str) -> String {
+        format!(
+            r#"{{"version":2,"sources":"{sources}","mode":"simulated","have_failed":false,"runs":{{"reelection_2a":["{seeds}"]}}}}"#
+        )
+    }
+
+    /// The result of reading a file with these lines.
+    fn reading(lines: &[&str]) -> Result<(SweepFile, SweepResults), String> {
+        let name = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
+        let path = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
+        fs::write(&path, lines.concat()).expect("there is room");
+        let mut results = SweepResults::default();
+        let file = read(&path, &Registry::labs(), &mut results);
+        fs::remove_file(&path).expect("it is there");
+        Ok((file?, results))
+    }
+
+    fn counts(results: &SweepResults) -> (u64, u64, u64) {
+        (results.card.total().runs, results.card.total().failed, results.repeated)
+    }
+
+    #[test]
+    fn records_of_all_releases_are_read() {
+        let [one, two] = [run(0, "pass") + "\n", run(1, "fail") + "\n"];
+        let now = first_line("5", "0..4") + "\n";
+        let earlier = r#"{"fingerprint":"5","tests":["reelection_2a"],"seeds":"0..4","mode":"simulated"}"#;
+        let graded = earlier.replace("0..4", "graded");
+        for (first, plan) in [(now, 4), (format!("{earlier}\n"), 4), (format!("{graded}\n"), 20)] {
+            let (file, results) = reading(&[&first, &one, &two]).expect("it is a record");
+            assert_eq!((counts(&results), results.failed.len()), ((2, 1, 0), 1));
+            assert_eq!((file.sources.as_deref(), file.is_complete(&results)), (Some("5"), false));
+            assert_eq!(file.plan.expect("it says so").runs.without(&results.runs).len(), plan - 2);
+            assert_eq!(results.card.worst(), Some(grading::check::Kind::Liveness));
+        }
+        // The output of `--json`.
+        let summary = r#"{"summary":true,"runs":2,"passed":1,"failed":1,"cpu_us":2,"sources":"5"}"#;
+        let (file, results) = reading(&[&one, &two, summary]).expect("it is a record");
+        assert_eq!((counts(&results), file.sources.as_deref()), ((2, 1, 0), Some("5")));
+        assert_eq!(results.wall, Duration::from_millis(4), "that of its runs, since there is no other");
+        assert_eq!((file.runs, file.summed), (2, Some(2)));
+        assert_eq!(reading(&[&one]).expect("it was cut off").0.summed, None);
+    }
+
+    #[test]
+    fn damaged_lines_are_runs_that_were_not_made() {
+        let [one, two] = [run(0, "pass") + "\n", run(1, "pass") + "\n"];
+        let first = first_line("5", "0..4") + "\n";
+        let lines = [&first, &one, "{\"test\":\"ree\n", "\0\0\n", "\n", &two];
+        let (file, results) = reading(&[&lines[..], &["{\"te"]].concat()).expect("it is a record");
+        assert_eq!((counts(&results), file.damaged), ((2, 0, 0), Some((2, 3))));
+        assert_eq!(file.end as usize, lines.concat().len(), "half a line goes");
+        // The same run twice is one run.
+        assert_eq!(counts(&reading(&[&first, &one, &two, &one]).expect("a record").1), (2, 0, 1));
+    }
+
+    /// The order of the two lines does not matter.
+    #[test]
+    fn a_run_that_failed_somewhere_has_failed() {
+        let first = first_line("5", "0..4") + "\n";
+        let [passed, failed, unknown] = ["pass", "fail", "unknown"].map(|verdict| run(0, verdict) + "\n");
+        let rows = [
+            ([&passed, &failed], (1, 0, 1)),
+            ([&unknown, &failed], (1, 0, 0)),
+            ([&unknown, &passed], (0, 0, 0)),
+            ([&passed, &passed], (0, 0, 0)),
+        ];
+        for ([one, other], expected) in rows {
+            for lines in [[&first, one, other], [&first, other, one]] {
+                let (_, results) = reading(&lines.map(String::as_str)).expect("it is a record");
+                let total = results.card.total();
+                assert_eq!((total.failed, total.unknown, results.contradicted.len()), expected, "{lines:?}");
+                assert_eq!((total.runs, results.failed.len()), (1, expected.0));
+                assert_eq!(results.card.worst().is_some(), expected.0 > 0);
+            }
+        }
+        let (_, results) = reading(&[&first, &passed, &failed, &passed].map(|line| &**line)).expect("it is a record");
+        assert_eq!((results.repeated, results.contradicted.len()), (2, 1), "it is one run");
+        let (_, results) = reading(&[&first, &failed.replace("\"liveness\"", "null")]).expect("it is a record");
+        assert_eq!(results.card.worst(), Some(Kind::Harness));
+    }
+
+    /// If a test was given up, no user can examine the seeds that were not tried.
+    #[test]
+    fn a_run_that_was_not_made_is_not_the_shortest() {
+        let failed = run(0, "fail") + "\n";
+        let untried = run(1, "fail").replace("\"steps\":1", "\"steps\":0").replace("1000000", "0") + "\n";
+        let card =
+            |lines: &[&str]| reading(lines).expect("it is a record").1.card.render(&Registry::labs(), Duration::ZERO);
+        let both = card(&[&failed, &untried]);
+        assert!(both.contains("2 of 2 seeds failed; the shortest is --seed 0, 1.000s"), "{both}");
+        let neither = card(&[&untried, &untried.replace("\"seed\":\"1\"", "\"seed\":\"2\"")]);
+        assert!(neither.contains("0/2") && !neither.contains("shortest"), "{neither}");
+    }
+
+    #[test]
+    fn what_is_no_record_is_refused() {
+        let first = first_line("5", "0..4") + "\n";
+        let rows = [
+            (vec![""], "has no runs"),
+            (vec!["once upon a time\n"], "is no record of a sweep"),
+            (vec![r#"{"version":3,"sources":"5","new":1}"#], "a later release"),
+            (
+                vec![&first, &first, r#"{"version":2,"sources":"6","mode":"simulated","runs":{}}"#],
+                "line 3: a sweep begins",
+            ),
+        ];
+        for (lines, why) in rows {
+            let error = reading(&lines).expect_err(why);
+            assert!(error.contains(why), "{why}: {error}");
+        }
+    }
+}

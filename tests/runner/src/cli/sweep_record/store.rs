@@ -1,0 +1,226 @@
+//! The folder of a workspace with the records of its sweeps: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
+//!
+//! Each sweep has a number, which is also the name of its record: `target/lab/12.ndjson`. The latest records are kept.
+//! `last.ndjson` is the newest, for programs that look for it there: earlier releases had no other.
+//!
+//! A single run, made to examine a failure, is not a sweep to continue: `--resume` skips it when it is over, and
+//! `--failed` when it has passed.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use super::{RecordWriter, SweepFile, SweepPlan, SweepResults, read};
+use crate::report::RunLine;
+use crate::run::paths::{DEFAULT_FOLDER, lab_folder};
+use grading::suites::Registry;
+
+/// How many records are kept, and their greatest total size.
+const KEPT_MAX: usize = 20;
+const KEPT_BYTES_MAX: u64 = 2 << 30;
+/// The name of the last record. If it is a file of its own, an earlier release has written it.
+const LAST: &str = "last.ndjson";
+
+/// The folder with the records of a workspace's sweeps.
+#[derive(Debug)]
+pub(in crate::cli) struct SweepStore {
+    folder: PathBuf,
+    /// `target/lab`, if that is another folder. Its records are found too, and none is added or removed there.
+    usual: Option<PathBuf>,
+}
+
+/// The file of one sweep record.
+struct StoredRecord {
+    written: SystemTime,
+    number: u64,
+    bytes: u64,
+    path: PathBuf,
+}
+
+impl SweepStore {
+    /// The folder of the workspace around the working folder.
+    pub(in crate::cli) fn here() -> Result<Self, String> {
+        Ok(Self::of(&crate::cli::workspace()?, &lab_folder()))
+    }
+
+    fn of(workspace: &Path, folder: &Path) -> Self {
+        let (folder, usual) = (workspace.join(folder), workspace.join(DEFAULT_FOLDER));
+        let is_other = fs::canonicalize(&usual).is_ok_and(|usual| fs::canonicalize(&folder).ok() != Some(usual));
+        Self { folder, usual: is_other.then_some(usual) }
+    }
+
+    fn folders(&self) -> impl Iterator<Item = &PathBuf> {
+        std::iter::once(&self.folder).chain(&self.usual)
+    }
+
+    /// Begins the record of a sweep, and removes the oldest ones.
+    pub(in crate::cli) fn begin(&self, plan: &SweepPlan) -> Result<RecordWriter, String> {
+        let first_line = serde_json::to_string(plan).expect("names and numbers are valid JSON");
+        let failed = |error: std::io::Error| format!("{}: {error}", self.folder.display());
+        fs::create_dir_all(&self.folder).map_err(failed)?;
+        self.number_old_record();
+        let known = self.records();
+        self.prune(&known, plan);
+        let mut number = next_number(&known);
+        loop {
+            let path = self.folder.join(format!("{number}.ndjson"));
+            match File::create_new(&path) {
+                Ok(file) => {
+                    let writer = RecordWriter::begin(path, file, &first_line).map_err(failed)?;
+                    self.link_as_last(&writer);
+                    return Ok(writer);
+                }
+                // Another sweep began at the same time.
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+                Err(error) => return Err(failed(error)),
+            }
+        }
+    }
+
+    /// Gives the record of an earlier release a number, because its name must become a link to another record.
+    fn number_old_record(&self) {
+        let earlier = self.folder.join(LAST);
+        if earlier.symlink_metadata().is_ok_and(|file| file.is_file()) {
+            let _ = fs::rename(earlier, self.folder.join(format!("{}.ndjson", next_number(&self.records()))));
+        }
+    }
+
+    /// Makes `last.ndjson` a link to a record, if the system has such links.
+    pub(in crate::cli) fn link_as_last(&self, record: &RecordWriter) {
+        let name = format!("{}.ndjson", record.name());
+        if record.path() == self.folder.join(&name) {
+            let new = self.folder.join(format!("{LAST}.{name}"));
+            let _ = link(&name, &new).and_then(|()| fs::rename(&new, self.folder.join(LAST)));
+        }
+    }
+
+    /// The record that a word names: a number, or a file. If there is none, the error has the numbers that exist.
+    pub(in crate::cli) fn find(&self, word: &str) -> Result<PathBuf, String> {
+        let is_number = !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
+        if !is_number || Path::new(word).exists() {
+            return Ok(word.into());
+        }
+        if let Some(path) =
+            self.folders().map(|folder| folder.join(format!("{word}.ndjson"))).find(|path| path.exists())
+        {
+            return Ok(path);
+        }
+        let mut numbers: Vec<u64> = self.records().iter().map(|record| record.number).filter(|it| *it > 0).collect();
+        numbers.sort_unstable();
+        let numbers = numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let known = if numbers.is_empty() { "none".to_owned() } else { format!("only {numbers}") };
+        Err(format!("there is no sweep {word}: {} has {known}", self.folder.display()))
+    }
+
+    /// The record that was written last. The record of a single run is skipped if `is_over` is true for it, and if
+    /// there is another record.
+    pub(in crate::cli) fn last(
+        &self,
+        registry: &Registry,
+        is_over: fn(&SweepFile, &SweepResults) -> bool,
+    ) -> Option<PathBuf> {
+        let records = self.records();
+        let is_skipped = |record: &&StoredRecord| {
+            let mut results = SweepResults::default();
+            record.is_single() && read(&record.path, registry, &mut results).is_ok_and(|file| is_over(&file, &results))
+        };
+        let chosen = records.iter().find(|record| !is_skipped(record)).or(records.first());
+        chosen.map(|record| record.path.clone())
+    }
+
+    /// The sweeps of these sources that were stopped, by their numbers.
+    pub(in crate::cli) fn stopped(&self, sources: &str, registry: &Registry) -> Vec<u64> {
+        let is_stopped = |record: &&StoredRecord| {
+            let plan = SweepPlan::of(&record.path).filter(|plan| plan.sources == sources);
+            let last = plan.and_then(|plan| {
+                let jobs = plan.runs.jobs(registry, plan.strictness);
+                jobs.get(jobs.len().checked_sub(1)?)
+            });
+            last.is_some_and(|last| last_run(&record.path) != Some((last.case.to_string(), last.seed)))
+                && RecordWriter::open(&record.path).is_ok()
+        };
+        self.records().iter().filter(is_stopped).map(|record| record.number).collect()
+    }
+
+    /// Removes records that are too many, and those of all single runs except the one that begins.
+    fn prune(&self, records: &[StoredRecord], begins: &SweepPlan) {
+        let mut bytes = 0;
+        for (newer, record) in records.iter().filter(|record| record.path.parent() == Some(&self.folder)).enumerate() {
+            bytes += record.bytes;
+            let is_old = newer + 1 >= KEPT_MAX || (newer > 0 && bytes > KEPT_BYTES_MAX);
+            let is_replaced = || begins.is_single() && record.is_single();
+            // A running sweep has a lock on its own record.
+            if (is_old || is_replaced()) && RecordWriter::open(&record.path).is_ok() {
+                let _ = fs::remove_file(&record.path);
+            }
+        }
+    }
+
+    fn records(&self) -> Vec<StoredRecord> {
+        let entries = self.folders().flat_map(fs::read_dir).flatten().filter_map(Result::ok);
+        let mut records: Vec<_> = entries
+            .filter_map(|entry| {
+                let name = entry.file_name().into_string().ok()?;
+                let number = if name == LAST { 0 } else { name.strip_suffix(".ndjson")?.parse().ok()? };
+                let file = entry.metadata().ok().filter(|file| file.is_file() && file.len() > 0)?;
+                Some(StoredRecord { written: file.modified().ok()?, number, bytes: file.len(), path: entry.path() })
+            })
+            .collect();
+        records.sort_by_key(|record| std::cmp::Reverse((record.written, record.number)));
+        records
+    }
+}
+
+impl StoredRecord {
+    fn is_single(&self) -> bool {
+        SweepPlan::of(&self.path).is_some_and(|plan| plan.is_single())
+    }
+}
+
+fn next_number(records: &[StoredRecord]) -> u64 {
+    records.iter().map(|record| record.number).max().unwrap_or(0) + 1
+}
+
+#[cfg(unix)]
+fn link(to: &str, from: &Path) -> std::io::Result<()> {
+    std::os::unix::fs::symlink(to, from)
+}
+
+#[cfg(not(unix))]
+fn link(_to: &str, _from: &Path) -> std::io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
+}
+
+/// The last run in a record, without reading the whole file.
+fn last_run(path: &Path) -> Option<(String, u64)> {
+    /// More than the length of most lines.
+    const TAIL_BYTES: u64 = 64 << 10;
+    let mut file = File::open(path).ok()?;
+    let length = file.metadata().ok()?.len();
+    let mut tail = Vec::new();
+    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES))).ok()?;
+    file.read_to_end(&mut tail).ok()?;
+    let run = tail.rsplit(|byte| *byte == b'\n').find_map(|line| serde_json::from_slice::<RunLine>(line).ok())?;
+    Some((run.test, run.seed))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_records_of_the_usual_folder_are_found_beside_those_of_another_target_folder() {
+        let workspace = std::env::temp_dir().join(format!("lab-store-{}", std::process::id()));
+        let [old, new] = ["target/lab/7.ndjson", "other/lab/3.ndjson"].map(|name| workspace.join(name));
+        for record in [&old, &new] {
+            fs::create_dir_all(record.parent().unwrap()).unwrap();
+            fs::write(record, "{}\n").unwrap();
+        }
+        let store = SweepStore::of(&workspace, new.parent().unwrap());
+        assert_eq!((store.find("7"), store.find("3")), (Ok(old), Ok(new)));
+        assert_eq!(next_number(&store.records()), 8);
+        assert_eq!(SweepStore::of(&workspace, Path::new("other/../target/lab")).records().len(), 1);
+        fs::remove_dir_all(workspace).unwrap();
+    }
+}

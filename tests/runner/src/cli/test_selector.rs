@@ -1,0 +1,125 @@
+//! Finds tests by part, by name, or by a part of a name.
+
+use super::mit_parts;
+use crate::run::TestCase;
+use grading::suites::{LabTest, Registry};
+
+/// How similar two words must be for one to be suggested in place of the other: 1 if they are equal.
+const ALIKE: f64 = 0.5;
+
+/// Returns the test cases that `words` name. With `--only`, they have to name one test, and the case is its scenario.
+pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u64>) -> Result<Vec<TestCase>, String> {
+    // A recorded run names its scenario together with its test.
+    if let ([word], None) = (words, only)
+        && let Some(case) = TestCase::find(registry, word)
+    {
+        return Ok(vec![case]);
+    }
+    let tests = select(registry, words)?;
+    let Some(number) = only else { return Ok(tests.into_iter().map(TestCase::whole).collect()) };
+    match tests[..] {
+        [test] => Ok(vec![TestCase::new(test, only)?]),
+        _ => Err(format!("--only is about one test: name it, as in `cargo lab run adversary_2b --only {number}`")),
+    }
+}
+
+/// The tests that `words` name, in the order of the registry; all that are expected if there are no words. A
+/// part or an exact name counts first; only a word that is neither is searched for inside the
+/// names.
+fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>, String> {
+    if words.is_empty() {
+        return Ok(registry.all().filter(|test| test.is_expected()).collect());
+    }
+    let mut wanted = Vec::new();
+    // In the form of `starter --parts`.
+    for word in words.iter().flat_map(|word| word.split(',')) {
+        wanted.extend(matching(registry, word)?);
+    }
+    Ok(registry.all().filter(|test| wanted.contains(&test.name)).collect())
+}
+
+fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String> {
+    let lower = word.to_lowercase();
+    let named = |keep: &dyn Fn(&LabTest) -> bool| -> Vec<&'static str> {
+        registry.all().filter(|test| keep(test)).map(|test| test.name).collect()
+    };
+    for found in [
+        named(&|test| test.part.name == lower),
+        named(&|test| test.name == lower),
+        named(&|test| !lower.is_empty() && test.name.contains(&lower) && test.is_expected()),
+        named(&|test| !lower.is_empty() && test.name.contains(&lower)),
+    ] {
+        if !found.is_empty() {
+            return Ok(found);
+        }
+    }
+    Err(unknown(registry, word, &lower))
+}
+
+/// Suggests the name that is most like a word, if one is. Each name comes with a form to compare.
+pub(super) fn suggestion<'a>(word: &str, names: impl Iterator<Item = (String, &'a str)>) -> String {
+    let likeness = |other: &str| strsim::jaro_winkler(word, other).max(strsim::normalized_levenshtein(word, other));
+    let nearest = names.map(|(form, name)| (likeness(&form), name)).max_by(|a, b| a.0.total_cmp(&b.0));
+    nearest.filter(|(alike, _)| *alike >= ALIKE).map_or(String::new(), |(_, name)| format!("did you mean {name}? "))
+}
+
+fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
+    let parts: Vec<&str> = registry.parts.iter().map(|part| part.name).collect();
+    if let Some(hint) = mit_parts::hint(lower, &parts) {
+        return format!("no part is called `{word}` here. {hint}");
+    }
+    let names = parts.iter().copied().chain(registry.all().map(|test| test.name)).map(|name| (name.to_owned(), name));
+    // A test also counts as similar if its name is given without the part.
+    let bare = |name: &str, part| name.trim_end_matches(part).trim_end_matches('_').to_owned();
+    let bare = registry.all().map(|test| (bare(test.name, test.part.name), test.name));
+    let hint = suggestion(lower, names.chain(bare));
+    format!(
+        "no part or test is called `{word}`; {hint}parts are {}, and `cargo lab list` shows all tests",
+        parts.join(", ")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(words: &[&str]) -> Vec<&'static str> {
+        let words: Vec<String> = words.iter().map(ToString::to_string).collect();
+        select(&Registry::labs(), &words).unwrap().into_iter().map(|test| test.name).collect()
+    }
+
+    #[test]
+    fn what_is_chosen() {
+        assert_eq!(names(&["2a"]).len(), 4);
+        assert_eq!(names(&["2A"]), names(&["2a"]));
+        assert_eq!(names(&["2a,2b"]), names(&["2a", "2b"]));
+        assert_eq!(names(&["initial_election_2a"]), ["initial_election_2a"]);
+        // An exact name means that test, even if it is also a part of another name.
+        assert_eq!(names(&["reelection_2a"]), ["reelection_2a"]);
+        assert_eq!(names(&["election"]).len(), 3);
+        assert_eq!(names(&["many_el", "initial", "many_el"]), ["initial_election_2a", "many_elections_2a"]);
+    }
+
+    #[test]
+    fn one_scenario_is_of_one_test() {
+        let ask = |word: &str| select_cases(&Registry::labs(), &[word.to_owned()], Some(3));
+        let name = ask("adversary_2b").unwrap()[0].to_string();
+        assert_eq!(name, "adversary_2b --only 3");
+        let found = select_cases(&Registry::labs(), &[name], None).unwrap()[0];
+        assert_eq!((found.test.name, found.scenario, found.points()), ("adversary_2b", Some(3), 0));
+        assert!(ask("2b").unwrap_err().contains("cargo lab run adversary_2b --only 3"));
+        assert!(ask("reelection").unwrap_err().contains("plays no scenarios"));
+    }
+
+    #[test]
+    fn what_is_not_there_is_answered_with_what_is() {
+        let ask = |word: &str| select(&Registry::labs(), &[word.to_owned()]).unwrap_err();
+        assert!(ask("inital_election_2a").contains("did you mean initial_election_2a?"));
+        assert!(ask("reelecton").contains("did you mean reelection_2a?"));
+        assert!(ask("2z").contains("did you mean 2"));
+        assert!(ask("3C").contains("`3C` here. 3c is persistence"), "{}", ask("3C"));
+        assert!(ask("qqqqqq").contains("parts are 2a, 2b, 2c, 2d"));
+        assert!(!ask("qqqqqq").contains("did you mean"));
+        assert!(ask("").contains("no part or test"));
+    }
+}

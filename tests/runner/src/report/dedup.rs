@@ -1,0 +1,150 @@
+//! Shortens the long reports of a sweep: a mistake that ten tests find has one long report, not ten.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use super::diagnostic::{COLUMNS, wrapped};
+use super::verbose::{long_report, repeated_report};
+use crate::run::{FailureSignature, Report, Run};
+use grading::check::{Kind, Signature};
+
+/// Formats all remarks on a run, which need not have failed.
+pub(crate) fn remarks(run: &Run) -> String {
+    run.remarks.iter().map(|remark| remark_line(run, remark)).collect()
+}
+
+fn remark_line(run: &Run, remark: &str) -> String {
+    format!("note: {} seed {}: {remark}\n", run.job.case, run.job.seed)
+}
+
+/// Remembers the mistakes and the remarks that a sweep has printed.
+#[derive(Debug, Default)]
+pub struct ReportDeduplicator {
+    /// The first test that has found each mistake.
+    by_mistake: BTreeMap<MistakeKey, String>,
+    /// In how many runs each remark occurred, by the test and the remark without its numbers.
+    remarks: BTreeMap<(String, String), u32>,
+}
+
+impl ReportDeduplicator {
+    /// Formats the remarks on a run that no earlier run of the same test had.
+    pub(crate) fn remarks(&mut self, run: &Run) -> String {
+        let is_new = |remark: &&String| {
+            let count = self.remarks.entry((run.job.case.to_string(), without_numbers(remark))).or_default();
+            *count += 1;
+            *count == 1
+        };
+        run.remarks.iter().filter(is_new).map(|remark| remark_line(run, remark)).collect()
+    }
+
+    /// Formats the remarks on a run that no earlier run of any test had, in 80 columns.
+    pub(crate) fn short_remarks(&mut self, run: &Run) -> String {
+        let is_new = |remark: &&String| self.remarks.insert((String::new(), without_numbers(remark)), 1).is_none();
+        let wrap = |remark: &String| wrapped(remark_line(run, remark).trim_end(), COLUMNS, 2);
+        run.remarks.iter().filter(is_new).flat_map(wrap).map(|line| line + "\n").collect()
+    }
+
+    /// Says how often each remark was repeated.
+    pub(crate) fn repeat_counts(&self) -> String {
+        let more = self.remarks.iter().filter(|(_, count)| **count > 1);
+        more.map(|((test, _), count)| format!("note: {test}: the same in {} more runs\n", count - 1)).collect()
+    }
+
+    /// Formats the long report of a failed run, or a short report if an earlier report was about the same mistake.
+    pub(crate) fn long_report(&mut self, report: &Report) -> String {
+        match mistake(report).map(|mistake| self.by_mistake.entry(mistake)) {
+            Some(Entry::Occupied(earlier)) => return repeated_report(report, earlier.get()),
+            Some(Entry::Vacant(new)) => _ = new.insert(report.run.job.case.to_string()),
+            None => {}
+        }
+        long_report(report)
+    }
+}
+
+/// Removes the digits from a text, because two runs may differ in their numbers alone.
+fn without_numbers(text: &str) -> String {
+    text.chars().filter(|char| !char.is_ascii_digit()).collect()
+}
+
+/// What the reports of one mistake have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum MistakeKey {
+    /// Clients see many different effects of one mistake in a service; the story knows what the servers did.
+    OfService(String),
+    /// One line panics or blocks for one reason only, whichever thread runs it.
+    Finding(Signature),
+    /// One critical section may break a rule in different ways for different threads.
+    OfThread(FailureSignature),
+}
+
+/// Identifies the mistake of a run. None if nothing tells one mistake from another, for example after a wait for a
+/// leader or a reply.
+fn mistake(Report { run, story, .. }: &Report) -> Option<MistakeKey> {
+    let finding = run.finding()?;
+    match finding.kind {
+        Kind::NotLinearizable => story.as_ref()?.mistake.clone().map(MistakeKey::OfService),
+        _ if finding.waited_since.is_some() => None,
+        Kind::Safety | Kind::PromisedBeforePersisted => run.failure_signature().map(MistakeKey::OfThread),
+        _ => {
+            // A message from elsewhere has no code of its own.
+            let is_known = finding.place.is_some() || finding.quoted.is_none();
+            is_known.then(|| MistakeKey::Finding(finding.signature()))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use grading::check::{Code, Finding, Violation};
+    use story::Story;
+
+    #[test]
+    fn a_remark_is_printed_once() {
+        let run = |test, remark: &str| Run { remarks: vec![remark.to_owned()], ..Run::sample(test, 1, None) };
+        let mut dedup = ReportDeduplicator::default();
+        let printed =
+            ["S1 returned", "S2 returned", "S0 returned", "the end"].map(|text| dedup.remarks(&run("count_2b", text)));
+        assert_eq!(printed, ["note: count_2b seed 1: S1 returned\n", "", "", "note: count_2b seed 1: the end\n"]);
+        assert_eq!(dedup.repeat_counts(), "note: count_2b: the same in 2 more runs\n");
+
+        let long = "a long remark ".repeat(8);
+        assert_eq!(dedup.short_remarks(&run("count_2b", &long)).lines().count(), 2);
+        assert_eq!(dedup.short_remarks(&run("backup_2b", &long)), "");
+    }
+
+    /// The words of a finding do not count.
+    #[test]
+    fn the_same_mistake_is_the_same_code_figure_line_and_thread() {
+        let mut dedup = ReportDeduplicator::default();
+        let mut is_short = |code, figure: &str, thread: &str, place: &str| {
+            let mut finding = Finding::new(code);
+            (finding.figure, finding.place) = (Some(figure.to_owned()), Some(place.to_owned()));
+            (finding.subject, finding.thread) = (format!("{thread} {place}"), Some(thread.to_owned()));
+            dedup
+                .long_report(&Run::sample("reelection_2a", 1, Some(finding)).into())
+                .contains("the same mistake as in ")
+        };
+        assert!(!is_short(Code::EntriesRemoved, "", "append to S2", "log.rs:3"));
+        assert!(is_short(Code::EntriesRemoved, "", "append to S0", "log.rs:3"));
+        assert!(!is_short(Code::ConflictKept, "", "append to S2", "log.rs:3"));
+        assert!(!is_short(Code::EntriesRemoved, "", "RequestVote", "log.rs:3"));
+        assert!(!is_short(Code::EntriesRemoved, "", "append to S2", "log.rs:5"));
+        let figures = ["calls in a second", "bytes for a command", "calls in a second"];
+        assert_eq!(figures.map(|figure| is_short(Code::LimitExceeded, figure, "main", "")), [false, false, true]);
+    }
+
+    /// Clients see many different effects of one mistake; the servers' actions are the same.
+    #[test]
+    fn a_services_mistakes_are_told_apart_by_what_the_servers_did() {
+        let finding = Finding::from(&Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));
+        let mut report = Report::from(Run::sample("reelection_2a", 1, Some(finding)));
+        let mut dedup = ReportDeduplicator::default();
+        let mut is_short = |mistake: Option<&str>| {
+            report.story = Some(Story { mistake: mistake.map(str::to_owned), ..Story::default() });
+            dedup.long_report(&report).contains("the same mistake as in reelection_2a, above")
+        };
+        let mistakes = [None, None, Some("Replaced"), Some("NotInLog"), Some("Replaced")];
+        assert_eq!(mistakes.map(&mut is_short), [false, false, false, false, true]);
+    }
+}

@@ -1,0 +1,317 @@
+//! A run as one line of JSON, which `--json` prints, a sweep record stores, and a card counts.
+//!
+//! A sweep that was stopped and resumed must have the same card as one that was not. So a card counts nothing but
+//! lines: it treats a run that has just ended like one that is read from a file.
+//!
+//! A seed is a decimal string, because not every reader of JSON keeps 64 bits. Times are whole microseconds. `rule` is
+//! null if no id fits. The last fields are in records only.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::run::{Outcome, Run};
+use crate::units::micros;
+use grading::check::{Class, Code, Finding, Kind, ResourceUsage, Rule};
+use grading::watch::Goal;
+
+/// How a run ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// No check failed.
+    Pass,
+    /// A check failed, or the program panicked, hung or died.
+    Fail,
+    /// The machine did not let the run finish.
+    Unknown,
+}
+
+/// The verdict and the figures of one run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct RunLine {
+    /// The name of the test.
+    pub test: String,
+    /// The part that the test belongs to.
+    pub part: String,
+    /// The seed of the run.
+    #[serde(serialize_with = "decimal", deserialize_with = "from_decimal")]
+    pub seed: u64,
+    /// Whether the run passed.
+    pub verdict: Verdict,
+    /// The kind of the failure.
+    pub kind: Option<Kind>,
+    /// The id of the rule that was broken.
+    pub rule: Option<String>,
+    /// The facts that contradict each other; or why the result is unknown.
+    pub message: Option<String>,
+    /// Virtual time that passed.
+    pub virtual_us: u64,
+    /// Wall time that passed.
+    pub wall_us: u64,
+    /// The CPU time that the run used.
+    pub cpu_us: u64,
+    /// Steps of all threads.
+    pub steps: u64,
+    /// The number of calls.
+    pub rpcs: u64,
+    /// Bytes that crossed the network.
+    pub bytes: u64,
+    /// The digest of every step, in hexadecimal.
+    pub hash: String,
+
+    /// The coverage goals that the run has reached.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty", deserialize_with = "known_goals")]
+    pub sights: BTreeSet<Goal>,
+    /// How much the run used of each resource that has a limit.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub spent: BTreeMap<String, ResourceUsage>,
+    /// The process died during the run, so the run's times are not known.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub died: bool,
+    /// The run had to be stopped after some seconds. After three such runs in a row, no further seed of the test is
+    /// tried.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
+    /// When the run ended, on the clock of its sweep. That clock starts with the first run, and pauses while the sweep
+    /// is stopped.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub swept_us: u64,
+}
+
+impl RunLine {
+    /// The line that `--json` prints: without the fields that only records have.
+    pub fn json(&self) -> String {
+        self.printed().whole()
+    }
+
+    fn printed(&self) -> Self {
+        let (sights, spent) = (BTreeSet::new(), BTreeMap::new());
+        Self { sights, spent, died: false, stopped: false, swept_us: 0, ..self.clone() }
+    }
+
+    /// The line of a record.
+    pub fn whole(&self) -> String {
+        serde_json::to_string(self).expect("strings and numbers are valid JSON")
+    }
+}
+
+/// The line of a run together with its findings. The lines of earlier releases have no findings.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RunSummary {
+    /// The verdict and the figures of the run.
+    #[serde(flatten)]
+    pub line: RunLine,
+    /// The finding that has failed the run.
+    #[serde(flatten)]
+    pub(crate) finding: FindingFields,
+    #[serde(default)]
+    pub(crate) warnings: Vec<WarningLine>,
+}
+
+/// The fields of a [`Finding`] in JSON. The code is text, since another release may have other codes.
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct FindingFields {
+    pub(crate) code: Option<String>,
+    pub(crate) class: Option<Class>,
+    pub(crate) headline: Option<String>,
+    node: Option<u32>,
+    peer: Option<u32>,
+    term: Option<u64>,
+    index: Option<u64>,
+    actual: Option<u64>,
+    expected: Option<u64>,
+    pub(crate) figure: Option<String>,
+    thread: Option<String>,
+    pub(crate) place: Option<String>,
+}
+
+/// A warning in JSON.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct WarningLine {
+    #[serde(flatten)]
+    pub(crate) finding: FindingFields,
+    pub(crate) rule: Option<String>,
+    pub(crate) message: String,
+    at_us: u64,
+}
+
+impl FindingFields {
+    pub(crate) fn of(finding: &Finding) -> Self {
+        let Finding { node, peer, term, index, actual, expected, figure, thread, place, .. } = finding.clone();
+        let (code, class) = (Some(finding.code.name().to_owned()), Some(finding.class()));
+        Self {
+            code,
+            class,
+            headline: Some(finding.headline()),
+            node,
+            peer,
+            term,
+            index,
+            actual,
+            expected,
+            figure,
+            thread,
+            place,
+        }
+    }
+}
+
+impl WarningLine {
+    pub(crate) fn of(warning: &Finding) -> Self {
+        let rule = warning.rule.map(|rule| rule.id().to_owned());
+        Self { finding: FindingFields::of(warning), rule, message: warning.sentence(), at_us: micros(warning.at) }
+    }
+}
+
+impl RunSummary {
+    /// Returns the class of the finding that has failed the run. A line of an earlier release has only a rule and a
+    /// kind: it counts as a safety violation if all codes with that rule and kind are, and as a failure otherwise.
+    pub(crate) fn class(&self) -> Option<Class> {
+        let by_rule = || {
+            let rule = self.rule.as_deref().and_then(Rule::from_id);
+            let codes =
+                Code::ALL.iter().filter(|code| rule.is_some() && code.rule() == rule && Some(code.kind()) == self.kind);
+            codes.map(|code| code.class()).max().map_or(Class::Failure, |mildest| mildest.min(Class::Failure))
+        };
+        (self.verdict == Verdict::Fail).then(|| self.finding.class.unwrap_or_else(by_rule))
+    }
+
+    /// The line that `--json` prints: without the fields that only records have.
+    pub fn json(&self) -> String {
+        Self { line: self.line.printed(), ..self.clone() }.whole()
+    }
+
+    /// The line of a record.
+    pub fn whole(&self) -> String {
+        serde_json::to_string(self).expect("strings and numbers are valid JSON")
+    }
+}
+
+impl Deref for RunSummary {
+    type Target = RunLine;
+
+    fn deref(&self) -> &RunLine {
+        &self.line
+    }
+}
+
+impl From<RunLine> for RunSummary {
+    fn from(line: RunLine) -> Self {
+        Self { line, finding: FindingFields::default(), warnings: Vec::new() }
+    }
+}
+
+impl From<&Run> for RunSummary {
+    fn from(run: &Run) -> Self {
+        let (verdict, message) = match &run.outcome {
+            Outcome::Passed | Outcome::Excused(_) => (Verdict::Pass, None),
+            Outcome::Failed(failure) => (Verdict::Fail, Some(failure.finding.message())),
+            Outcome::Unknown(why) => (Verdict::Unknown, Some(why.clone())),
+        };
+        let line = RunLine {
+            test: run.job.case.to_string(),
+            part: run.job.case.test.part.name.to_owned(),
+            seed: run.job.seed,
+            verdict,
+            kind: run.kind(),
+            rule: run.finding().and_then(|finding| Some(finding.rule?.id().to_owned())),
+            message,
+            virtual_us: micros(run.stats.elapsed),
+            wall_us: micros(run.stats.wall),
+            cpu_us: micros(run.stats.cpu),
+            steps: run.stats.steps,
+            rpcs: run.stats.rpcs,
+            bytes: run.stats.bytes,
+            hash: format!("{:016x}", run.stats.hash),
+            sights: run.stats.goals.clone(),
+            spent: run.stats.usage.clone(),
+            died: run.process.has_died(),
+            stopped: run.had_to_be_stopped(),
+            swept_us: 0,
+        };
+        let finding = run.finding().map(FindingFields::of).unwrap_or_default();
+        Self { line, finding, warnings: run.warnings.iter().map(WarningLine::of).collect() }
+    }
+}
+
+fn is_zero(value: &u64) -> bool {
+    *value == 0
+}
+
+/// Reads the goals that this program knows. Another release may have other goals.
+fn known_goals<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeSet<Goal>, D::Error> {
+    let all = Vec::<serde_json::Value>::deserialize(from)?;
+    Ok(all.into_iter().filter_map(|value| serde_json::from_value(value).ok()).collect())
+}
+
+fn decimal<S: Serializer>(number: &u64, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_str(number)
+}
+
+fn from_decimal<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+    String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use grading::check::Violation;
+
+    #[test]
+    fn a_line_is_read_as_it_was_written() {
+        let finding = Finding::from(&Violation::new(Kind::PromisedBeforePersisted, "Leaders.4", "two\n\"lines\""));
+        let mut run = Run::sample("rpc_bytes_2b", u64::MAX - 1, Some(finding));
+        run.stats.goals.insert(Goal::Election);
+        run.stats.usage.insert("calls".to_owned(), ResourceUsage { most: 7, allowed: 8, is_usual: false });
+        let line = RunSummary::from(&run).line;
+        assert!(line.sights.contains(&Goal::Election) && !line.spent.is_empty(), "{line:?}");
+        assert_eq!(serde_json::from_str::<RunLine>(&line.whole()).expect("it is one"), line);
+
+        // The output of `--json` has the keys that programs know, and no others.
+        let printed: serde_json::Map<_, _> = serde_json::from_str(&line.json()).expect("it is an object");
+        let keys = "test part seed verdict kind rule message virtual_us wall_us cpu_us steps rpcs bytes hash";
+        assert_eq!(printed.keys().map(String::as_str).collect::<BTreeSet<_>>(), keys.split(' ').collect());
+        assert!(line.json().starts_with(r#"{"test":"rpc_bytes_2b","part":"2b","seed":"18446744073709551614","#));
+        assert_eq!(printed["kind"], "promised_before_persisted");
+    }
+
+    #[test]
+    fn findings_add_keys_and_are_read_again() {
+        let mut finding = Finding::new(Code::TermFalls);
+        (finding.node, finding.actual) = (Some(1), Some(u64::MAX));
+        let run =
+            Run { warnings: vec![Finding::new(Code::HeartbeatLate)], ..Run::sample("count_2b", 0, Some(finding)) };
+        let summary = RunSummary::from(&run);
+        assert_eq!(serde_json::from_str::<RunSummary>(&summary.whole()).expect("it is one"), summary);
+        assert_eq!(serde_json::from_str::<RunLine>(&summary.whole()).expect("it has each key"), summary.line);
+        let json: serde_json::Value = serde_json::from_str(&summary.json()).expect("it is JSON");
+        assert_eq!([&json["code"], &json["class"], &json["rule"]], ["term-falls", "safety", "Monotone"]);
+        assert_eq!([&json["node"], &json["actual"]], [1, u64::MAX]);
+        assert_eq!([&json["warnings"][0]["code"], &json["warnings"][0]["rule"]], ["heartbeat-late", "Leaders.1"]);
+    }
+
+    #[test]
+    fn a_line_without_a_class_is_a_safety_violation_only_if_its_rule_leaves_no_doubt() {
+        for (kind, rule, class) in [
+            (Kind::Safety, "Figure3.ElectionSafety", Class::Safety),
+            (Kind::NotLinearizable, "Linearizable", Class::Safety),
+            (Kind::Safety, "Monotone", Class::Failure),
+            (Kind::Panic, "LockHeld", Class::Failure),
+        ] {
+            let run = Run::sample("count_2b", 0, Some(Finding::from(&Violation::new(kind, rule, ""))));
+            let summary: RunSummary = serde_json::from_str(&RunSummary::from(&run).line.json()).expect("it is a run");
+            assert_eq!(summary.class(), Some(class), "{rule}");
+        }
+    }
+
+    #[test]
+    fn what_another_release_has_seen_is_left_out() {
+        let line = r#"{"test":"a","part":"2a","seed":"7","verdict":"pass","kind":null,"rule":null,"message":null,
+            "virtual_us":1,"wall_us":2,"cpu_us":3,"steps":4,"rpcs":5,"bytes":6,"hash":"0","sights":["View","Comet"]}"#;
+        let line: RunLine = serde_json::from_str(line).expect("it is a run");
+        assert_eq!((line.seed, line.sights), (7, BTreeSet::from([Goal::View])));
+    }
+}

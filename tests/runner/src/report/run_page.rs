@@ -1,0 +1,136 @@
+//! Writes a recorded run as lines of JSON, or as a page. The page of each test's last failed run is kept in
+//! `target/lab`.
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use labsim::record::Record;
+use serde::Serialize;
+use story::events::{Header, Recorded, VERSION, write_events};
+use story::{Story, labelled};
+
+use super::excerpt::Excerpt;
+use super::run_line::{FindingFields, WarningLine};
+use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
+use crate::run::sources::{digest, root};
+use crate::run::{Report, strictness};
+use crate::units::micros;
+
+/// The header of a recorded run, with its findings.
+#[derive(Serialize)]
+struct RunHeader {
+    #[serde(flatten)]
+    header: Header,
+    #[serde(flatten)]
+    finding: FindingFields,
+    warnings: Vec<WarningLine>,
+    /// The strictness, as a value of `LAB_STRICT`.
+    strict: Option<&'static str>,
+    /// The source lines of the finding and of the story's steps. Only a page has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    excerpts: Vec<Excerpt>,
+}
+
+/// Writes a header and all events, a line each.
+pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    let header = header(report, record);
+    serde_json::to_writer(&mut *to, &header)?;
+    to.write_all(b"\n")?;
+    write_events(&header.header.evidence, record, to)
+}
+
+/// Writes a page that shows the run.
+pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    let mut header = header(report, record);
+    let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
+    for excerpt in header.finding.place.iter().chain(of_steps).filter_map(|place| Excerpt::at(place)) {
+        if header.excerpts.iter().all(|known| known.place != excerpt.place) {
+            header.excerpts.push(excerpt);
+        }
+    }
+    page::write(&header, &labelled(record, header.header.servers), to)
+}
+
+/// Writes the page of a failed run into the workspace, in place of that test's last page, and returns its path from
+/// there. None if the run passed, there is no workspace, or the file cannot be written.
+pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
+    report.run.failure()?;
+    // A student's own file may be reported beside a seed of its test.
+    let is_own = |path: &&Path| !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
+    let own = report.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(is_own);
+    let name = own.and_then(Path::file_stem).map(|stem| format!("run-{}", stem.display()));
+    let (root, path) = (root()?, page_of(&name.unwrap_or_else(|| report.run.job.case.to_string())));
+    // Another process may write it too, or a browser read it.
+    let new = root.join(format!("{path}.{}", std::process::id()));
+    let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {
+        let mut to = BufWriter::new(File::create(&new)?);
+        write_run_page(report, record, &mut to)?;
+        to.into_inner()?;
+        fs::rename(&new, root.join(&path))
+    });
+    if written.is_err() {
+        let _ = fs::remove_file(&new);
+    }
+    written.is_ok().then_some(path)
+}
+
+/// Writes the page of a recorded run that was read from a file of any release.
+///
+/// # Errors
+///
+/// The errors of `to`.
+pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> {
+    let mut header = recorded.header.clone();
+    // Version 1 has no story, and a damaged one is of no use.
+    if header.get("story").is_none_or(|story| serde_json::from_value::<Story>(story.clone()).is_err()) {
+        let broken = recorded.broken();
+        let mut story = Story::of(&recorded.record, recorded.servers(), broken.as_ref());
+        if broken.is_none() && header.get("verdict").is_none_or(|verdict| verdict != "pass") {
+            story.headline = "The file does not say how the run ended".to_owned();
+        }
+        header.insert("story".to_owned(), serde_json::to_value(story)?);
+    }
+    header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));
+    page::write(&header, &labelled(&recorded.record, recorded.servers()), to)
+}
+
+/// Writes a page that says why a file cannot be shown.
+pub(crate) fn write_page_of_error(name: &str, error: &str, to: &mut dyn Write) -> io::Result<()> {
+    let story = Story { headline: "This file cannot be shown".to_owned(), ..Story::default() };
+    let header =
+        serde_json::json!({"test": name, "servers": 0, "events": 0, "end_us": 0, "error": error, "story": story});
+    page::write(&header, &Record::default(), to)
+}
+
+fn header(report: &Report, record: &Record) -> RunHeader {
+    let (run, case) = (&report.run, report.run.job.case);
+    let mut header = Header {
+        version: VERSION,
+        fingerprint: digest().to_owned(),
+        // The field is `&'static str`, and a process writes few headers.
+        test: case.to_string().leak(),
+        part: case.test.part.name,
+        seed: run.job.seed.to_string(),
+        rerun: format!("cargo lab replay {}", report.command_arguments()),
+        run: report.saved.as_ref().map(|saved| saved.file.to_string()),
+        servers: run.stats.servers,
+        faults: run.faults.clone(),
+        end_us: micros(run.stats.elapsed),
+        steps: run.stats.steps,
+        rpcs: run.stats.rpcs,
+        bytes: run.stats.bytes,
+        hash: format!("{:016x}", run.stats.hash),
+        ..Header::default()
+    };
+    header.take(record, run.violation().as_ref());
+    let story = report.story.clone().unwrap_or_else(|| Story::of_finding(record, header.servers, run.finding()));
+    header.story = serde_json::to_value(story).expect("it has no maps");
+    RunHeader {
+        header,
+        finding: run.finding().map(FindingFields::of).unwrap_or_default(),
+        warnings: run.warnings.iter().map(WarningLine::of).collect(),
+        strict: strictness::value(run.job.strictness),
+        excerpts: Vec::new(),
+    }
+}

@@ -1,0 +1,127 @@
+//! What reports say about a run that keeps only some of its seed's decisions: a shrunk run, or the run of a file.
+
+use std::time::Duration;
+
+use labsim::decision::{Decision, Kind};
+
+use crate::run::{Job, Original, Report, Run, TestCase, strictness};
+use crate::units::{seconds, timestamp};
+
+/// How many unusual events of a run a report lists at most.
+const STORY_LINES_MAX: usize = 10;
+
+/// True if a search has found a run with fewer decisions, and with no more faults and no more preemptions.
+pub(super) fn has_shrunk(report: &Report) -> bool {
+    let Some(Original { decisions: before, .. }) = &report.original else { return false };
+    let after = &report.run.decisions;
+    let has_not_risen = |is_counted: fn(Kind) -> bool| after.count(is_counted) <= before.count(is_counted);
+    after.counts != before.counts && has_not_risen(Kind::is_fault) && has_not_risen(Kind::is_preemption)
+}
+
+/// Says how far the run was shrunk, and without which decision it passes.
+pub(super) fn summary(report: &Report) -> Vec<String> {
+    if report.saved.is_none() || report.run.process.has_died() {
+        return Vec::new();
+    }
+    let mut lines = vec![match &report.original {
+        Some(original) if report.run.decisions.counts == original.decisions.counts => {
+            format!("  no smaller run was found; this one has {}", report.run.decisions)
+        }
+        Some(original) => format!(
+            "  {} {}; the whole run has {}, and fails in the same way at {}",
+            if has_shrunk(report) { "made smaller, to" } else { "a search for a smaller run has ended with" },
+            report.run.decisions,
+            original.decisions,
+            seconds(original.elapsed)
+        ),
+        None => format!("  this is the run of {}, with {}", report.arguments(), report.run.decisions),
+    }];
+    let neighbour = report.story.as_ref().and_then(|story| story.neighbour.as_ref());
+    lines.extend(neighbour.map(|step| format!("  it passes without this, at {}: {}", seconds(step.at), step.text)));
+    lines
+}
+
+/// Lists the run's last faults, repairs, preemptions and operations, in at most `room` lines.
+pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
+    let is_shown = |decision: &&Decision| !matches!(decision.name.kind(), Kind::Scenario | Kind::Size | Kind::Pause);
+    let decisions = report.run.decisions.story.iter().filter(is_shown).map(|decision| (decision.at, &decision.text));
+    let mut shown = Vec::from_iter(decisions.chain(report.repairs.iter().map(|(at, text)| (*at, text))));
+    shown.sort_by_key(|(at, _)| *at);
+    let line = |same: &[(Duration, &String)]| {
+        let times = if same.len() > 1 { format!(", {} times", same.len()) } else { String::new() };
+        format!("{} {}{times}", timestamp(same[0].0), same[0].1)
+    };
+    let mut lines: Vec<String> = shown.chunk_by(|one, next| one.1 == next.1).map(line).collect();
+    let room = room.clamp(2, STORY_LINES_MAX);
+    if lines.len() > room {
+        lines.splice(..=lines.len() - room, [".. its file has the earlier ones".to_owned()]);
+    }
+    lines
+}
+
+/// Returns the command that runs the same test under many seeds, with only the scenario that the run has played.
+pub(super) fn sweep_command(run: &Run) -> String {
+    let Job { case, strictness, .. } = run.job;
+    let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
+    let only = played.first().filter(|_| played.len() == 1 && case.scenario.is_none());
+    let case = only.and_then(|name| TestCase::new(case.test, Some(name.1)).ok()).unwrap_or(case);
+    format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
+}
+
+/// Returns the line about a `.run` file that does not fail, with a note if that proves nothing.
+pub(crate) fn file_verdict(report: &Report) -> String {
+    let Some(saved) = &report.saved else { return String::new() };
+    // The field `breaks` of the file begins with the id of the rule.
+    let is_own = |rule: &&str| saved.file.breaks.split(' ').next() == Some(rule);
+    if report.run.excused_wait().and_then(|violation| violation.rule).filter(is_own).is_some() {
+        return format!(
+            "note: {} has no verdict: the test waits in vain, perhaps for a fault that the file leaves out\n",
+            saved.path
+        );
+    }
+    if let Some(warning) =
+        report.run.warnings.iter().find(|warning| warning.rule.is_some_and(|rule| is_own(&rule.id())))
+    {
+        let (file, code) = (report.arguments(), warning.code);
+        return format!(
+            "note: {file} is not fixed: it still has a warning of the rule that it was saved for\n  its report: cargo lab run {file} --strict={code}\n"
+        );
+    }
+    match saved.file.misfit(&report.run.decisions.story) {
+        None if saved.file.removed > 0 => {
+            format!("passed {}, without {} of the decisions that it was written with\n", saved.path, saved.file.removed)
+        }
+        None if !report.run.warnings.is_empty() => format!("passed {}, with warnings\n", saved.path),
+        None => format!("passed {}\n", saved.path),
+        Some(why) => format!(
+            "note: {} does not fail, but it no longer fits the program: {why}\n  so it proves nothing, and you may remove it; look for its mistake with: {}\n",
+            saved.path,
+            sweep_command(&report.run)
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim::decision::Taken;
+
+    use super::*;
+    use crate::run::Saved;
+
+    #[test]
+    fn a_run_with_more_faults_is_not_called_smaller() {
+        let taken = |faults, preemptions| {
+            let mut taken = Taken::default();
+            taken.counts.extend([(Kind::Fault, faults), (Kind::Preemption, preemptions)]);
+            taken
+        };
+        for (faults, has_shrunk) in [(130, true), (140, true), (150, false)] {
+            let report = Report {
+                saved: Some(Saved { path: String::new(), file: Default::default() }),
+                original: Some(Original { elapsed: Duration::ZERO, decisions: taken(140, 900), is_fully_shrunk: true }),
+                ..Run { decisions: taken(faults, 3), ..Run::sample("reelection_2a", 0, None) }.into()
+            };
+            assert_eq!(summary(&report)[0].contains("made smaller"), has_shrunk, "{faults}");
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! `--check-determinism`: makes each run twice, and fails it if the two runs differ.
+//!
+//! Some things are the same in all runs of one process: its id, the addresses of its code, a static that was filled once.
+//! So there are two passes, each with processes of its own. In the second pass a process makes its first run of a test
+//! twice, and discards the first result, the *rehearsal*. A static that counts runs then has another value there, for at
+//! least one seed of the test. Two runs that differ are made again with their traces, which `trace_diff.rs` compares.
+
+use std::fs::{self, File};
+use std::io;
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use grading::check::{Code, Finding, Kind};
+
+use super::interrupt::interrupted;
+use super::job::{Job, Jobs, Mode};
+use super::once::run_traced;
+use super::pool::protocol::Task;
+use super::pool::{FailFast, Pool, Setting};
+use super::result::{Outcome, Report, Run};
+use super::trace_diff::{self, Processes};
+
+/// How many runs each worker makes before the second pass repeats them. Until then no result is shown, and a sweep that
+/// is stopped loses them. Each pass starts new processes.
+const BLOCK_RUNS: usize = 25;
+
+/// Makes both runs of each job in worker processes, for [`Pool::sweep`].
+pub(super) fn sweep(
+    setting: &Setting,
+    jobs: &Jobs,
+    fail_fast: &mut FailFast,
+    mut begins: impl FnMut(usize, Job),
+    mut each: impl FnMut(Report) -> ControlFlow<()>,
+) -> Result<(), String> {
+    let first_pass = Setting { mode: Mode::Simulated, ..setting.clone() };
+    // The output of a job is shown once.
+    let second_pass = Setting { shows_output: false, ..first_pass.clone() };
+    let mut second_fail_fast = FailFast::default();
+    let mut requests = jobs.iter().map(|job| (job, Task::Seed)).peekable();
+    while requests.peek().is_some() && interrupted().is_none() {
+        let block = requests.by_ref().take(BLOCK_RUNS * setting.workers.max(1));
+        let firsts = Pool::new(&first_pass).collect(block, fail_fast, &mut begins)?;
+        let repeats = firsts.iter().filter(|first| is_repeatable(&first.run)).map(|first| (first.run.job, Task::Seed));
+        let seconds = Pool::new(&second_pass).rehearsing(true).collect(repeats, &mut second_fail_fast, |_, _| {})?;
+        let mut seconds = seconds.into_iter();
+        for Report { mut run, .. } in firsts {
+            if is_repeatable(&run) {
+                let Some(second) = seconds.next() else { return Ok(()) }; // A signal has ended the second pass.
+                let job = run.job;
+                run = compare(run, second.run, || trace_in_two_processes(job, &second_pass));
+            }
+            if each(run.into()).is_break() {
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Makes both runs in this process, one after the other.
+pub(super) fn run_twice(job: Job) -> Run {
+    let [first, second] = [(); 2].map(|()| Run::once(job, Mode::Simulated));
+    compare(first, second, || {
+        let [mut one, mut other] = [Vec::new(), Vec::new()];
+        trace_diff::write(&run_traced(job).1, &mut one)?;
+        trace_diff::write(&run_traced(job).1, &mut other)?;
+        trace_diff::first_difference(&one[..], &other[..], Processes::One)
+    })
+}
+
+/// False if the run cannot be compared, or if a second run would waste as much time as the first.
+fn is_repeatable(run: &Run) -> bool {
+    is_comparable(run) && !run.process.is_thread_abandoned()
+}
+
+/// False if the run was skipped, or if the machine decided when it ended. A run is stopped for its use of time or memory
+/// a little earlier or later each time, and the program is not to blame for that difference.
+fn is_comparable(run: &Run) -> bool {
+    let was_skipped = run.finding().is_some_and(|finding| finding.code == Code::NotTried);
+    let was_killed = run.process.has_died() && matches!(run.kind(), Some(Kind::Stuck | Kind::Limit));
+    !was_skipped && !was_killed && !run.is_unknown() && !run.depends_on_machine()
+}
+
+/// Makes both runs of a job again, and describes their first difference.
+fn trace_in_two_processes(job: Job, setting: &Setting) -> io::Result<String> {
+    let traces = [TraceFile::create()?, TraceFile::create()?];
+    for (trace, rehearses) in traces.iter().zip([false, true]) {
+        Pool::new(setting).rehearsing(rehearses).run_batch(job, vec![Task::Traced(trace.0.clone())]);
+    }
+    let [one, other] = traces.each_ref().map(|trace| File::open(trace_diff::path(&trace.0)));
+    trace_diff::first_difference(one?, other?, Processes::Two)
+}
+
+/// The name of a temporary file for a trace. The file is removed when this value is dropped.
+struct TraceFile(String);
+
+impl TraceFile {
+    fn create() -> io::Result<Self> {
+        static COUNT: AtomicU64 = AtomicU64::new(0);
+        let name = format!("lab-{}-{}.trace", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
+        let _ = fs::remove_file(trace_diff::path(&name)); // A killed process with the same id may have left it.
+        File::create_new(trace_diff::path(&name))?;
+        Ok(Self(name))
+    }
+}
+
+impl Drop for TraceFile {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(trace_diff::path(&self.0));
+    }
+}
+
+/// Joins two runs into one result: the worse run, with the time that both took. If they differ, the result fails, and
+/// `first_difference` is asked where they part.
+fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::Result<String>) -> Run {
+    let times = (first.stats.cpu + second.stats.cpu, first.stats.wall + second.stats.wall);
+    if first.is_same_as(&second) {
+        (first.stats.cpu, first.stats.wall) = times;
+        return first;
+    }
+    if !is_comparable(&second) {
+        return second;
+    }
+    let both_ended = first.has_ended_cleanly() && second.has_ended_cleanly();
+    let mut message = "two runs of one seed differ: ".to_owned();
+    if both_ended {
+        let difference = first_difference()
+            .unwrap_or_else(|error| format!("where they part is not known, for there is no trace of both: {error}"));
+        let (a, b) = (&first.stats, &second.stats);
+        message +=
+            &format!("{} and {} steps, hashes {:016x} and {:016x}\n{difference}", a.steps, b.steps, a.hash, b.hash);
+        if first.violation() != second.violation() {
+            message += &format!("\nthis is how they end: {}; {}", first.ending(), second.ending());
+        }
+    }
+    let is_first_worse = if both_ended { first.failure().is_some() } else { !first.has_ended_cleanly() };
+    let (mut worse, other) = if is_first_worse { (first, second) } else { (second, first) };
+    if !both_ended {
+        let how = worse.finding().map(Finding::message).unwrap_or_default();
+        message += &format!("in one of two processes: {how}\nin the other: {}", other.ending());
+    }
+    (worse.stats.cpu, worse.stats.wall) = times;
+    let finding = Finding::quoting(Code::NotDeterministic, message);
+    match &mut worse.outcome {
+        Outcome::Failed(failure) => {
+            // If both runs failed, the step that failed one of them is of no interest.
+            failure.caused_by.take_if(|_| both_ended && other.failure().is_some());
+            failure.finding = finding;
+            failure.finding.place = failure.caused_by.as_ref().and_then(|by| by.place.clone());
+        }
+        outcome => *outcome = finding.into(),
+    }
+    worse
+}

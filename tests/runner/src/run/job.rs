@@ -1,0 +1,157 @@
+//! What is to be run: a test case, a job with its seed, and a list of jobs.
+
+use std::fmt;
+
+use grading::suites::{LabTest, Registry, Setup};
+use grading::watch::Strictness;
+use serde::{Deserialize, Serialize};
+
+use super::seeds::SeedRange;
+
+/// Separates a test from the number of its scenario, in commands and in stored files.
+const ONLY: &str = " --only ";
+
+/// How a test is run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    /// In virtual time, under its seed.
+    Simulated,
+    /// Simulated, with the record on and every promise checked against the disk. The run takes the same steps, unless
+    /// these checks end it earlier.
+    Recorded,
+    /// Simulated twice, and both results must be equal. Worker processes make the two runs in two processes.
+    Twice,
+    /// On OS threads, in real time.
+    Real,
+}
+
+/// A whole test, or a single scenario of an adversary's test. It prints as `adversary_2b --only 3`.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct TestCase {
+    /// The whole test.
+    pub test: &'static LabTest,
+    /// The number of the only scenario to play.
+    pub scenario: Option<u64>,
+}
+
+impl TestCase {
+    /// Selects the whole test.
+    pub fn whole(test: &'static LabTest) -> Self {
+        Self { test, scenario: None }
+    }
+
+    /// Selects a scenario of a test, or the whole test if there is no number.
+    ///
+    /// # Errors
+    ///
+    /// If the test has no such scenario. The message lists the scenarios that it has.
+    pub fn new(test: &'static LabTest, scenario: Option<u64>) -> Result<Self, String> {
+        let (name, scenarios) = (test.name, test.scenarios());
+        match scenario {
+            Some(_) if scenarios.is_empty() => {
+                Err(format!("{name} plays no scenarios; only the tests of the adversary do, such as adversary_2a"))
+            }
+            Some(number) if number >= scenarios.len() as u64 => {
+                let list =
+                    Vec::from_iter(scenarios.iter().enumerate().map(|(number, name)| format!("{number} {name}")));
+                Err(format!("{name} has no scenario {number}; it plays {}", list.join(", ")))
+            }
+            _ => Ok(Self { test, scenario }),
+        }
+    }
+
+    /// Looks up the name that a sweep record or a `.run` file has stored.
+    pub fn find(registry: &Registry, stored_name: &str) -> Option<Self> {
+        match stored_name.split_once(ONLY) {
+            Some((name, number)) => Self::new(registry.find(name)?, Some(number.parse().ok()?)).ok(),
+            None => registry.find(stored_name).map(Self::whole),
+        }
+    }
+
+    /// Returns the test's setup, restricted to the scenario.
+    pub(crate) fn setup(self) -> Setup {
+        Setup { only: self.scenario.or(self.test.setup.only), ..self.test.setup }
+    }
+
+    /// Returns the points for passing. A single scenario earns none.
+    pub fn points(self) -> u32 {
+        if self.scenario.is_some() { 0 } else { self.test.points }
+    }
+}
+
+impl fmt::Display for TestCase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.test.name)?;
+        self.scenario.map_or(Ok(()), |number| write!(f, "{ONLY}{number}"))
+    }
+}
+
+/// One run to be made. It prints as the arguments that select it: `reelection_2a --seed 7`.
+#[derive(Clone, Copy, Debug)]
+pub struct Job {
+    /// The test, or its scenario.
+    pub case: TestCase,
+    /// The seed that decides everything in the run.
+    pub seed: u64,
+    /// Which warnings fail the run.
+    pub strictness: Strictness,
+}
+
+impl Job {
+    /// Makes a job for a whole test, in which no warning fails the run.
+    pub fn new(test: &'static LabTest, seed: u64) -> Self {
+        Self { case: TestCase::whole(test), seed, strictness: Strictness::Lenient }
+    }
+}
+
+impl fmt::Display for Job {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} --seed {}", self.case, self.seed)
+    }
+}
+
+/// A list of jobs: all seeds of one test, then all seeds of the next test. It stores ranges of seeds, so it may list more
+/// jobs than would fit in memory.
+#[derive(Clone, Debug, Default)]
+pub struct Jobs {
+    /// Each range, after the number of jobs that come before it.
+    ranges: Vec<(u64, TestCase, SeedRange)>,
+    /// The strictness of all jobs.
+    pub(crate) strictness: Strictness,
+}
+
+impl Jobs {
+    /// Lists the seeds of each test case, in the given order.
+    pub fn new(ranges: impl IntoIterator<Item = (TestCase, SeedRange)>, strictness: Strictness) -> Self {
+        let mut jobs = Self { ranges: Vec::new(), strictness };
+        for (case, seeds) in ranges.into_iter().filter(|(_, seeds)| !seeds.is_empty()) {
+            jobs.ranges.push((jobs.len(), case, seeds));
+        }
+        jobs
+    }
+
+    /// Returns the number of jobs.
+    pub fn len(&self) -> u64 {
+        self.ranges.last().map_or(0, |(before, _, seeds)| before.saturating_add(seeds.len()))
+    }
+
+    /// True if there is no job.
+    pub fn is_empty(&self) -> bool {
+        self.ranges.is_empty()
+    }
+
+    /// Returns the job at `index`.
+    pub fn get(&self, index: u64) -> Option<Job> {
+        let next = self.ranges.partition_point(|(before, ..)| *before <= index);
+        let (before, case, seeds) = self.ranges[next.checked_sub(1)?];
+        let offset = index - before;
+        (offset < seeds.len()).then(|| Job { case, seed: seeds.first + offset, strictness: self.strictness })
+    }
+
+    /// Iterates over the jobs in order.
+    pub fn iter(&self) -> impl Iterator<Item = Job> {
+        (0..).map_while(|index| self.get(index))
+    }
+}

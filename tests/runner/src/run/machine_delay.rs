@@ -1,0 +1,85 @@
+//! Finds out whether the machine delayed the threads of a run in real time.
+//!
+//! On a busy machine threads wait for a processor: a heartbeat comes late, and an election takes longer than a test
+//! allows. So beside the run, another thread sleeps for a moment, again and again. If that thread wakes late, the run's
+//! threads were late too, and a run that was too slow is no evidence against the program. A safety violation still
+//! counts, because the paper's guarantees hold at any speed.
+
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use grading::check::Kind;
+
+use super::result::{Outcome, Run};
+
+/// How long the probing thread sleeps at a time.
+const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The longest delay that excuses nothing: half of the time between two heartbeats, and a fifth of the shortest
+/// election timeout.
+const DELAY_MAX: Duration = Duration::from_millis(50);
+
+/// Makes a run in real time. The result is unknown if the run was too slow, and the machine was too.
+pub(super) fn measured(run: impl FnOnce() -> Run) -> Run {
+    let (run, late) = with_probe(run);
+    excused(run, late)
+}
+
+/// Removes the findings that a delay of this length explains.
+fn excused(mut run: Run, late: Duration) -> Run {
+    let is_excused = |kind| late > DELAY_MAX && matches!(kind, Kind::Liveness | Kind::Stuck | Kind::Limit);
+    run.warnings.retain(|warning| !is_excused(warning.kind));
+    if let Some(finding) = run.finding().filter(|finding| is_excused(finding.kind)) {
+        let (millis, sentence) = (late.as_millis(), finding.sentence());
+        run.outcome = Outcome::Unknown(format!("the machine let threads wait for {millis} ms; {sentence}"));
+    }
+    run
+}
+
+/// Runs `work`, and measures how late a thread beside it was at most.
+fn with_probe<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    let (over, is_over) = mpsc::channel::<()>();
+    let probe = std::thread::spawn(move || {
+        let mut latest = Duration::ZERO;
+        loop {
+            let begun = Instant::now();
+            if is_over.recv_timeout(PROBE_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                return latest;
+            }
+            latest = latest.max(begun.elapsed().saturating_sub(PROBE_INTERVAL));
+        }
+    });
+    let done = work();
+    drop(over);
+    (done, probe.join().expect("it only sleeps"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use grading::check::{Finding, Violation};
+
+    fn failed(kind: Kind) -> Run {
+        let finding = Finding::from(&Violation::unnamed(kind, "no leader\nfor long"));
+        Run { warnings: vec![finding.clone()], ..Run::sample("reelection_2a", 0, Some(finding)) }
+    }
+
+    #[test]
+    fn only_what_is_late_on_a_late_machine_is_excused() {
+        let (busy, idle) = (Duration::from_millis(70), Duration::from_millis(7));
+        for kind in Kind::ALL {
+            let is_excused = excused(failed(kind), busy).is_unknown();
+            assert_eq!(is_excused, matches!(kind, Kind::Liveness | Kind::Stuck | Kind::Limit), "{kind:?}");
+            assert_eq!(excused(failed(kind), busy).warnings.is_empty(), is_excused, "{kind:?}");
+            assert!(excused(failed(kind), idle).failure().is_some(), "{kind:?}");
+        }
+        let unknown = excused(failed(Kind::Liveness), busy).outcome;
+        assert!(matches!(unknown, Outcome::Unknown(why) if why == "the machine let threads wait for 70 ms; no leader"));
+    }
+
+    #[test]
+    fn the_probe_is_never_early() {
+        let (_, late) = with_probe(|| std::thread::sleep(3 * PROBE_INTERVAL));
+        assert!(late > Duration::ZERO, "no machine wakes a thread to the nanosecond");
+    }
+}

@@ -1,0 +1,35 @@
+//! Where pages, shrunk runs and sweep records are stored. All paths are relative to the root of a workspace.
+
+use std::env;
+use std::path::PathBuf;
+
+use super::job::Job;
+
+/// The folder for these files, unless `CARGO_TARGET_DIR` is set.
+pub(crate) const DEFAULT_FOLDER: &str = "target/lab";
+
+/// Returns the folder `lab` in cargo's target folder.
+pub(crate) fn lab_folder() -> PathBuf {
+    let Some(target) = env::var_os("CARGO_TARGET_DIR").filter(|target| !target.is_empty()) else {
+        return DEFAULT_FOLDER.into();
+    };
+    // A relative path begins where cargo was called. `cargo test` leaves that folder, and the shell's `PWD` does not.
+    let bases = [env::current_dir().ok(), env::var_os("PWD").map(PathBuf::from)];
+    let targets: Vec<PathBuf> = bases.iter().flatten().map(|base| base.join(&target)).collect();
+    let found = targets.iter().find(|target| target.is_dir()).or(targets.first());
+    found.map_or_else(|| DEFAULT_FOLDER.into(), |target| target.join("lab"))
+}
+
+/// Returns the path of a test's page, from the root of a workspace.
+pub fn page_of(test: &str) -> String {
+    format!("{}.html", stem(test))
+}
+
+/// Returns the path for the shrunk run of a job.
+pub(crate) fn run_file_of(job: Job, suffix: &str) -> String {
+    format!("{}-{}{suffix}.run", stem(&job.case.to_string()), job.seed)
+}
+
+fn stem(test: &str) -> String {
+    format!("{}/{}", lab_folder().display(), test.replace(" --", "-").replace(' ', "-"))
+}

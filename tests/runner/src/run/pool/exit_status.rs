@@ -1,0 +1,194 @@
+//! Judges a run whose process died or was killed, by its exit status and its last output.
+
+use std::process::ExitStatus;
+
+use super::Setting;
+use crate::run::Output;
+use crate::units::size;
+use grading::check::{Code, Finding, Kind};
+
+/// Why the pool has killed a process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum KillReason {
+    /// The run took too long.
+    Timeout,
+    /// The run had no processor for that time.
+    Starved,
+    /// The process took too much memory.
+    Memory,
+    /// The run printed too much.
+    Output,
+    /// The process did not begin a run that was requested; or it closed its pipe, and did not end.
+    Silent,
+}
+
+/// A process that used less than this part of its memory limit is not the cause of a lack of memory.
+const SMALL_PART: u64 = 4;
+
+const SIGKILL: i32 = 9;
+const SIGSEGV: i32 = 11;
+/// Some systems send this signal for an access to a guard page.
+const SIGBUS: i32 = if cfg!(target_os = "linux") { 7 } else { 10 };
+
+/// Returns why the result of the run is unknown, if the machine ended it. `out_of_memory_at` is the memory of the run's
+/// process, in KiB, if the system has ended some process for lack of memory.
+pub(super) fn machine_fault(
+    status: ExitStatus,
+    killed: Option<KillReason>,
+    out_of_memory_at: Option<u64>,
+    Setting { limits, mode, .. }: &Setting,
+) -> Option<String> {
+    if killed == Some(KillReason::Starved) {
+        return Some(format!("it had no processor for {} s", limits.wall_of(*mode).as_secs_f64()));
+    }
+    let was_killed = killed.is_none() && signal(status) == Some(SIGKILL);
+    let kib = out_of_memory_at.filter(|kib| was_killed && *kib < limits.memory_kib / SMALL_PART)?;
+    Some(format!("the system had no memory left, and ended it at {}", size(kib >> 10 << 10)))
+}
+
+/// Returns the finding that fails the run.
+pub(super) fn finding(status: ExitStatus, killed: Option<KillReason>, output: &Output, setting: &Setting) -> Finding {
+    let Setting { limits, mode, .. } = setting;
+    match killed {
+        Some(KillReason::Timeout) => Finding::quoting(
+            Code::ThreadStuck,
+            format!(
+                "no end after {} s of wall time in which it had a processor or slept\nits steps are too slow to get \
+                 anywhere, or it waits for something that labsim cannot see",
+                limits.wall_of(*mode).as_secs_f64()
+            ),
+        ),
+        Some(KillReason::Memory) => limit("memory", format!("used more than {} of memory", size(limits.memory_kib))),
+        Some(KillReason::Output) => limit("output", format!("printed more than {}", size(limits.output_kib))),
+        Some(KillReason::Silent) => {
+            let mut finding = Finding::quoting(Code::OutsideWorld, "the program closed all its output, and went on");
+            finding.kind = Kind::Stuck;
+            finding
+        }
+        Some(KillReason::Starved) | None => finding_of_exit(status, output),
+    }
+}
+
+fn limit(resource: &str, message: String) -> Finding {
+    let mut finding = Finding::quoting(Code::MachineLimit, message);
+    finding.figure = Some(resource.to_owned());
+    finding
+}
+
+/// Judges a process that the pool has not killed. Only std's last messages tell some causes apart.
+fn finding_of_exit(status: ExitStatus, output: &Output) -> Finding {
+    let outside = |message: String| Finding::quoting(Code::OutsideWorld, message);
+    if output.contains("memory allocation of") {
+        return limit("memory", "ran out of memory: an allocation failed".to_owned());
+    }
+    if output.contains("stack overflow") || output.contains("has overflowed its stack") {
+        let message = "stack overflow: a thread calls itself without end, or keeps too much on its stack";
+        return Finding::quoting(Code::Panic, message);
+    }
+    match (status.code(), signal(status)) {
+        (Some(code), _) => outside(format!(
+            "the program ended itself with code {code}\nsomething called `process::exit`, or ended the process in \
+             another way; a server that has to stop returns"
+        )),
+        (None, Some(SIGKILL)) => limit(
+            "memory",
+            "the program was killed by SIGKILL, and not by us: the system does that when memory is short".to_owned(),
+        ),
+        // If the system has signals, a simulated thread that overflows its stack is caught and
+        // named.
+        (None, Some(SIGBUS | SIGSEGV)) => {
+            let message = format!(
+                "the program was killed by {}: unsafe code touched memory that is not its own, or an OS thread \
+                 overflowed its stack",
+                describe(status)
+            );
+            Finding::quoting(Code::Panic, message)
+        }
+        (None, _) => outside(format!("the program was killed by {}", describe(status))),
+    }
+}
+
+#[cfg(unix)]
+fn signal(status: ExitStatus) -> Option<i32> {
+    std::os::unix::process::ExitStatusExt::signal(&status)
+}
+
+#[cfg(not(unix))]
+fn signal(_status: ExitStatus) -> Option<i32> {
+    None
+}
+
+/// Describes how a process ended: by its exit code, or by the signal that ended it.
+pub(super) fn describe(status: ExitStatus) -> String {
+    let signal = match (status.code(), signal(status)) {
+        (Some(code), _) => return format!("code {code}"),
+        (None, Some(signal)) => signal,
+        (None, None) => return "something unknown".to_owned(),
+    };
+    signal_hook::low_level::signal_name(signal)
+        .map_or(format!("signal {signal}"), |name| format!("{name}, signal {signal}"))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::os::unix::process::ExitStatusExt;
+
+    use super::*;
+
+    fn judged(raw_status: i32, printed: &str) -> (Kind, String) {
+        let mut output = Output::default();
+        printed.lines().for_each(|line| output.add(line.as_bytes()));
+        let status = ExitStatus::from_raw(raw_status);
+        let finding = finding(status, None, &output, &Setting::of(1));
+        (finding.kind, finding.message())
+    }
+
+    #[test]
+    fn each_way_to_die_has_its_name() {
+        let rows = [
+            (3 << 8, "", Kind::Panic, "ended itself with code 3"),
+            (0, "", Kind::Panic, "ended itself with code 0"),
+            (6, "", Kind::Panic, "SIGABRT"),
+            (6, "thread 'main' has overflowed its stack", Kind::Panic, "stack overflow"),
+            (6, "memory allocation of 99 bytes failed", Kind::Limit, "out of memory"),
+            (11, "", Kind::Panic, "unsafe code touched memory that is not its own"),
+            (9, "", Kind::Limit, "memory is short"),
+            (15, "", Kind::Panic, "SIGTERM"),
+        ];
+        for (status, printed, kind, part) in rows {
+            let (found, message) = judged(status, printed);
+            assert_eq!(found, kind, "{status}: {message}");
+            assert!(message.lines().next().is_some_and(|line| line.contains(part)), "{status}: {message}");
+        }
+    }
+
+    #[test]
+    fn what_we_killed_it_for_counts_more_than_how_it_died() {
+        let says = |killed| {
+            let status = ExitStatus::from_raw(9);
+            let finding = finding(status, Some(killed), &Output::default(), &Setting::of(1));
+            (finding.kind, finding.sentence())
+        };
+        let late = "no end after 60 s of wall time in which it had a processor or slept";
+        assert_eq!(says(KillReason::Timeout), (Kind::Stuck, late.to_owned()));
+        assert_eq!(says(KillReason::Memory), (Kind::Limit, "used more than 2 GiB of memory".to_owned()));
+        assert_eq!(says(KillReason::Output), (Kind::Limit, "printed more than 4 MiB".to_owned()));
+        assert_eq!(says(KillReason::Silent).0, Kind::Stuck);
+    }
+
+    /// If the machine ended the run, that is no fault of the program; if the program ended itself, it is.
+    #[test]
+    fn only_the_machine_makes_a_run_unknown() {
+        let says = |raw_status, killed, memory| {
+            machine_fault(ExitStatus::from_raw(raw_status), killed, memory, &Setting::of(1))
+        };
+        assert_eq!(says(9, Some(KillReason::Starved), None).as_deref(), Some("it had no processor for 60 s"));
+        let small = Some(34 << 10);
+        assert_eq!(says(9, None, small).as_deref(), Some("the system had no memory left, and ended it at 34 MiB"));
+        assert_eq!(says(9, None, None), None, "nobody was ended for want of memory");
+        assert_eq!(says(9, None, Some(Setting::of(1).limits.memory_kib / 2)), None, "it is what the memory went to");
+        assert_eq!(says(9, Some(KillReason::Memory), small), None);
+        assert_eq!(says(9, Some(KillReason::Timeout), small), None);
+        assert_eq!(says(15, None, small), None);
+    }
+}

@@ -1,0 +1,110 @@
+//! Gives up a test whose runs only cost time.
+//!
+//! A run that spins or blocks costs some seconds until that is certain, and a test that hangs under one seed mostly hangs
+//! under all. So after three runs in a row that had to be stopped, the remaining seeds are not tried, and count as failed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use grading::check::{Code, Finding, Kind};
+
+use crate::run::{Job, Mode, Run};
+
+/// After this number of runs in a row that had to be stopped, a test is given up.
+const STOPPED_MAX: u32 = 3;
+
+/// A run that was stopped sooner does not count. Only time in which the run had a processor is counted, or else a busy
+/// machine would decide which seeds are tried.
+const WASTED_TIME_MIN: Duration = Duration::from_secs(1);
+
+/// Counts the runs that had to be stopped, to skip a test that keeps hanging.
+#[derive(Debug, Default)]
+pub struct FailFast {
+    is_disabled: bool,
+    /// The current test, and how many of its latest runs in a row had to be stopped.
+    streak: Option<(String, u32)>,
+    /// The tests that were given up, each with the kind of its last failure, and whether the user was told.
+    given_up: BTreeMap<String, (Kind, bool)>,
+}
+
+impl FailFast {
+    /// Makes a counter that gives up no test.
+    pub(in crate::run) fn disabled() -> Self {
+        Self { is_disabled: true, ..Self::default() }
+    }
+
+    /// Counts the next result. An unknown result is no evidence about its test.
+    pub(super) fn learn(&mut self, run: &Run) {
+        if !self.is_disabled && !run.is_unknown() {
+            self.learn_of(&run.job.case.to_string(), run.kind().filter(|_| run.had_to_be_stopped()));
+        }
+    }
+
+    /// Counts a run that is known from a record. `stopped` is the kind of its failure, if it had to be stopped.
+    pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
+        let before = self.streak.take().filter(|(last, _)| last == test).map_or(0, |(_, count)| count);
+        match stopped {
+            Some(kind) if before + 1 == STOPPED_MAX => _ = self.given_up.insert(test.to_owned(), (kind, false)),
+            Some(_) => self.streak = Some((test.to_owned(), before + 1)),
+            None => {}
+        }
+    }
+
+    pub(super) fn has_given_up(&self, job: Job) -> bool {
+        self.given_up.contains_key(&job.case.to_string())
+    }
+
+    /// Returns the failed result that stands in for a run, if its test was given up.
+    pub(super) fn skipped_run(&mut self, job: Job, mode: Mode) -> Option<Run> {
+        let (kind, is_announced) = self.given_up.get_mut(&job.case.to_string())?;
+        let message = format!("not tried: {STOPPED_MAX} seeds in a row had to be stopped before");
+        let remark = format!("{message}; neither are the seeds after it, which count as failed");
+        let mut finding = Finding::quoting(Code::NotTried, message);
+        finding.kind = *kind;
+        let mut run = Run::new(job, finding.into());
+        run.stats.is_real = mode == Mode::Real;
+        run.remarks.extend((!std::mem::replace(is_announced, true)).then_some(remark));
+        Some(run)
+    }
+}
+
+impl Run {
+    /// True if the run did not end by itself, and it took a while to find that out.
+    pub(crate) fn had_to_be_stopped(&self) -> bool {
+        let was_stopped = self.process.is_thread_abandoned() || self.process.has_died() || self.depends_on_machine();
+        was_stopped && self.stats.usable >= WASTED_TIME_MIN
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::ProcessState;
+
+    /// Makes a run that passes (`.`), fails (`f`), is stopped (`s`), or is stopped quickly (`q`).
+    fn run(letter: char) -> Run {
+        let mut run = Run::sample("reelection_2a", 0, (letter != '.').then(|| Finding::new(Code::ThreadStuck)));
+        run.process = ProcessState::new(matches!(letter, 's' | 'q'), false);
+        run.stats.usable = if letter == 'q' { WASTED_TIME_MIN / 2 } else { WASTED_TIME_MIN };
+        run
+    }
+
+    #[test]
+    fn a_test_is_given_up_after_three_stopped_runs_in_a_row() {
+        for (runs, expected) in [("ssss", 3), ("..sss...", 5), ("ss.ss.ss.", 9), ("ffffff", 6), ("qqqqqq", 6)] {
+            let mut fail_fast = FailFast::default();
+            let is_tried = |run: &Run| (!fail_fast.has_given_up(run.job)).then(|| fail_fast.learn(run)).is_some();
+            assert_eq!(runs.chars().map(run).take_while(is_tried).count(), expected, "{runs}");
+        }
+    }
+
+    #[test]
+    fn skipped_runs_fail_and_are_announced_once() {
+        let mut fail_fast = FailFast::default();
+        (0..3).for_each(|_| fail_fast.learn_of("reelection_2a", Some(Kind::Limit)));
+        let mut skipped = |test| fail_fast.skipped_run(Run::sample(test, 3, None).job, Mode::Simulated);
+        let runs = ["reelection_2a", "reelection_2a", "backup_2b"].map(&mut skipped);
+        let results = runs.map(|run| run.map(|run| (run.kind(), run.remarks.len())));
+        assert_eq!(results, [Some((Some(Kind::Limit), 1)), Some((Some(Kind::Limit), 0)), None]);
+    }
+}

@@ -1,0 +1,306 @@
+//! A pool of worker processes, so that a run that dies, hangs or floods harms no other run.
+//!
+//! A worker is this program, started again. It receives one request at a time, and reports when it begins the run: if it
+//! dies after that, the run has killed it. A process that exceeds its [`Limits`] is killed, and its run fails.
+//!
+//! The caller's thread hands out the requests, and delivers the results in the order of the requests. Each worker has a
+//! thread that waits for its process. Sweeps, shrinking and reruns all go through [`Pool::execute`].
+
+mod exit_status;
+mod fail_fast;
+mod limits;
+mod process;
+pub(crate) mod protocol;
+mod stopwatch;
+mod worker_slot;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io::Write;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver};
+use std::time::Duration;
+
+pub use self::fail_fast::FailFast;
+pub use self::limits::Limits;
+pub(crate) use self::process::AS_WORKER;
+pub use self::process::VERB;
+use self::protocol::Task;
+use self::worker_slot::{Launcher, WorkerKind, WorkerSlot};
+use super::determinism;
+use super::interrupt::interrupted;
+use super::job::{Job, Jobs, Mode};
+use super::result::Report;
+use super::saved::Saved;
+
+/// How many results may wait for an earlier, slow run.
+const AHEAD_MAX: usize = 10_000;
+/// How often the pool checks for a signal while no worker reports.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How a pool makes its runs.
+#[derive(Clone, Debug)]
+pub struct Setting {
+    /// How many processes run at a time.
+    pub workers: usize,
+    /// How each test is run.
+    pub mode: Mode,
+    /// The resources that each run may use.
+    pub limits: Limits,
+    /// The output of runs goes to standard error as it comes, and not into reports.
+    pub shows_output: bool,
+    /// Another build of this program, which makes the runs in its place.
+    pub program: Option<PathBuf>,
+}
+
+impl Setting {
+    /// Makes the setting for simulated runs of this program, with the default limits.
+    pub fn of(workers: usize) -> Self {
+        Self { workers, mode: Mode::Simulated, limits: Limits::default(), shows_output: false, program: None }
+    }
+}
+
+/// A function that carries out a request in this process.
+pub(crate) type Executor = fn(Job, Mode, &Task) -> Report;
+
+/// Workers that make runs. Each process is started when it is first needed, and is killed with the pool.
+pub struct Pool {
+    launcher: Launcher,
+    slots: Vec<WorkerSlot>,
+    events: Receiver<WorkerEvent>,
+}
+
+/// A run to be made, with its position among the results.
+struct Assignment {
+    number: usize,
+    job: Job,
+    task: Task,
+}
+
+/// What the threads of the workers tell the caller's thread.
+enum WorkerEvent {
+    /// A run has printed this text, which is to be shown.
+    Printed(Vec<u8>),
+    /// The worker has finished the assignment with this number.
+    Finished { worker: usize, number: usize, report: Box<Report> },
+    /// A worker cannot start a process, for this reason. It returns its assignment, and takes no other.
+    Lost(Box<Assignment>, String),
+}
+
+impl Pool {
+    /// Makes a pool whose workers are processes of the `lab` command.
+    pub fn new(setting: &Setting) -> Self {
+        Self::of_kind(setting, WorkerKind::Command)
+    }
+
+    /// Makes a pool whose workers are processes of this test program, each running the `#[test]` of this name.
+    pub(crate) fn of_test(setting: &Setting, name: &str) -> Self {
+        Self::of_kind(setting, WorkerKind::Test(name.to_owned()))
+    }
+
+    /// Makes a pool whose workers are threads of this process. No limits apply, and a run that dies ends the process.
+    pub(crate) fn in_process(setting: &Setting, executor: Executor) -> Self {
+        Self::of_kind(setting, WorkerKind::InProcess(executor))
+    }
+
+    fn of_kind(setting: &Setting, kind: WorkerKind) -> Self {
+        let (sender, events) = mpsc::channel();
+        let launcher = Launcher { setting: setting.clone(), kind, rehearses: false, events: sender };
+        Self { launcher, slots: (0..setting.workers.max(1)).map(|_| WorkerSlot::default()).collect(), events }
+    }
+
+    /// Lets each process make its first run of a test twice, and discard the first result.
+    pub(super) fn rehearsing(mut self, rehearses: bool) -> Self {
+        self.launcher.rehearses = rehearses;
+        self
+    }
+
+    pub(super) fn is_in_process(&self) -> bool {
+        matches!(self.launcher.kind, WorkerKind::InProcess(_))
+    }
+
+    /// Returns how many runs the pool makes at a time.
+    pub(super) fn width(&self) -> usize {
+        self.slots.len()
+    }
+
+    /// Makes all runs, and passes the results to `each` in the order of `jobs`, until `each` breaks or a signal arrives.
+    /// `begins` is called before each run, with the number of its worker.
+    ///
+    /// A run whose process dies or is killed fails, and the other runs go on. A run that the machine does not let finish
+    /// is tried again. Once `fail_fast` has given up a test, its other runs fail without being made.
+    ///
+    /// # Errors
+    ///
+    /// If no worker stays alive until it begins a run. The runs that `each` has not received by then were not made.
+    pub fn sweep(
+        &mut self,
+        jobs: &Jobs,
+        fail_fast: &mut FailFast,
+        begins: impl FnMut(usize, Job),
+        each: impl FnMut(Report) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        if self.launcher.setting.mode == Mode::Twice && !self.is_in_process() {
+            return determinism::sweep(&self.launcher.setting, jobs, fail_fast, begins, each);
+        }
+        self.execute(jobs.iter().map(|job| (job, Task::Seed)), fail_fast, begins, each)
+    }
+
+    /// Makes the run of a file in a new process, with its story and its page. None after a signal, or if the machine does
+    /// not let the run finish.
+    pub fn replay(&mut self, job: Job, saved: &Saved) -> Option<Report> {
+        let report = self.run_isolated(job, Task::Replay(saved.clone()))?;
+        Some(Report { saved: Some(saved.clone()), ..report })
+    }
+
+    /// Makes a run in a new process, in which no earlier run has left something behind.
+    pub(super) fn run_isolated(&mut self, job: Job, task: Task) -> Option<Report> {
+        self.slots.fill_with(WorkerSlot::default);
+        self.run_batch(job, vec![task])?.pop()
+    }
+
+    /// Carries out tasks for one job. None after a signal, or if the result of a task is unknown.
+    pub(super) fn run_batch(&mut self, job: Job, tasks: Vec<Task>) -> Option<Vec<Report>> {
+        let (count, requests) = (tasks.len(), tasks.into_iter().map(|task| (job, task)));
+        let reports = self.collect(requests, &mut FailFast::disabled(), |_, _| {}).ok()?;
+        (reports.len() == count && !reports.iter().any(|report| report.run.is_unknown())).then_some(reports)
+    }
+
+    /// Carries out requests, and returns all results at the end. After a signal, the last results are missing.
+    pub(super) fn collect(
+        &mut self,
+        requests: impl Iterator<Item = (Job, Task)>,
+        fail_fast: &mut FailFast,
+        begins: impl FnMut(usize, Job),
+    ) -> Result<Vec<Report>, String> {
+        let mut reports = Vec::new();
+        self.execute(requests, fail_fast, begins, |report| {
+            reports.push(report);
+            ControlFlow::Continue(())
+        })?;
+        Ok(reports)
+    }
+
+    /// Hands requests to idle workers, and passes their results to `each` in the order of the requests.
+    fn execute(
+        &mut self,
+        requests: impl Iterator<Item = (Job, Task)>,
+        fail_fast: &mut FailFast,
+        mut begins: impl FnMut(usize, Job),
+        mut each: impl FnMut(Report) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        // A run in this process may damage it, so the next run begins only when `each` has seen the result.
+        let ahead_max = if self.is_in_process() { self.width() } else { AHEAD_MAX };
+        let mut queue = Queue::new(requests, ahead_max);
+        let (launcher, events, is_cancelled) = (&self.launcher, &self.events, &AtomicBool::new(false));
+        events.try_iter().for_each(drop); // An earlier call may have ended before its workers did.
+        std::thread::scope(|scope| {
+            let _cancel = CancelOnDrop(is_cancelled);
+            let mut idle = VecDeque::from_iter(0..self.slots.len());
+            let (mut unstarted, mut threads, mut lost) = (self.slots.iter_mut(), Vec::new(), 0);
+            // The signal is checked first. The workers may have had it too, and then their results say nothing.
+            while interrupted().is_none() {
+                while let Some((worker, assignment)) = idle.front().and_then(|id| Some((*id, queue.next(fail_fast)?))) {
+                    idle.pop_front();
+                    if worker == threads.len() {
+                        let slot = unstarted.next().expect("each worker has a slot");
+                        let (sender, assignments) = mpsc::channel();
+                        threads.push((
+                            sender,
+                            scope.spawn(move || slot.serve(worker, launcher, assignments, is_cancelled)),
+                        ));
+                    }
+                    begins(worker, assignment.job);
+                    let _ = threads[worker].0.send(assignment);
+                }
+                if let Some(report) = queue.pop_result(fail_fast, launcher.setting.mode) {
+                    if each(report).is_break() {
+                        break;
+                    }
+                    continue;
+                }
+                // A thread ends early only by a panic, which the scope passes on.
+                if queue.is_finished() || threads.iter().any(|(_, thread)| thread.is_finished()) {
+                    break;
+                }
+                match events.recv_timeout(POLL_INTERVAL) {
+                    Ok(WorkerEvent::Printed(text)) => _ = std::io::stderr().write_all(&text),
+                    Ok(WorkerEvent::Finished { worker, number, report }) => {
+                        queue.finished.insert(number, *report);
+                        idle.push_back(worker);
+                    }
+                    Ok(WorkerEvent::Lost(assignment, reason)) => {
+                        queue.returned.push(*assignment);
+                        lost += 1;
+                        if lost == launcher.setting.workers.max(1) {
+                            return Err(reason);
+                        }
+                    }
+                    Err(_) => {}
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+/// Tells the workers to give up their runs when [`Pool::execute`] ends, even by a panic.
+struct CancelOnDrop<'a>(&'a AtomicBool);
+
+impl Drop for CancelOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// The requests of one call, from before they are handed out until their results are delivered.
+struct Queue<I: Iterator> {
+    requests: std::iter::Peekable<I>,
+    ahead_max: usize,
+    /// How many results were delivered.
+    delivered: usize,
+    /// The jobs that were taken from `requests`, and whose results are not delivered yet.
+    pending: VecDeque<Job>,
+    /// The assignments of lost workers.
+    returned: Vec<Assignment>,
+    /// The results that wait for their turn, by their numbers.
+    finished: BTreeMap<usize, Report>,
+}
+
+impl<I: Iterator<Item = (Job, Task)>> Queue<I> {
+    fn new(requests: I, ahead_max: usize) -> Self {
+        let (pending, returned, finished) = Default::default();
+        Self { requests: requests.peekable(), ahead_max, delivered: 0, pending, returned, finished }
+    }
+
+    /// Returns the next run to be made. It skips the jobs of tests that were given up.
+    fn next(&mut self, fail_fast: &FailFast) -> Option<Assignment> {
+        while self.returned.is_empty() && self.pending.len() < self.ahead_max {
+            let (job, task) = self.requests.next()?;
+            let number = self.delivered + self.pending.len();
+            self.pending.push_back(job);
+            if !fail_fast.has_given_up(job) {
+                return Some(Assignment { number, job, task });
+            }
+        }
+        self.returned.pop()
+    }
+
+    /// Returns the result whose turn it is. `fail_fast` sees the results in this order, so that the speed of the workers
+    /// does not decide which seeds count.
+    fn pop_result(&mut self, fail_fast: &mut FailFast, mode: Mode) -> Option<Report> {
+        let job = *self.pending.front()?;
+        let report = match fail_fast.skipped_run(job, mode) {
+            Some(skipped) => skipped.into(),
+            None => self.finished.remove(&self.delivered).inspect(|report| fail_fast.learn(&report.run))?,
+        };
+        self.pending.pop_front();
+        self.delivered += 1;
+        Some(report)
+    }
+
+    fn is_finished(&mut self) -> bool {
+        self.pending.is_empty() && self.requests.peek().is_none()
+    }
+}

@@ -1,0 +1,306 @@
+//! One worker process: starts it, sends it requests, enforces its limits, and notices its death.
+//!
+//! A thread reads the pipe, so that the worker never waits for a reader, and turns the data into [`PipeEvent`]s. That
+//! thread counts the output itself: a flood stops there, and fills no queue.
+
+use std::collections::BTreeSet;
+use std::io::{PipeReader, Read, Write};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::time::{Duration, Instant};
+
+use labsim::load::{self, Load};
+
+use super::exit_status::{self, KillReason};
+use super::protocol::{Decoded, Decoder, Task, WorkerReply, WorkerRequest, draw_token};
+use super::stopwatch::{Stopwatch, TimeLeft};
+use super::worker_slot::{Launcher, WorkerKind};
+use super::{POLL_INTERVAL, Setting, WorkerEvent, limits};
+use crate::run::{Job, Mode, Outcome, Output, ProcessState, Report, Run};
+
+/// The hidden verb of the `lab` command that makes a process a worker.
+pub const VERB: &str = "worker";
+
+/// The variable that makes a `#[test]` a worker.
+pub(crate) const AS_WORKER: &str = "LAB_WORKER";
+
+/// How much is read from a pipe at once: the capacity of a pipe on Linux.
+const READ_BYTES: usize = 64 * 1024;
+
+/// If more time than this passes between two checks of a worker, this process was suspended, and the rest does not count.
+const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
+
+/// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
+/// may hold the pipe open.
+const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
+/// How often the process is checked during that time.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// What happens on the pipe of a process.
+enum PipeEvent {
+    /// The worker has sent a reply, after this output.
+    Reply(WorkerReply, Output),
+    /// The output of the current run has passed the limit.
+    Flooded,
+    /// The pipe was closed, after this output.
+    Closed(Output),
+}
+
+/// How the wait for a worker's reply ends.
+enum Received {
+    Reply(WorkerReply, Output),
+    Exit(ExitStatus, Output),
+    Cancelled,
+}
+
+/// A worker process, which is killed when this value is dropped.
+pub(super) struct Process {
+    setting: Setting,
+    child: Child,
+    requests: ChildStdin,
+    events: Receiver<PipeEvent>,
+    /// When the current run began.
+    began: Option<Instant>,
+    /// How many runs the process has made.
+    runs_before: u64,
+    /// The names of the tests that the process has rehearsed.
+    pub(super) rehearsed: BTreeSet<String>,
+    /// When the limits were last checked.
+    checked: Instant,
+    /// The time since the last request or reply.
+    stopwatch: Stopwatch,
+    /// The most memory that the process had at a check, in KiB.
+    resident_kib: u64,
+    /// How many processes the system had ended for lack of memory when this process started.
+    oom_kills: u64,
+    killed: Option<KillReason>,
+    exit_status: Option<ExitStatus>,
+    /// Tells how long the process has waited for a processor.
+    load: Load,
+}
+
+impl Process {
+    pub(super) fn spawn(launcher: &Launcher) -> std::io::Result<Self> {
+        let setting = launcher.setting.clone();
+        let (pipe, write_end) = std::io::pipe()?;
+        let mut command = Command::new(setting.program.clone().map_or_else(own_program, Ok)?);
+        match &launcher.kind {
+            WorkerKind::Test(name) => {
+                command.args([name, "--exact", "--nocapture", "--include-ignored"]).env(AS_WORKER, "1")
+            }
+            _ => command.arg(VERB),
+        };
+        command.stdin(Stdio::piped()).stdout(write_end.try_clone()?).stderr(write_end);
+        let mut child = command.spawn()?;
+        drop(command); // This closes our copies of the pipe's write end.
+        let token = draw_token();
+        let mut requests = child.stdin.take().expect("standard input is piped");
+        // If the token cannot be sent, the process is dead, and its pipe will show it.
+        let _ = writeln!(requests, "{token}");
+        let (sender, events) = mpsc::channel();
+        let (bytes_max, shown) =
+            (setting.limits.output_kib << 10, setting.shows_output.then(|| launcher.events.clone()));
+        std::thread::spawn(move || read_pipe(pipe, Decoder::new(token), bytes_max, &sender, shown));
+        Ok(Self {
+            setting,
+            load: Load::of(child.id()),
+            child,
+            requests,
+            events,
+            began: None,
+            runs_before: 0,
+            rehearsed: BTreeSet::new(),
+            checked: Instant::now(),
+            stopwatch: Stopwatch::default(),
+            resident_kib: 0,
+            oom_kills: limits::oom_kills(),
+            killed: None,
+            exit_status: None,
+        })
+    }
+
+    /// Makes a run, and returns the process too if it is fit for another run. An error means that the run was cancelled,
+    /// or describes how the process ended before it began the run.
+    pub(super) fn run(
+        mut self,
+        job: Job,
+        task: &Task,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<(Report, Option<Self>), String> {
+        let request = WorkerRequest::new(job, self.setting.mode, task.clone());
+        let request = serde_json::to_string(&request).expect("plain data is valid JSON") + "\n";
+        // A request may be longer than the pipe holds, so it is sent only to a process that reads.
+        let mut request = Some(request);
+        (self.checked, self.stopwatch) = (Instant::now(), Stopwatch::default());
+        let mut is_ready = self.runs_before > 0;
+        let (mut report, output, is_fit) = loop {
+            if let Some(request) = request.take_if(|_| is_ready) {
+                let _ = self.requests.write_all(request.as_bytes()); // If the process is dead, its pipe will show it.
+            }
+            let (status, output) = match self.receive(is_cancelled) {
+                Received::Cancelled => return Err(String::new()),
+                Received::Reply(reply @ (WorkerReply::Ready | WorkerReply::Begin), _) => {
+                    // A run that begins after the kill does not count: another process makes it.
+                    let begins = matches!(reply, WorkerReply::Begin) && self.killed.is_none();
+                    (is_ready, self.began, self.stopwatch) = (true, begins.then(Instant::now), Stopwatch::default());
+                    continue;
+                }
+                // A run that printed too much fails, even if it has finished before the kill.
+                Received::Reply(WorkerReply::Done { exits, report }, output)
+                    if self.began.is_some() && self.killed != Some(KillReason::Output) =>
+                {
+                    (self.began, self.runs_before) = (None, self.runs_before + 1);
+                    break (report.with_job(job), output, !exits && self.killed.is_none());
+                }
+                Received::Reply(_, output) => (ExitStatus::default(), output),
+                Received::Exit(status, output) => (status, output),
+            };
+            let Some(began) = self.began else {
+                let lines = output.first.iter().chain(&output.last).map(|line| format!("\n  | {line}"));
+                return Err(exit_status::describe(status) + &lines.collect::<String>());
+            };
+            break (self.dead_run(job, status, &output, began).into(), output, false);
+        };
+        // A process that prints too much spends its time waiting for the reader of its pipe.
+        if self.killed != Some(KillReason::Output) {
+            report.run.stats.usable = self.stopwatch.usable;
+        }
+        if !self.setting.shows_output {
+            report.run.output = output;
+        }
+        Ok((report, is_fit.then_some(self)))
+    }
+
+    /// Makes the result of a run that did not survive its process.
+    fn dead_run(&self, job: Job, status: ExitStatus, output: &Output, began: Instant) -> Run {
+        let memory_at_oom_kill = (limits::oom_kills() != self.oom_kills).then_some(self.resident_kib);
+        let outcome = match exit_status::machine_fault(status, self.killed, memory_at_oom_kill, &self.setting) {
+            Some(reason) => Outcome::Unknown(reason),
+            None => exit_status::finding(status, self.killed, output, &self.setting).into(),
+        };
+        let mut run = Run::new(job, outcome);
+        run.process = ProcessState::Died { runs_before: self.runs_before };
+        (run.stats.wall, run.stats.is_real) = (began.elapsed(), self.setting.mode == Mode::Real);
+        run
+    }
+
+    /// Waits for the next reply, and kills the process if it exceeds a limit meanwhile.
+    fn receive(&mut self, is_cancelled: &dyn Fn() -> bool) -> Received {
+        loop {
+            let event = match self.exit_status {
+                None => self.events.recv_timeout(POLL_INTERVAL.saturating_sub(self.checked.elapsed())),
+                Some(_) => load::receive(&self.events, EXIT_TIMEOUT),
+            };
+            match (event, self.exit_status) {
+                (Ok(PipeEvent::Reply(reply, output)), _) => return Received::Reply(reply, output),
+                (Ok(PipeEvent::Flooded), _) => self.kill(KillReason::Output),
+                (Ok(PipeEvent::Closed(output)), _) => return Received::Exit(self.wait_for_exit(), output),
+                // Another process holds the pipe open, such as a child of the worker.
+                (Err(_), Some(status)) => return Received::Exit(status, Output::default()),
+                (Err(_), None) => {}
+            }
+            if is_cancelled() {
+                return Received::Cancelled;
+            }
+            if self.checked.elapsed() >= POLL_INTERVAL {
+                self.check_limits();
+            }
+        }
+    }
+
+    /// Checks whether the process is dead, too slow or too big.
+    fn check_limits(&mut self) {
+        let passed = self.checked.elapsed().min(CHECK_GAP_MAX);
+        self.checked = Instant::now();
+        self.exit_status = self.child.try_wait().unwrap_or_default();
+        let status = limits::status(Some(self.child.id()));
+        self.resident_kib = status.resident_kib.max(self.resident_kib);
+        let usable = if self.stopwatch.needs_load() { self.load.work(passed) } else { passed };
+        let time = self.stopwatch.advance(passed, usable, self.setting.limits.wall_of(self.setting.mode));
+        // A user may examine the worker, or this process, in a debugger for any time.
+        let is_debugged = || status.is_traced || limits::status(None).is_traced;
+        if status.resident_kib > self.setting.limits.memory_kib {
+            self.kill(KillReason::Memory);
+        } else if time != TimeLeft::Some && !is_debugged() {
+            self.kill(match (time, self.began) {
+                (TimeLeft::Starved, _) => KillReason::Starved,
+                (_, Some(_)) => KillReason::Timeout,
+                (_, None) => KillReason::Silent,
+            });
+        }
+    }
+
+    /// Kills the process. If it is killed twice, the first reason counts.
+    fn kill(&mut self, reason: KillReason) {
+        self.killed.get_or_insert(reason);
+        let _ = self.child.kill();
+    }
+
+    /// Waits for a process that has closed its pipe, and kills it if it does not end soon.
+    fn wait_for_exit(&mut self) -> ExitStatus {
+        let mut left = EXIT_TIMEOUT;
+        while !left.is_zero() {
+            if let Ok(Some(status)) = self.child.try_wait() {
+                return status;
+            }
+            std::thread::sleep(EXIT_POLL_INTERVAL);
+            left = left.saturating_sub(self.load.work(EXIT_POLL_INTERVAL));
+        }
+        self.kill(KillReason::Silent);
+        self.child.wait().unwrap_or_default()
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// Returns the program of this process, even if another build has replaced its file.
+fn own_program() -> std::io::Result<PathBuf> {
+    if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
+}
+
+/// Reads a worker's pipe until it is closed. A run may print `bytes_max`; its lines go to `shown` as they come.
+fn read_pipe(
+    mut pipe: PipeReader,
+    mut decoder: Decoder,
+    bytes_max: u64,
+    events: &Sender<PipeEvent>,
+    shown: Option<Sender<WorkerEvent>>,
+) {
+    let (mut output, mut bytes) = (Output::default(), vec![0; READ_BYTES]);
+    let send = |event| _ = events.send(event); // The receiver is gone when the process has been dropped.
+    let show = |lines: &[Vec<u8>]| {
+        if let Some(shown) = &shown {
+            let _ = shown.send(WorkerEvent::Printed([&lines.join(&b'\n'), &b"\n"[..]].concat()));
+        }
+    };
+    loop {
+        let count = match pipe.read(&mut bytes) {
+            Err(error) if error.kind() == std::io::ErrorKind::Interrupted => continue,
+            Ok(0) | Err(_) => break,
+            Ok(count) => count,
+        };
+        decoder.feed(&bytes[..count], |decoded| match decoded {
+            Decoded::Reply(reply) => send(PipeEvent::Reply(reply, std::mem::take(&mut output))),
+            Decoded::Printed(lines) => {
+                let before = output.bytes;
+                lines.iter().for_each(|line| output.add(line));
+                if output.bytes <= bytes_max {
+                    show(&lines);
+                } else if before <= bytes_max {
+                    send(PipeEvent::Flooded);
+                }
+            }
+        });
+    }
+    if let Some(half_line) = decoder.rest() {
+        output.add(&half_line);
+        show(&[half_line]);
+    }
+    send(PipeEvent::Closed(output));
+}

@@ -1,0 +1,282 @@
+//! The messages between a pool and its worker processes.
+//!
+//! Requests go to a worker's standard input, one JSON line each; the very first line is the token. Replies come back on
+//! the pipe that is the worker's standard output and standard error, among the output of the code under test. So a reply
+//! is cut into *frames*. A frame is a line that begins with the token, which no other program knows. It is no longer than
+//! a pipe accepts in one piece, so the output of another thread can come between two frames, but never into a frame. Each
+//! frame begins with a line end of its own, because the code under test may have printed half a line.
+
+use std::hash::{BuildHasher, RandomState};
+use std::io::Write;
+
+use grading::suites::Registry;
+use grading::watch::Strictness;
+use labsim::shrink::Trial;
+use serde::{Deserialize, Serialize};
+
+use crate::run::{FailureSignature, Job, Mode, Report, Saved, TestCase};
+
+/// The number of bytes that POSIX lets any pipe accept in one piece.
+const FRAME_BYTES_MAX: usize = 512;
+/// After the token: the message ends here (`LAST`), or goes on in the next frame (`MORE`).
+const LAST: u8 = b'.';
+const MORE: u8 = b'+';
+
+/// Draws a token: a word that begins the lines of one worker, and that no other process receives. It cannot be guessed:
+/// std keys its hash maps from the operating system's entropy.
+pub(super) fn draw_token() -> String {
+    let half = || RandomState::new().hash_one(0_u8);
+    format!("{:016x}{:016x}", half(), half())
+}
+
+/// A run that a worker is to make.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct WorkerRequest {
+    /// The name of the whole test.
+    test: String,
+    scenario: Option<u64>,
+    seed: u64,
+    strictness: Strictness,
+    pub(crate) mode: Mode,
+    pub(crate) task: Task,
+}
+
+impl WorkerRequest {
+    pub(super) fn new(Job { case, seed, strictness }: Job, mode: Mode, task: Task) -> Self {
+        Self { test: case.test.name.to_owned(), scenario: case.scenario, seed, strictness, mode, task }
+    }
+
+    /// Returns the job, with the test of the worker's registry.
+    pub(crate) fn job(&self, registry: &Registry) -> Option<Job> {
+        let case = TestCase { test: registry.find(&self.test)?, scenario: self.scenario };
+        Some(Job { case, seed: self.seed, strictness: self.strictness })
+    }
+}
+
+/// What a worker is to do with a job.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Task {
+    /// Run the plain seed, in the pool's mode.
+    Seed,
+    /// Run the plain seed with the record on, and store the page if it fails.
+    Recorded,
+    /// Run the plain seed, and write its trace to the temporary file of this name.
+    Traced(String),
+    /// Run a trial of shrinking. If a signature is `wanted`, list the decisions only if the run fails with it.
+    Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
+    /// Run a file that shrinking has found, and fill in its descriptions.
+    Describe(Saved),
+    /// Run a file, and store the page if it fails.
+    Replay(Saved),
+}
+
+/// A message from a worker to its pool.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum WorkerReply {
+    /// The worker has started, and waits for requests.
+    Ready,
+    /// The worker begins the requested run.
+    Begin,
+    /// The run is over. The worker `exits` if it is not fit for another run.
+    Done { exits: bool, report: Box<Report<()>> },
+}
+
+/// Sends a message, frame by frame.
+pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std::io::Result<()> {
+    let message = serde_json::to_vec(reply).expect("plain data is valid JSON");
+    let around = token.len() + 3; // A line end on either side, and the mark.
+    let mut pieces = message.chunks(FRAME_BYTES_MAX - around).peekable();
+    while let Some(piece) = pieces.next() {
+        let mut frame = Vec::with_capacity(FRAME_BYTES_MAX);
+        frame.push(b'\n');
+        frame.extend_from_slice(token.as_bytes());
+        frame.push(if pieces.peek().is_some() { MORE } else { LAST });
+        frame.extend_from_slice(piece);
+        frame.push(b'\n');
+        to.write_all(&frame)?; // One write each: that is what keeps it whole.
+    }
+    Ok(())
+}
+
+/// What a worker's pipe has delivered.
+#[derive(Debug)]
+pub(super) enum Decoded {
+    /// A message is complete.
+    Reply(WorkerReply),
+    /// The code under test has printed these lines.
+    Printed(Vec<Vec<u8>>),
+}
+
+/// Separates the stream of a worker's pipe into messages and output.
+#[derive(Debug)]
+pub(super) struct Decoder {
+    token: String,
+    /// A line whose end has not arrived.
+    line: Vec<u8>,
+    /// The line before was empty. It may be the line end that begins a frame.
+    blank: bool,
+    /// The part of an unfinished message that has arrived.
+    message: Vec<u8>,
+}
+
+/// The code under test may print a line without an end. If it reaches this length, and is no frame,
+/// it is split.
+const LINE_BYTES_MAX: usize = 4096;
+
+impl Decoder {
+    pub(super) fn new(token: String) -> Self {
+        Self { token, line: Vec::new(), blank: false, message: Vec::new() }
+    }
+
+    /// Reads further bytes, and calls `each` for the replies and the printed lines in them, in order.
+    pub(super) fn feed(&mut self, bytes: &[u8], mut each: impl FnMut(Decoded)) {
+        let mut printed = Vec::new();
+        let mut rest = bytes;
+        while !rest.is_empty() {
+            // A program may print gigabytes.
+            let (piece, later) = rest.split_at(memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1));
+            rest = later;
+            let ended = piece.last() == Some(&b'\n');
+            self.line.extend_from_slice(&piece[..piece.len() - usize::from(ended)]);
+            if !ended && self.line.len() < LINE_BYTES_MAX {
+                continue;
+            }
+            let line = std::mem::take(&mut self.line);
+            let frame = line.strip_prefix(self.token.as_bytes()).and_then(<[u8]>::split_first);
+            if let Some((mark @ (&LAST | &MORE), part)) = frame {
+                self.blank = false;
+                if !printed.is_empty() {
+                    each(Decoded::Printed(std::mem::take(&mut printed)));
+                }
+                self.message.extend_from_slice(part);
+                if *mark == LAST {
+                    let message = std::mem::take(&mut self.message);
+                    // No other process knows the token: the message is the worker's own.
+                    each(Decoded::Reply(
+                        serde_json::from_slice(&message).expect("a worker of the same build sent this"),
+                    ));
+                }
+                continue;
+            }
+            if std::mem::replace(&mut self.blank, line.is_empty()) {
+                printed.push(Vec::new());
+            }
+            if !self.blank {
+                printed.push(line);
+            }
+        }
+        if !printed.is_empty() {
+            each(Decoded::Printed(printed));
+        }
+    }
+
+    /// Returns the unfinished last line, after the stream has ended.
+    pub(super) fn rest(self) -> Option<Vec<u8>> {
+        (!self.line.is_empty()).then_some(self.line)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use grading::check::{Code, Finding};
+
+    use super::*;
+    use crate::run::Run;
+
+    /// Makes a result that needs many frames.
+    fn result() -> Report<()> {
+        let finding = Finding::quoting(Code::Panic, "line\nend \"\u{e9}\"".repeat(500));
+        let mut run = Run::sample("reelection_2a", 0, Some(finding));
+        (run.warnings, run.stats.hash) = (vec![Finding::new(Code::Thrift)], u64::MAX);
+        Report::from(run).with_job(())
+    }
+
+    /// The contents of `stream` when it comes in pieces of `size` bytes: runs that are over, and
+    /// lines that were printed.
+    fn decoded(token: &str, stream: &[u8], size: usize) -> (Vec<Report<()>>, Vec<String>) {
+        let (mut runs, mut lines) = (Vec::new(), Vec::new());
+        let mut decoder = Decoder::new(token.to_owned());
+        for piece in stream.chunks(size) {
+            decoder.feed(piece, |decoded| match decoded {
+                Decoded::Reply(WorkerReply::Done { report, .. }) => runs.push(*report),
+                Decoded::Reply(reply) => lines.push(format!("<{reply:?}>")),
+                Decoded::Printed(printed) => {
+                    lines.extend(printed.iter().map(|line| String::from_utf8_lossy(line).into_owned()));
+                }
+            });
+        }
+        lines.extend(decoder.rest().map(|line| String::from_utf8_lossy(&line).into_owned()));
+        (runs, lines)
+    }
+
+    fn done(report: Report<()>) -> WorkerReply {
+        WorkerReply::Done { exits: false, report: Box::new(report) }
+    }
+
+    #[test]
+    fn a_result_crosses_without_loss() {
+        let token = draw_token();
+        let mut stream = Vec::new();
+        send(&mut stream, &token, &done(result())).expect("memory takes it");
+        for size in [1, 7, 512, 100_000] {
+            let (runs, lines) = decoded(&token, &stream, size);
+            assert_eq!(lines, [] as [&str; 0]);
+            assert_eq!(runs.len(), 1);
+            assert_eq!(format!("{:?}", runs[0]), format!("{:?}", result()));
+        }
+    }
+
+    #[test]
+    fn what_is_printed_between_two_frames_is_found_there() {
+        struct Interrupted(Vec<u8>);
+        impl Write for Interrupted {
+            fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+                assert!(bytes.len() <= FRAME_BYTES_MAX, "a frame of {} bytes", bytes.len());
+                self.0.extend_from_slice(bytes);
+                self.0.extend_from_slice(b"half a line");
+                Ok(bytes.len())
+            }
+            fn flush(&mut self) -> std::io::Result<()> {
+                Ok(())
+            }
+        }
+        let token = draw_token();
+        let mut stream = Interrupted(Vec::new());
+        send(&mut stream, &token, &done(result())).expect("memory takes it");
+        let (runs, lines) = decoded(&token, &stream.0, 100);
+        assert_eq!(format!("{runs:?}"), format!("{:?}", [result()]));
+        assert!(lines.len() > 2 && lines.iter().all(|line| line == "half a line"), "{lines:?}");
+    }
+
+    #[test]
+    fn printed_lines_are_what_was_printed() {
+        let token = draw_token();
+        let rows: [(&str, &[&str]); 6] = [
+            ("a\nb\n", &["a", "b"]),
+            ("a\n\n", &["a", ""]),
+            ("\n\na", &["", "", "a"]),
+            ("\n", &[""]),
+            ("half", &["half"]),
+            ("", &[]),
+        ];
+        for (printed, expected) in rows {
+            let mut stream = printed.as_bytes().to_vec();
+            send(&mut stream, &token, &WorkerReply::Begin).expect("memory takes it");
+            let lines = decoded(&token, &stream, 3).1;
+            assert_eq!(lines, [expected, &["<Begin>"]].concat(), "{printed:?}");
+        }
+    }
+
+    #[test]
+    fn nobody_else_can_say_anything() {
+        let (token, other) = (draw_token(), draw_token());
+        assert_ne!(token, other);
+        let mut stream = Vec::new();
+        send(&mut stream, &other, &WorkerReply::Begin).expect("memory takes it");
+        stream.extend_from_slice(format!(" {token}.{{}}\n{token}\n").as_bytes());
+        stream.extend_from_slice(&[b'x'; 3 * LINE_BYTES_MAX]);
+        let (runs, lines) = decoded(&token, &stream, 1000);
+        assert!(runs.is_empty() && !lines.iter().any(|line| line.starts_with('<')), "{lines:?}");
+        assert!(lines.iter().all(|line| line.len() < 2 * LINE_BYTES_MAX), "a line without end is cut");
+    }
+}

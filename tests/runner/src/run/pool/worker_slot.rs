@@ -1,0 +1,97 @@
+//! The place of one worker in a pool. It starts a process, replaces it when it dies, and repeats runs that the machine
+//! did not let finish.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, Sender};
+use std::time::Duration;
+
+use super::process::Process;
+use super::protocol::Task;
+use super::{Assignment, Executor, Setting, WorkerEvent};
+use crate::run::{Job, Report, interrupted, once};
+
+/// After this number of processes in a row that die before they begin a run, no other process is started.
+const FALSE_STARTS_MAX: u32 = 3;
+/// The pause after a false start: if the system refuses to start a process, another process may end meanwhile.
+const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
+
+/// What makes the runs of a pool.
+pub(super) enum WorkerKind {
+    /// A process of the `lab` command.
+    Command,
+    /// A process of a test program, which runs the `#[test]` of this name.
+    Test(String),
+    /// This process.
+    InProcess(Executor),
+}
+
+/// What all workers of a pool have in common.
+pub(super) struct Launcher {
+    pub(super) setting: Setting,
+    pub(super) kind: WorkerKind,
+    /// Each process makes its first run of a test twice, and discards the first result.
+    pub(super) rehearses: bool,
+    pub(super) events: Sender<WorkerEvent>,
+}
+
+/// A worker, with its process if that is alive and fit for another run.
+#[derive(Default)]
+pub(super) struct WorkerSlot(Option<Process>);
+
+impl WorkerSlot {
+    /// Carries out assignments until their channel is closed. `worker` is the number of this slot.
+    pub(super) fn serve(
+        &mut self,
+        worker: usize,
+        launcher: &Launcher,
+        assignments: Receiver<Assignment>,
+        cancel: &AtomicBool,
+    ) {
+        let is_cancelled = || cancel.load(Ordering::Relaxed) || interrupted().is_some();
+        for assignment in assignments {
+            let event =
+                match once::until_known(|| self.attempt(launcher, assignment.job, &assignment.task, &is_cancelled)) {
+                    Ok(report) => WorkerEvent::Finished { worker, number: assignment.number, report: Box::new(report) },
+                    Err(_) if is_cancelled() => continue,
+                    Err(reason) => WorkerEvent::Lost(Box::new(assignment), reason),
+                };
+            let _ = launcher.events.send(event);
+        }
+    }
+
+    /// Makes a run, in a new process if the present process dies before it begins. An error means that the run was
+    /// cancelled, or says why no process starts.
+    fn attempt(
+        &mut self,
+        launcher: &Launcher,
+        job: Job,
+        task: &Task,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<Report, String> {
+        if let WorkerKind::InProcess(execute) = launcher.kind {
+            return Ok(execute(job, launcher.setting.mode, task));
+        }
+        let (mut false_starts, mut ending) = (0, String::new());
+        while false_starts < FALSE_STARTS_MAX && !is_cancelled() {
+            let is_new = self.0.is_none();
+            let process = self.0.take().map_or_else(|| Process::spawn(launcher).map_err(|error| error.to_string()), Ok);
+            match process.and_then(|process| process.run(job, task, is_cancelled)) {
+                Ok((report, process)) => {
+                    self.0 = process;
+                    let is_first = |process: &mut Process| process.rehearsed.insert(job.case.to_string());
+                    if !(launcher.rehearses && self.0.as_mut().is_some_and(is_first)) {
+                        return Ok(report);
+                    }
+                }
+                Err(how) if is_new && !is_cancelled() => {
+                    (false_starts, ending) = (false_starts + 1, how);
+                    std::thread::sleep(FALSE_START_PAUSE);
+                }
+                Err(_) => {}
+            }
+        }
+        Err(format!(
+            "{FALSE_STARTS_MAX} worker processes in a row died before they began a run, the last of them with {ending}"
+        ))
+    }
+}

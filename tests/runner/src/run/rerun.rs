@@ -1,0 +1,65 @@
+//! Repeats a failed run with the record on, in a process that makes no other run.
+//!
+//! The rerun gives the report its story and its page. It also checks the command that the report recommends: a run
+//! repeats only if nothing but the seed has decided it, and no earlier run has left something behind in its process.
+
+use std::time::Duration;
+
+use grading::check::{Kind, Rule};
+
+use super::job::Job;
+use super::pool::Pool;
+use super::pool::protocol::Task;
+use super::result::{Report, Run};
+
+impl Pool {
+    /// Makes a recorded run in a new process. None if no process starts, or the machine does not let the run finish.
+    pub fn rerun(&mut self, job: Job) -> Option<Report> {
+        self.run_isolated(job, Task::Recorded)
+    }
+
+    /// Repeats a failed, simulated run, and returns it with the story and the page of the rerun.
+    pub fn explain(&mut self, run: Run) -> Report {
+        // A run that damaged its process is not repeated, because many such runs take seconds. A run that left the
+        // simulation is quick, and its abandoned thread does no harm in another process.
+        let has_left_simulation = run.finding().is_some_and(|finding| finding.rule == Some(Rule::OutsideWorld));
+        let is_harmless = has_left_simulation && run.can_be_recorded() && !self.is_in_process();
+        let Some(mut rerun) = (run.has_ended_cleanly() || is_harmless).then(|| self.rerun(run.job)).flatten() else {
+            return run.into();
+        };
+        let fails_alike = rerun.run.violation() == run.violation();
+        if !run.has_ended_cleanly() {
+            return if fails_alike { Report { run, ..rerun } } else { run.into() };
+        }
+        if run.is_same_as(&rerun.run) {
+            let mut run = run;
+            if let Some(failure) = run.failure_mut() {
+                failure.caused_by = rerun.run.caused_by().cloned();
+            }
+            return Report { run, ..rerun };
+        }
+        if is_cause_of(&rerun.run, &run) {
+            rerun.symptom = symptom(&rerun.run, &run);
+            (rerun.run.stats.wall, rerun.run.stats.cpu, rerun.run.output) = (run.stats.wall, run.stats.cpu, run.output);
+            return rerun;
+        }
+        let ending = if fails_alike { "it fails in the same way after other steps".into() } else { rerun.run.ending() };
+        Report { isolated_ending: Some(ending), ..run.into() }
+    }
+}
+
+/// True if a check of the disks has ended the rerun before the first run failed. Only a recorded run checks every
+/// promise against the disk, so it finds a broken promise when that is made.
+pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {
+    rerun.stats.elapsed < first.stats.elapsed && fails_disk_check(rerun)
+}
+
+pub(super) fn fails_disk_check(run: &Run) -> bool {
+    run.kind() == Some(Kind::PromisedBeforePersisted)
+}
+
+/// Returns the rule that `first` broke and when, if `cause` breaks another rule.
+pub(super) fn symptom(cause: &Run, first: &Run) -> Option<(Rule, Duration)> {
+    let rule = |run: &Run| run.finding()?.rule;
+    rule(first).filter(|own| Some(*own) != rule(cause)).map(|own| (own, first.stats.elapsed))
+}

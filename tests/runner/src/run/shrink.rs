@@ -1,0 +1,160 @@
+//! Shrinks a failed run: labsim chooses the trials, and a pool of workers makes them.
+
+use std::time::Duration;
+
+use grading::check::{Kind, Rule};
+use labsim::decision::Kept;
+use labsim::shrink::{RunFile, Runner, Trial, Tried, Verdict, shrink};
+
+use super::interrupt::take_signal;
+use super::job::Job;
+use super::paths::run_file_of;
+use super::pool::Pool;
+use super::pool::protocol::Task;
+use super::rerun::{fails_disk_check, is_cause_of, symptom};
+use super::result::{Original, Outcome, Report, Run};
+use super::saved::Saved;
+use super::sources::root;
+
+/// The overhead of a trial in steps: the worker's request and reply, and setting up a cluster.
+const RUN_STEPS: u64 = 1000;
+/// The overhead of a call in steps.
+const CALL_STEPS: u64 = 5;
+/// The overhead of a call in steps, if a server is started from a copy of the disk to check each promise.
+const CHECKED_CALL_STEPS: u64 = 70;
+/// How many bytes of messages cost as much as a step.
+const BYTES_PER_STEP: u64 = 50;
+
+/// How much shrinking may cost.
+#[derive(Clone, Copy, Debug)]
+pub struct ShrinkBudget {
+    /// The number of steps of all trials together.
+    pub steps: u64,
+    /// The CPU time of all trials, for programs whose steps are very slow. A search that reaches this limit depends on
+    /// the machine.
+    pub cpu: Duration,
+}
+
+impl ShrinkBudget {
+    /// The budget for the run in a report: about two seconds of CPU time.
+    pub const REPORT: Self = Self { steps: 4_000_000, cpu: Duration::from_secs(20) };
+}
+
+/// The result of shrinking.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ShrinkResult {
+    /// The smallest run that was found, with its file.
+    pub report: Report,
+    /// How many runs were tried.
+    pub trials: u64,
+    /// The CPU time of all trials.
+    pub cpu: Duration,
+    /// The run needs each of its decisions in order to fail.
+    pub is_minimal: bool,
+    /// The exit code for the signal that has ended the search.
+    pub signal: Option<u8>,
+}
+
+/// A search for the smallest failing run of one job.
+pub(crate) struct Search<'a> {
+    pool: &'a mut Pool,
+    kept: Kept,
+    /// The run to be shrunk, in which every promise was checked against the disk.
+    pub(crate) original: Run,
+    budget: ShrinkBudget,
+    cpu: Duration,
+    /// Shows the progress to a user. If it is set, a signal ends only the search, which still has a result.
+    pub(crate) on_progress: Option<ProgressCallback<'a>>,
+}
+
+/// Receives the number of steps that are spent, and the best run so far.
+type ProgressCallback<'a> = &'a dyn Fn(u64, &Tried);
+
+impl<'a> Search<'a> {
+    /// Makes the run to be shrunk. None after a signal, or if the machine does not let the run finish.
+    pub(crate) fn begin(pool: &'a mut Pool, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
+        let task = Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None };
+        let original = pool.run_batch(job, vec![task])?.pop()?.run;
+        Some(Self { pool, kept, original, budget, cpu: Duration::ZERO, on_progress: None })
+    }
+
+    /// Shrinks the run, and writes no file. None if the smallest run does not fail again in a new process.
+    pub(crate) fn finish(mut self, path: &str) -> Option<ShrinkResult> {
+        let job = self.original.job;
+        let shrunk = shrink(self.kept.clone(), self.judge(&self.original), self.budget.steps, &mut self);
+        let signal = self.on_progress.and_then(|_| take_signal());
+        let (test, seed) = (job.case.to_string(), job.seed);
+        let file = RunFile { test, seed, kept: shrunk.kept, neighbour: shrunk.neighbour, ..RunFile::default() };
+        let describe = Task::Describe(Saved { path: path.to_owned(), file });
+        let saved = self.pool.run_batch(job, vec![describe])?.pop()?.saved?;
+        let mut report = self.pool.replay(job, &saved).filter(|Report { run, .. }| {
+            (self.fails_alike(run) || fails_disk_check(run)) && run.stats.hash == saved.file.hash
+        })?;
+        report.symptom = symptom(&report.run, &self.original);
+        let (Run { stats, decisions, .. }, is_minimal) = (self.original, shrunk.is_minimal);
+        report.original = Some(Original { elapsed: stats.elapsed, decisions, is_fully_shrunk: is_minimal });
+        Some(ShrinkResult { report, trials: shrunk.trials, cpu: self.cpu, is_minimal, signal })
+    }
+
+    fn fails_alike(&self, run: &Run) -> bool {
+        run.failure_signature() == self.original.failure_signature()
+    }
+
+    /// Translates the run of a trial for labsim's search.
+    fn judge(&self, run: &Run) -> Tried {
+        let rule = self.original.finding().and_then(|finding| finding.rule).map(Rule::id);
+        let verdict = match &run.outcome {
+            _ if !run.has_ended_cleanly() => Verdict::Lost,
+            Outcome::Failed(_) if self.fails_alike(run) => Verdict::Same,
+            Outcome::Failed(_) => Verdict::Other,
+            // The test has waited in vain, or has seen the same violation. That proves nothing, but it is not a pass.
+            Outcome::Excused(excused)
+                if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule == rule =>
+            {
+                Verdict::Other
+            }
+            _ => Verdict::Passed,
+        };
+        let call_steps = if fails_disk_check(&self.original) { CHECKED_CALL_STEPS } else { CALL_STEPS };
+        let overhead = RUN_STEPS + run.stats.bytes / BYTES_PER_STEP + run.stats.rpcs * call_steps;
+        Tried { verdict, taken: run.decisions.clone(), elapsed: run.stats.elapsed, steps: run.stats.steps, overhead }
+    }
+}
+
+impl Runner for Search<'_> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+        let (checks_disks, wanted) = (fails_disk_check(&self.original), self.original.failure_signature());
+        let task = |trial: &Trial| Task::Trial { trial: trial.clone(), checks_disks, wanted: wanted.clone() };
+        let reports = self.pool.run_batch(self.original.job, trials.iter().map(task).collect())?;
+        self.cpu += reports.iter().map(|report| report.run.stats.cpu).sum();
+        (self.cpu <= self.budget.cpu).then(|| reports.iter().map(|report| self.judge(&report.run)).collect())
+    }
+
+    fn width(&self) -> usize {
+        self.pool.width()
+    }
+
+    fn progress(&mut self, spent: u64, best: &Tried) {
+        self.on_progress.inspect(|show| show(spent, best));
+    }
+}
+
+impl Pool {
+    /// Shrinks the failed run of a plain seed for a report, and writes the file of the shrunk run.
+    ///
+    /// None if the run has no decision, damaged its process, or does not repeat; or if the file cannot be written.
+    pub fn shrink(&mut self, run: &Run) -> Option<ShrinkResult> {
+        let root = root().filter(|_| run.has_ended_cleanly())?;
+        let search = Search::begin(self, run.job, Kept::all(), ShrinkBudget::REPORT)?;
+        let repeats = run.is_same_as(&search.original) || is_cause_of(&search.original, run);
+        if !repeats || search.original.decisions.names.is_empty() {
+            return None;
+        }
+        let path = run_file_of(run.job, "");
+        let mut shrunk = search.finish(&path)?;
+        shrunk.report.symptom = symptom(&shrunk.report.run, run);
+        shrunk.report.saved.as_ref()?.file.write(&root.join(path)).ok()?;
+        Some(shrunk)
+    }
+}

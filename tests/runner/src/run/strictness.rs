@@ -1,0 +1,52 @@
+//! Strictness as it is written: `--strict`, `--strict=CODE`, and the variable `LAB_STRICT`.
+
+use grading::check::{Class, Code};
+use grading::watch::Strictness;
+
+/// Reads `1` for all warnings, `0` for none, or the code of a warning.
+pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
+    match (text, Code::from_name(text)) {
+        ("1" | "true", _) => Ok(Strictness::Strict),
+        ("" | "0" | "false", _) => Ok(Strictness::Lenient),
+        (_, Some(code)) if code.class() == Class::Warning => Ok(Strictness::Only(code)),
+        (_, Some(code)) => Err(format!("`{code}` is no warning: it ends a run in any case")),
+        (_, None) => Err(format!("`{text}` is neither 1, 0 nor the code of a warning, such as `heartbeat-late`")),
+    }
+}
+
+/// Returns the text that [`parse`] reads as this strictness. None if no warning ends a run.
+pub(crate) fn value(strictness: Strictness) -> Option<&'static str> {
+    match strictness {
+        Strictness::Lenient => None,
+        Strictness::Only(code) => Some(code.name()),
+        _ => Some("1"),
+    }
+}
+
+/// Returns the flag that asks for this strictness, after a space. It is empty for the default.
+pub(crate) fn flag(strictness: Strictness) -> String {
+    match strictness {
+        Strictness::Lenient => String::new(),
+        Strictness::Only(code) => format!(" --strict={code}"),
+        _ => " --strict".to_owned(),
+    }
+}
+
+/// Reads the strictness in `LAB_STRICT`.
+pub(crate) fn from_environment() -> Result<Strictness, String> {
+    parse(&std::env::var("LAB_STRICT").unwrap_or_default()).map_err(|error| format!("LAB_STRICT: {error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_strictness_is_read_as_it_was_written() {
+        for strictness in [Strictness::Lenient, Strictness::Strict, Strictness::Only(Code::HeartbeatLate)] {
+            assert_eq!(parse(value(strictness).unwrap_or_default()), Ok(strictness));
+        }
+        assert!(parse("two-leaders").unwrap_err().contains("is no warning"));
+        assert!(parse("late").unwrap_err().contains("neither 1, 0 nor the code"));
+    }
+}

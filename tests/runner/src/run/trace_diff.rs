@@ -1,0 +1,158 @@
+//! Finds the first difference between the traces of two runs of one seed.
+//!
+//! A trace is kept in memory or in a file, as JSON: each step, and `null` at the end. Two traces are compared step by
+//! step, and may be longer than fits in memory.
+
+use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use labsim::Trace;
+use serde::{Deserialize, Serialize};
+
+use crate::units::seconds;
+
+/// In how many processes two runs of one seed were made, which limits the possible causes of a difference.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Processes {
+    /// One process made both runs.
+    One,
+    /// Each run had a process of its own.
+    Two,
+}
+
+/// A switch to a thread.
+#[derive(PartialEq, Serialize, Deserialize)]
+struct Step {
+    hash: u64,
+    nanos: u64,
+    thread: u32,
+    /// The thread's name, and the place where it goes on.
+    who: String,
+}
+
+/// Returns the path of the temporary file with this name.
+pub(crate) fn path(name: &str) -> PathBuf {
+    std::env::temp_dir().join(name)
+}
+
+/// Writes a trace as JSON.
+pub(crate) fn write(trace: &Trace, to: impl Write) -> io::Result<()> {
+    let mut to = BufWriter::new(to);
+    for step in &trace.steps {
+        let who = format!("`{}` at {}", trace.name(step.thread), step.place);
+        serde_json::to_writer(&mut to, &Step { hash: step.hash, nanos: step.nanos, thread: step.thread, who })?;
+    }
+    to.write_all(b"null")?;
+    to.flush()
+}
+
+/// Reads the steps of a trace. A trace that was cut off ends with an error.
+fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<Step>>> {
+    let steps = serde_json::Deserializer::from_reader(BufReader::new(from)).into_iter();
+    steps.map(|step| step.map_err(io::Error::from)).chain([Err(io::ErrorKind::UnexpectedEof.into())])
+}
+
+/// Describes the first difference of two recordings, and where to look for its cause. An error means that one of them
+/// ends in the middle, because its run did.
+pub(super) fn first_difference(one: impl Read, other: impl Read, processes: Processes) -> io::Result<String> {
+    let mut before = "nobody had run before".to_owned();
+    for (switch, (a, b)) in steps(one).zip(steps(other)).enumerate() {
+        let (a, b) = match (a?, b?) {
+            (Some(a), Some(b)) => (a, b),
+            (None, None) => break,
+            _ => {
+                return Ok(format!(
+                    "after switch {switch} one of them goes on and the other ends; {before}: look there"
+                ));
+            }
+        };
+        if a == b {
+            before = format!("{} had run until then", a.who);
+            continue;
+        }
+        let what = if (a.thread, &a.who) != (b.thread, &b.who) {
+            format!("{} goes on in one, and {} in the other", a.who, b.who)
+        } else if a.nanos != b.nanos {
+            format!("{} goes on {} ns later in one", a.who, a.nanos.abs_diff(b.nanos))
+        } else {
+            format!("{} goes on in both, but what was drawn before differs", a.who)
+        };
+        return Ok(format!(
+            "they part at switch {switch}, at {}: {what}\n{before}: look there for {}",
+            seconds(Duration::from_nanos(a.nanos.min(b.nanos))),
+            usual_causes(processes)
+        ));
+    }
+    Ok("traced, the two were the same: something outside labsim decides, and rarely".to_owned())
+}
+
+/// The usual causes of differences between two runs of a program that bypasses labsim.
+fn usual_causes(processes: Processes) -> &'static str {
+    // Elsewhere std obeys the seed too: `labsim::interpose!`.
+    let std_obeys = cfg!(all(target_os = "linux", target_env = "gnu"));
+    match (processes, std_obeys) {
+        (Processes::One, true) => {
+            "a static that outlives the run, an order by address, a file, or std's atomics between runs"
+        }
+        (Processes::Two, true) => {
+            "a static that outlives the run or is filled once for each process, an order by address, the process's id, \
+             a file, or std's atomics between runs"
+        }
+        (Processes::One, false) => {
+            "the order of a std HashMap, std's clocks, rand::rng(), or a static that outlives the run"
+        }
+        (Processes::Two, false) => {
+            "the order of a std HashMap, std's clocks, rand::rng(), a static, an order by address, or the process's id"
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::Location;
+
+    use labsim::TraceStep;
+
+    use super::*;
+
+    /// A trace of steps, each with its thread, place, time and hash.
+    fn recorded(steps: &[(u32, &'static Location<'static>, u64, u64)]) -> Vec<u8> {
+        let step = |&(thread, place, nanos, hash): &(u32, _, u64, u64)| TraceStep { hash, nanos, thread, place };
+        let threads = vec!["main".into(), "other".into()];
+        let mut bytes = Vec::new();
+        write(&Trace { steps: steps.iter().map(step).collect(), threads }, &mut bytes).expect("memory takes it");
+        bytes
+    }
+
+    #[test]
+    fn the_first_step_that_differs_is_named() {
+        let (here, there) = (Location::caller(), Location::caller());
+        let start = (1, here, 1_000_000, 7);
+        let rows = [
+            ((1, here, 2_000_000, 8), "traced, the two were the same".to_owned()),
+            ((2, here, 2_000_000, 8), format!("`main` at {here} goes on in one, and `other` at {here} in the other")),
+            ((1, there, 2_000_000, 8), format!("`main` at {here} goes on in one, and `main` at {there} in the other")),
+            ((1, here, 2_000_300, 8), format!("at 0.002s: `main` at {here} goes on 300 ns later in one")),
+            ((1, here, 2_000_000, 9), "goes on in both, but what was drawn before differs".to_owned()),
+        ];
+        let one = recorded(&[start, (1, here, 2_000_000, 8)]);
+        for (second, expected) in rows {
+            let other = recorded(&[start, second]);
+            let text = first_difference(&one[..], &other[..], Processes::Two).expect("they are whole");
+            assert!(text.contains(&expected), "{expected}:\n{text}");
+            let is_parting = text.starts_with("they part at switch 1, ");
+            assert_eq!(is_parting, text.contains(&format!("\n`main` at {here} had run until then: look there for ")));
+        }
+        let text = first_difference(&one[..], &recorded(&[start])[..], Processes::One).expect("they are whole");
+        assert!(text.starts_with("after switch 1 one of them goes on and the other ends; `main` at "), "{text}");
+    }
+
+    #[test]
+    fn half_a_recording_is_an_error() {
+        let whole = recorded(&[(1, Location::caller(), 0, 0)]);
+        for length in [0, 5, whole.len() - 1] {
+            first_difference(&whole[..], &whole[..length], Processes::One).expect_err("it is cut");
+        }
+    }
+}

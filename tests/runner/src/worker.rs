@@ -1,0 +1,106 @@
+//! A worker: carries out the requests of a pool, in a process of its own or in the pool's process.
+//!
+//! A worker process shares its process with code that may do anything, so it depends on as little as it can. It sends
+//! replies through a duplicate of its standard output, because the code under test may close the original or hold std's
+//! lock on it. It keeps the lock on standard input, so that code which reads there waits for ever and is found out, and
+//! does not consume requests. A worker that is not fit for another run says so, and exits.
+//!
+//! Boundary: joins `run`, which makes a run, and `report`, which writes its page while the record is at hand.
+
+use std::fs::File;
+use std::io::BufRead;
+use std::process::ExitCode;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use grading::suites::Registry;
+use labsim::record::Record;
+
+use crate::report::store_page;
+use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
+use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, once, trace_diff};
+
+/// How long standard output may stay locked after a run. After this time, a thread of that run has ended with the lock,
+/// or sleeps with it.
+const PRINT_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// Serves the pool at the other end of standard input and output.
+///
+/// It does not return while the pool's process lives. When that process dies, this process ends too, even during a run.
+pub fn serve(registry: &Registry) -> ExitCode {
+    let mut lines = read_requests().into_iter();
+    let (Ok(mut stdout), Some(token)) = (own_stdout(), lines.next()) else { return ExitCode::FAILURE };
+    let mut reply = |reply: &WorkerReply| {
+        if send(&mut stdout, &token, reply).is_err() {
+            std::process::exit(0); // The pool is gone.
+        }
+    };
+    reply(&WorkerReply::Ready);
+    for line in lines {
+        let request: WorkerRequest = serde_json::from_str(&line).expect("the pool sends requests");
+        reply(&WorkerReply::Begin);
+        let job = request.job(registry).expect("the pool has the same registry");
+        let report = execute(job, request.mode, &request.task);
+        let exits = report.run.process != ProcessState::Intact || !once::printing_works(PRINT_TIMEOUT);
+        reply(&WorkerReply::Done { exits, report: Box::new(report.with_job(())) });
+        if exits {
+            labsim::exit(0);
+        }
+    }
+    ExitCode::SUCCESS
+}
+
+/// Makes a pool of worker processes; or, if the setting has no workers, a pool that makes its runs in this process.
+pub fn pool(setting: &Setting) -> Pool {
+    if setting.workers == 0 { Pool::in_process(setting, execute) } else { Pool::new(setting) }
+}
+
+/// Carries out a request in this process.
+pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
+    let with_page = |(report, record): (Report, Record)| Report { page: store_page(&report, &record), ..report };
+    match task {
+        Task::Seed if mode != Mode::Recorded => Run::once(job, mode).into(),
+        Task::Seed | Task::Recorded => with_page(once::record(job, None)),
+        Task::Traced(name) => {
+            let (run, trace) = once::run_traced(job);
+            // The pool has created the file. If the trace cannot be written, the pool finds out when it reads the file.
+            let file = File::options().write(true).truncate(true).open(trace_diff::path(name));
+            let _ = file.and_then(|file| trace_diff::write(&trace, file));
+            run.into()
+        }
+        Task::Trial { trial, checks_disks, wanted } => {
+            // The search needs neither notes nor the decisions of a run that it will discard.
+            let mut run = once::run_trial(job, trial, *checks_disks);
+            if let Some(failure) = run.failure_mut() {
+                failure.notes.clear();
+            }
+            if wanted.is_some() && run.failure_signature() != *wanted {
+                run.decisions.names.clear();
+            }
+            run.into()
+        }
+        Task::Describe(saved) => saved.describe(job),
+        Task::Replay(saved) => with_page(saved.record(job)),
+    }
+}
+
+/// Reads standard input on another thread. That thread ends the process at the end of the input, so that a run without
+/// end dies with its pool.
+fn read_requests() -> mpsc::Receiver<String> {
+    let (sender, lines) = mpsc::channel();
+    std::thread::spawn(move || {
+        // The lock is taken before the first test begins, and is never released.
+        let _ = std::io::stdin().lock().lines().map_while(Result::ok).try_for_each(|line| sender.send(line));
+        std::process::exit(0);
+    });
+    lines
+}
+
+/// Returns a duplicate of standard output, which no other code can lock or close.
+fn own_stdout() -> std::io::Result<File> {
+    #[cfg(unix)]
+    let stdout = std::os::fd::AsFd::as_fd(&std::io::stdout()).try_clone_to_owned()?;
+    #[cfg(windows)]
+    let stdout = std::os::windows::io::AsHandle::as_handle(&std::io::stdout()).try_clone_to_owned()?;
+    Ok(File::from(stdout))
+}
