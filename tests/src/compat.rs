@@ -67,27 +67,36 @@ pub(crate) mod harness {
 
 #[doc(hidden)]
 pub mod report {
-    use runner::report;
     #[expect(deprecated, reason = "programs may use it")]
-    pub use runner::report::are_alike;
+    pub use runner::compat::are_alike;
+    pub use runner::compat::{
+        failure, file_of, keep_page, micros, notices, page_of, passed, run_line, summary_line, way_to_fail, write_page,
+        write_record,
+    };
+    use runner::report;
     pub use runner::report::{
-        Card, PartPoints, ReportDeduplicator, RunLine, RunSummary, Tally, Verdict, announce, failure, file_of,
-        keep_page, micros, notices, page_of, passed, run_line, summary_line, test_line, to_stderr, way_to_fail,
-        write_history, write_page, write_page_of, write_record,
+        Card, PartPoints, ReportDeduplicator, RunLine, RunSummary, Tally, Verdict, announce, test_line, to_stderr,
+        write_history, write_page_of,
     };
 
     renamed! { Told = report::ReportDeduplicator; }
 }
 
 pub(crate) mod run {
+    #[doc(hidden)]
+    pub use runner::compat::{
+        Died, Job, Jobs, Pool, Run, RunResult, Shrinker, ShrunkRun, Smaller, again_alone, had_to_be_stopped, has_ended,
+        run_alone, run_once, run_recorded, run_until_known, run_watching, smaller, supervise, supervise_after,
+        supervise_runs, sweep,
+    };
     use runner::run;
     #[doc(hidden)]
     pub use runner::run::{
-        CausedBy, Died, FailFast, Job, Jobs, Limits, Mode, Output, Pool, Run, RunResult, Saved, SeedRange, Setting,
-        ShrinkBudget, Shrinker, ShrunkRun, Smaller, VERB, again_alone, had_to_be_stopped, has_ended, interrupted,
-        note_signals, parse_seed, run_alone, run_once, run_recorded, run_until_known, run_watching, serve, smaller,
-        sources, supervise, supervise_after, supervise_runs, sweep,
+        CausedBy, FailFast, Limits, Mode, Output, Saved, SeedRange, Setting, ShrinkBudget, VERB, interrupted,
+        note_signals, parse_seed, sources,
     };
+    #[doc(hidden)]
+    pub use runner::worker::serve;
 
     renamed! {
         Effort = run::ShrinkBudget;

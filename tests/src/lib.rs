@@ -49,7 +49,7 @@ pub mod harness {
 pub mod run {
     //! Runs a test under seeds.
     pub use crate::compat::run::*;
-    pub use runner::run::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
+    pub use runner::cargo_test::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
 }
 
 pub mod suites {

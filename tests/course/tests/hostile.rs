@@ -5,10 +5,6 @@
 //! process once more, each between two innocent ones, in one worker.
 //! `hostile_under_cargo.rs` has the same programs as `#[test]`s.
 
-#[allow(dead_code, reason = "`hostile_under_cargo.rs` uses more of it")]
-#[path = "../src/bin/hostile/programs/mod.rs"]
-mod programs;
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,7 +15,7 @@ use serde_json::Value;
 use tests::check::Kind;
 use tests::suites::LabTest;
 
-use self::programs::{Needs, Program};
+use course::hostile::{self as programs, Needs, Program};
 
 /// A program that takes this long has hung, however busy the machine is. On one that has
 /// nothing else to do, none takes ten seconds.

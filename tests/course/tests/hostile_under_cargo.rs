@@ -6,16 +6,13 @@
 //! once for all programs that their process survives, as a student's tests share
 //! one, and once for each of the others.
 
-#[path = "../src/bin/hostile/programs/mod.rs"]
-mod programs;
-
 use std::io::Read;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use tests::suites::LabTest;
 
-use self::programs::{Needs, Program, UnderCargo};
+use course::hostile::{self as programs, Needs, Program, UnderCargo};
 
 /// Set, a test is the program of its name.
 const ASKED: &str = "HOSTILE_UNDER_CARGO";

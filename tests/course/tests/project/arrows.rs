@@ -29,7 +29,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
 /// The modules of each crate of the tests that has several, each knowing only those before it.
 const MODULES: &[(&str, &[&str])] = &[
     ("tests/grading/src", &["check", "events", "watch", "harness", "adversary", "suites"]),
-    ("tests/runner/src", &["report", "run", "cli"]),
+    ("tests/runner/src", &["run", "report", "cargo_test", "cli"]),
 ];
 
 /// The layers of labsim from the bottom, with their modules. Each module knows only those before it.
@@ -45,10 +45,6 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("runs", &["run", "check"]),
 ];
 
-/// `report` prints what `run` found, and `run` prints through `report` when it
-/// runs for cargo: the one pair that knows each other.
-const PAIR: [&str; 2] = ["report", "run"];
-
 /// The only files with unsafe code. The last is a program that is bad on purpose:
 /// it writes to memory that nobody has, to see that it is named.
 const UNSAFE_FILES: [&str; 6] = [
@@ -57,7 +53,7 @@ const UNSAFE_FILES: [&str; 6] = [
     "labsim/src/sim/fiber.rs",
     "labsim/src/sim/signals.rs",
     "labsim/src/thread/scope.rs",
-    "tests/course/src/bin/hostile/programs/endings.rs",
+    "tests/course/src/hostile/endings.rs",
 ];
 
 /// The name of the package in one of those folders.
@@ -135,9 +131,8 @@ fn modules_of_tests_know_only_those_above_them() {
             assert!(!files.is_empty(), "{module} is empty");
             for (path, text) in files {
                 for below in &modules[level + 1..] {
-                    let excused = PAIR.contains(module) && PAIR.contains(below);
                     let knows = text.contains(&format!("crate::{below}"));
-                    assert!(excused || !knows, "{} knows {below}", path.display());
+                    assert!(!knows, "{} knows {below}", path.display());
                 }
             }
         }

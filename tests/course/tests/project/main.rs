@@ -23,6 +23,7 @@ mod pictures;
 mod read_after_write;
 mod real_settings;
 mod record;
+mod runs;
 mod starter;
 mod sweeps;
 mod update;

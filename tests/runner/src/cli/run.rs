@@ -192,7 +192,7 @@ impl RunCommand {
             }
             return Ok(Sweep { plan, jobs, results, record: None });
         }
-        eprintln!("{count} of {} runs are results", count + jobs.len());
+        eprintln!("{count} of {} runs are made", count + jobs.len());
         record.resume_after(file.end).map_err(|error| format!("{}: {error}", path.display()))?;
         store.link_as_last(&record);
         Ok(Sweep { plan, jobs, results, record: Some(record) })
@@ -222,7 +222,7 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
             runs = runs.and(&left);
         } else if !left.is_empty() {
             let sweep = if word.is_empty() { String::new() } else { format!("={word}") };
-            eprintln!("note: {} runs of that sweep were not results: cargo lab run --resume{sweep}", left.len());
+            eprintln!("note: {} runs of that sweep were not made: cargo lab run --resume{sweep}", left.len());
         }
     }
     for test in runs.unknown(registry) {

@@ -1,4 +1,4 @@
-//! Whether this program was built from the sources around it.
+//! Checks whether this program was built from the sources around it.
 //!
 //! A program of the labs runs the Raft that was compiled into it. If the program was installed, or built for another
 //! workspace that shares the target folder, that is not its caller's Raft: an empty one would be graded 20 of 20. So
@@ -8,10 +8,8 @@
 //! A file that is not on the list was not compiled, and is not checked. Cargo goes by times: a file that is older than
 //! a build counts as built, whatever its contents are. So files that were unpacked or copied with their old times must
 //! be touched before cargo builds them, and only these.
-//!
-//! Each command of `lab` decides whether it needs this check.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};
 use std::path::{Path, PathBuf};
@@ -20,15 +18,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use grading::student::{STUDENTS, digest_of};
 
-/// Packages, each with the time at which it was compiled, followed by its files with their digests.
-fn listed() -> Vec<Package<'static>> {
+/// Returns the packages of this program, as the build script has listed them.
+fn compiled_packages() -> Vec<Package<'static>> {
     packages(STUDENTS.first().map_or("", |student| student.sources()))
 }
 
 /// A crate as it was compiled.
 struct Package<'a> {
     name: &'a str,
-    /// Cargo regards older files as compiled.
+    /// When the list was made. Cargo regards older files as compiled.
     at: SystemTime,
     /// Digests, and paths from the root of the workspace.
     files: Vec<(u64, &'a str)>,
@@ -37,31 +35,31 @@ struct Package<'a> {
 /// How a Raft differs from the one that this program runs.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Difference {
-    /// The folder that it is in.
+    /// The folder that has the other Raft.
     root: PathBuf,
-    /// That folder is a workspace, so that a build is possible there.
+    /// The folder is a workspace, so a build is possible there.
     is_workspace: bool,
     /// The files that differ, by their paths from there.
     files: Vec<String>,
     /// The crates whose changes cargo does not notice.
-    unseen: BTreeSet<String>,
-    /// When the last of the other changes was saved.
+    missed_crates: BTreeSet<String>,
+    /// When the last change was saved.
     saved: Option<SystemTime>,
 }
 
 impl Difference {
     /// True if cargo has built this program here just now, and all differences were saved in the meantime.
     pub fn is_of_late(&self) -> bool {
-        let is_asked = asked_of_cargo().is_some_and(|package| package.starts_with(&self.root));
+        let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(&self.root));
         let linked = std::env::current_exe().and_then(fs::metadata).and_then(|program| program.modified());
-        is_asked
+        is_run_by_cargo
             && !self.is_missed_by_cargo()
             && linked.is_ok_and(|linked| self.saved.is_some_and(|saved| saved <= linked))
     }
 
     /// True if cargo regards this program as built from the present files.
     pub fn is_missed_by_cargo(&self) -> bool {
-        !self.unseen.is_empty()
+        !self.missed_crates.is_empty()
     }
 
     /// The number of files that differ.
@@ -69,7 +67,7 @@ impl Difference {
         self.files.len()
     }
 
-    /// The files that differ.
+    /// Names the first file that differs, and counts the others.
     pub fn files(&self) -> String {
         match &self.files[..] {
             [first, others @ ..] if !others.is_empty() => format!("{first} and {} more files", others.len()),
@@ -79,7 +77,7 @@ impl Difference {
 
     /// The command that makes cargo build the changes that it would miss. `folder` is where it is typed.
     pub fn touch(&self, folder: &Path) -> String {
-        let files = self.unseen.iter().map(|package| {
+        let files = self.missed_crates.iter().map(|package| {
             let file = Path::new(package).join("src/lib.rs");
             quoted(&if folder == self.root { file } else { self.root.join(file) }.to_string_lossy())
         });
@@ -90,7 +88,7 @@ impl Difference {
     pub fn refusal_of_tests(&self) -> String {
         let here = std::env::current_dir().unwrap_or_default();
         format!(
-            "{}\ncargo takes files for built that are older than its last build; so touch them, and test again: {}",
+            "{}\ncargo does not rebuild files that are older than its last build; so touch them, and test again: {}",
             self.why("this test"),
             self.touch(&here)
         )
@@ -131,7 +129,7 @@ impl Difference {
     }
 }
 
-/// The folder of cargo's that this program is in, as in `target/release`. None if it was moved elsewhere.
+/// Returns cargo's profile folder that this program is in, such as `release`. None if the program was moved elsewhere.
 fn profile() -> Option<String> {
     let program = std::env::current_exe().ok()?;
     let folder = program.parent()?;
@@ -139,7 +137,7 @@ fn profile() -> Option<String> {
     is_cargos.then(|| folder.file_name().map(|name| name.to_string_lossy().into_owned()))?
 }
 
-/// A word as a shell reads it.
+/// Quotes a word for a shell.
 pub(crate) fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
@@ -148,21 +146,21 @@ pub(crate) fn quoted(word: &str) -> String {
 /// since this program was built.
 pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
     let bytes = fs::read(root()?.join(path)).ok()?;
-    let packages = listed();
+    let packages = compiled_packages();
     let compiled = packages.iter().flat_map(|package| &package.files).find(|(_, name)| *name == path);
     compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes)).then_some(bytes)
 }
 
 /// The packages in this program, each with the number of its files.
 pub fn listed_packages() -> Vec<(&'static str, usize)> {
-    listed().iter().map(|package| (package.name, package.files.len())).collect()
+    compiled_packages().iter().map(|package| (package.name, package.files.len())).collect()
 }
 
 /// The version of the tests, with a digest of their sources and the simulator's. A student's programs are not in it.
 pub fn version() -> &'static str {
     static VERSION: LazyLock<String> = LazyLock::new(|| {
-        let packages = listed();
-        let is_given = |package: &&Package| ["labsim", "tests/grading"].contains(&package.name);
+        let packages = compiled_packages();
+        let is_given = |package: &&Package| package.name == "tests/grading";
         let digest = digest_of_files(packages.iter().filter(is_given));
         format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest >> 32)
     });
@@ -171,7 +169,7 @@ pub fn version() -> &'static str {
 
 /// A digest of everything that can change a run. Programs with the same digest make the same runs.
 pub fn digest() -> &'static str {
-    static DIGEST: LazyLock<String> = LazyLock::new(|| format!("{:016x}", digest_of_files(listed().iter())));
+    static DIGEST: LazyLock<String> = LazyLock::new(|| format!("{:016x}", digest_of_files(compiled_packages().iter())));
     &DIGEST
 }
 
@@ -193,7 +191,7 @@ pub fn digest_of_program() -> String {
 /// How this program's Raft differs from the one around the working folder, or else from the one that cargo was asked to
 /// run. None if they are equal, or if there is no other Raft.
 pub fn difference() -> Option<Difference> {
-    compare(&root()?, &listed())
+    compare(&root()?, &compiled_packages())
 }
 
 /// True if there is any Raft, around the working folder or where cargo was asked to run one.
@@ -201,14 +199,14 @@ pub fn has_raft() -> bool {
     root().is_some()
 }
 
-/// The folder with that Raft.
+/// Returns the root of the workspace around the working folder, or else around the package that cargo runs.
 pub fn root() -> Option<PathBuf> {
-    let folders = [std::env::current_dir().ok(), asked_of_cargo()];
+    let folders = [std::env::current_dir().ok(), cargo_package()];
     folders.iter().flatten().find_map(|folder| root_above(folder))
 }
 
 /// The package that cargo runs, if it has started this program.
-fn asked_of_cargo() -> Option<PathBuf> {
+fn cargo_package() -> Option<PathBuf> {
     fs::canonicalize(std::env::var_os("CARGO_MANIFEST_DIR")?).ok()
 }
 
@@ -217,9 +215,9 @@ fn root_above(folder: &Path) -> Option<PathBuf> {
     folder.ancestors().find(|folder| folder.join("raft/src/lib.rs").is_file()).map(Path::to_owned)
 }
 
-fn packages(listed: &str) -> Vec<Package<'_>> {
+fn packages(compiled_packages: &str) -> Vec<Package<'_>> {
     let mut packages: Vec<Package> = Vec::new();
-    for (first, second) in listed.split('\t').filter_map(|entry| entry.split_once(' ')) {
+    for (first, second) in compiled_packages.split('\t').filter_map(|entry| entry.split_once(' ')) {
         if let Ok(millis) = second.parse() {
             packages.push(Package { name: first, at: UNIX_EPOCH + Duration::from_millis(millis), files: Vec::new() });
         } else if let (Some(package), Ok(digest)) = (packages.last_mut(), u64::from_str_radix(first, 16)) {
@@ -229,10 +227,20 @@ fn packages(listed: &str) -> Vec<Package<'_>> {
     packages
 }
 
+/// Returns the folder of the crate that a file is in. A package also lists the files of some crates that it depends on.
+fn crate_of(path: &str) -> Option<&str> {
+    path.split_once("/src/").map(|(folder, _)| folder).or(path.strip_suffix("/Cargo.toml"))
+}
+
 fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
     let is_workspace = root.join("tests/Cargo.toml").is_file();
-    let mut difference =
-        Difference { root: root.to_owned(), is_workspace, files: Vec::new(), unseen: BTreeSet::new(), saved: None };
+    let mut difference = Difference {
+        root: root.to_owned(),
+        is_workspace,
+        files: Vec::new(),
+        missed_crates: BTreeSet::new(),
+        saved: None,
+    };
     for package in packages {
         // A student may hand in only some crates, and only their sources.
         let is_there = |name: &str| is_workspace || (root.join(package.name).is_dir() && name.contains("/src/"));
@@ -242,11 +250,14 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
         let names: Vec<_> = differ.map(|(_, name)| (*name).to_owned()).collect();
         // Cargo notices that a file is gone.
         let saved = |name: &String| fs::metadata(root.join(name)).and_then(|file| file.modified());
-        let saved = names.iter().map(|name| saved(name).unwrap_or(SystemTime::now())).max();
-        if saved.is_some_and(|saved| saved <= package.at) {
-            difference.unseen.insert(package.name.to_owned());
+        let mut by_crate = BTreeMap::new();
+        for name in &names {
+            let newest = by_crate.entry(crate_of(name).unwrap_or(package.name)).or_insert(UNIX_EPOCH);
+            *newest = saved(name).unwrap_or(SystemTime::now()).max(*newest);
         }
-        difference.saved = difference.saved.max(saved);
+        difference.saved = difference.saved.max(by_crate.values().copied().max());
+        let missed = by_crate.into_iter().filter(|(_, saved)| *saved <= package.at);
+        difference.missed_crates.extend(missed.map(|(folder, _)| folder.to_owned()));
         difference.files.extend(names);
     }
     // The files that a student works on come first.
@@ -266,8 +277,10 @@ mod tests {
         let _ = fs::remove_dir_all(&root);
         let at = (SystemTime::now() - HOUR).duration_since(UNIX_EPOCH).expect("it is later than 1970").as_millis();
         let mut list = String::new();
-        for package in ["tests", "raft", "kvraft"] {
-            list += &format!("{package} {at}\t");
+        for package in ["tests", "labsim", "raft", "kvraft"] {
+            if package != "labsim" {
+                list += &format!("{package} {at}\t"); // labsim's files are listed with the package before it.
+            }
             for file in ["Cargo.toml", "src/lib.rs", "src/log.rs"].map(|file| format!("{package}/{file}")) {
                 save(&root, &file, &format!("// {file}\n"), 2 * HOUR);
                 list += &format!("{:016x} {file}\t", digest_of(format!("// {file}\n").as_bytes()));
@@ -288,7 +301,7 @@ mod tests {
     /// The files that differ, and the packages whose changes cargo does not notice.
     fn differ(root: &Path, list: &str) -> (Vec<String>, Vec<String>) {
         let found = compare(root, &packages(list));
-        found.map_or_else(Default::default, |found| (found.files, found.unseen.into_iter().collect()))
+        found.map_or_else(Default::default, |found| (found.files, found.missed_crates.into_iter().collect()))
     }
 
     #[test]
@@ -308,10 +321,16 @@ mod tests {
         save(&root, "kvraft/src/lib.rs", "new", Duration::ZERO);
         assert_eq!(differ(&root, &list), (vec!["kvraft/src/lib.rs".to_owned()], vec![]));
         save(&root, "raft/src/lib.rs", "older", 2 * HOUR);
-        let (files, unseen) = differ(&root, &list);
-        assert_eq!((files, unseen), (vec!["raft/src/lib.rs".into(), "kvraft/src/lib.rs".into()], vec!["raft".into()]));
+        let (files, missed_crates) = differ(&root, &list);
+        assert_eq!(
+            (files, missed_crates),
+            (vec!["raft/src/lib.rs".into(), "kvraft/src/lib.rs".into()], vec!["raft".into()])
+        );
         fs::remove_file(root.join("raft/src/log.rs")).expect("it is there");
         assert_eq!(differ(&root, &list).1, [""; 0], "cargo sees that a file is gone");
+        save(&root, "tests/src/log.rs", "new", Duration::ZERO);
+        save(&root, "labsim/src/log.rs", "older", 2 * HOUR);
+        assert_eq!(differ(&root, &list).1, ["labsim"], "each crate of a list is built by itself");
         fs::remove_dir_all(root).expect("it can go");
     }
 

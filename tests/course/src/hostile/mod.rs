@@ -21,22 +21,22 @@ use tests::harness::Lab;
 use tests::suites::{LabTest, Part, Setup};
 
 /// A bad program, and how it must be reported.
-pub(crate) struct Program {
+pub struct Program {
     /// The test that `lab` and `cargo test` run. The line about its failure must contain its title.
-    pub(crate) test: LabTest,
+    pub test: LabTest,
     /// The kind of its failure; none if it passes.
-    pub(crate) kind: Option<Kind>,
+    pub kind: Option<Kind>,
     /// The thread that the report must name, together with a line of the program's file.
-    pub(crate) thread: Option<&'static str>,
+    pub thread: Option<&'static str>,
     /// How it must be run to be caught.
-    pub(crate) needs: Needs,
+    pub needs: Needs,
     /// The fate of the process that runs it under `cargo test`.
-    pub(crate) under_cargo: UnderCargo,
+    pub under_cargo: UnderCargo,
 }
 
 /// How a program must be run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Needs {
+pub enum Needs {
     /// In any way.
     Nothing,
     /// It runs until its CPU time is used up, which takes long.
@@ -49,7 +49,7 @@ pub(crate) enum Needs {
 
 /// The fate of a `cargo test` process in which a program is run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum UnderCargo {
+pub enum UnderCargo {
     /// It lives, and runs the other tests.
     Lives,
     /// It reports, and ends before the other tests were run.
@@ -112,7 +112,7 @@ fn innocent(_: &Lab) {
 }
 
 /// All groups, between two innocent programs. Each is a part.
-pub(crate) const GROUPS: &[&[Program]] = &[
+pub const GROUPS: &[&[Program]] = &[
     &[good(Part { name: "first", title: "an innocent" }, "innocent_first", innocent)],
     panics::PROGRAMS,
     endings::PROGRAMS,
@@ -127,6 +127,6 @@ pub(crate) const GROUPS: &[&[Program]] = &[
 ];
 
 /// Every program, in order.
-pub(crate) fn all() -> impl Iterator<Item = &'static Program> {
+pub fn all() -> impl Iterator<Item = &'static Program> {
     GROUPS.iter().copied().flatten()
 }

@@ -3,14 +3,10 @@
 //! It is the `lab` command over another registry. Each test is a program that ends, blocks, fills
 //! or floods its process, or only seems to, together with the report that it must get.
 //! `tests/course/tests/hostile.rs` runs each program and checks its report.
-//!
-//! The programs, and the expected reports, are in `programs`.
-
-#[allow(dead_code, reason = "the tests read the expected reports")]
-mod programs;
 
 use std::process::ExitCode;
 
+use course::hostile;
 use tests::run::VERB;
 use tests::suites::{Part, Registry};
 
@@ -22,7 +18,7 @@ fn main() -> ExitCode {
         eprintln!("this worker does not even start");
         return ExitCode::from(9);
     }
-    let tests = programs::all().map(|program| &program.test).collect();
-    let parts: Vec<Part> = programs::GROUPS.iter().map(|group| group[0].test.part).collect();
+    let tests = hostile::all().map(|program| &program.test).collect();
+    let parts: Vec<Part> = hostile::GROUPS.iter().map(|group| group[0].test.part).collect();
     tests::cli::main_with(&Registry { parts: parts.leak(), tests })
 }

@@ -1,0 +1,111 @@
+//! Runs of the solution in this process: how the runner judges them, single scenarios, and the order of a sweep.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labsim::sync::{Condvar, Mutex};
+use runner::run::{Job, Mode, Run, SeedRange, TestCase};
+use tests::check::{Code, Kind};
+use tests::harness::{Lab, Setup, advice};
+use tests::suites::{self, LabTest, PART_2A, Registry};
+use tests::watch::Strictness;
+
+fn run(strictness: Strictness, body: fn(&Lab)) -> Run {
+    let setup = Setup::reliable(3).volatile();
+    let test = LabTest { name: "own_2a", part: PART_2A, title: "", points: 1, setup, must_see: &[], body };
+    Run::once(Job { strictness, ..Job::new(Box::leak(Box::new(test)), 1) }, Mode::Simulated)
+}
+
+#[test]
+fn a_thread_that_still_waits_after_a_kill_is_reported() {
+    fn body(lab: &Lab) {
+        let over = Arc::new((Mutex::new(false), Condvar::new()));
+        let theirs = Arc::clone(&over);
+        labsim::thread::spawn("sleeper", move || theirs.1.wait_while(&mut theirs.0.lock(), |over| !*over));
+        // All waits are checked whenever this clock ticks.
+        labsim::thread::spawn("clock", || (0..100).for_each(|_| labsim::thread::sleep(Duration::from_millis(100))));
+        lab.run_for(Duration::from_millis(10));
+        *over.0.lock() = true;
+        lab.kill_all();
+    }
+    let (lenient, strict) = (run(Strictness::Lenient, body), run(Strictness::Strict, body));
+    let warned: Vec<_> = lenient.warnings.iter().map(|warning| warning.code).collect();
+    assert_eq!((lenient.finding(), warned), (None, vec![Code::ThreadLeftAfterKill]));
+    let finding = strict.finding().expect("the warning ends a strict run");
+    assert_eq!((finding.code, finding.kind), (Code::ThreadLeftAfterKill, Kind::Stuck));
+}
+
+#[test]
+fn a_panic_after_a_kill_only_ends_its_thread() {
+    fn panics_after_20_ms(lab: &Lab, kill_after_ms: u64) {
+        labsim::node::Node::new("S3").spawn("late", || {
+            labsim::thread::sleep(Duration::from_millis(20));
+            panic!("the receiver is gone");
+        });
+        lab.run_for(Duration::from_millis(kill_after_ms));
+        lab.kill_all();
+    }
+    assert_eq!(run(Strictness::Lenient, |lab| panics_after_20_ms(lab, 10)).kind(), None);
+    assert_eq!(run(Strictness::Lenient, |lab| panics_after_20_ms(lab, 30)).kind(), Some(Kind::Panic));
+}
+
+#[test]
+fn a_single_scenario_is_played_as_in_the_whole_run() {
+    let test = suites::find("adversary_2b").unwrap();
+    let names = test.scenarios();
+    assert_eq!((names.len(), names[0], names[3]), (12, "figure 8", "stale reply"));
+    let (whole, case) = (Job::new(test, 5), TestCase::new(test, Some(3)).unwrap());
+    let [single, all] = [Job { case, ..whole }, whole].map(|job| Run::once(job, Mode::Simulated));
+    assert_eq!(single.finding(), None);
+    // The cluster and the scenario are as in the whole run. The heal test follows.
+    assert!(single.faults[2].ends_with("heal test"), "{:?}", single.faults);
+    assert_eq!(single.faults[0], all.faults[0]);
+    let without_time = |line: &String| line.split_once(' ').map(|(_, rest)| rest.to_owned());
+    assert!(all.faults.iter().any(|line| without_time(line) == without_time(&single.faults[1])), "{:?}", single.faults);
+    assert!(single.faults[1].contains(" scenario 3, stale reply: "), "{:?}", single.faults);
+    assert!(single.stats.elapsed < all.stats.elapsed / 2);
+
+    // Programs of earlier releases get the scenario as a test of its own.
+    let only = test.only(3).unwrap();
+    assert_eq!((only.name, only.points, only.must_see.len()), (&*case.to_string(), 0, 0));
+    assert!(Registry::labs().find(only.name).is_some_and(|found| std::ptr::eq(found, only)));
+    assert_eq!(tests::run::run_once(only, 5, Mode::Simulated).hash, single.stats.hash);
+}
+
+#[test]
+fn results_come_in_the_order_of_the_jobs_whichever_run_is_quicker() {
+    let tests = Vec::from_iter(suites::all().filter(|test| test.part.name == "2a"));
+    let jobs = tests.iter().map(|test| (*test, SeedRange { first: 5, end: 10 })).collect();
+    let mut results = Vec::new();
+    let each = |result: tests::run::RunResult| {
+        results.push((result.test.name, result.seed));
+        ControlFlow::Continue(())
+    };
+    tests::run::sweep(&jobs, 4, Mode::Simulated, |_, _| {}, each);
+    assert_eq!(results, Vec::from_iter(tests.iter().flat_map(|test| (5..10).map(|seed| (test.name, seed)))));
+    assert_eq!(jobs.len(), results.len() as u64);
+}
+
+#[test]
+fn each_figure_that_can_warn_has_advice() {
+    let run = Run::once(Job::new(suites::find("snapshot_size_3b").unwrap(), 0), Mode::Simulated);
+    let figures = Vec::from_iter(run.stats.usage.iter().filter(|(_, usage)| usage.is_usual).map(|(name, _)| name));
+    assert!(figures.len() >= 3 && figures.iter().all(|name| advice(name).is_some()), "{figures:?}");
+}
+
+/// Each field of the flat result survives the way to the runner's report and back.
+#[test]
+fn the_view_of_earlier_releases_loses_nothing() {
+    let failed = run(Strictness::Strict, |lab| {
+        lab.check_one_leader();
+        labsim::note!("topic", "a note");
+        panic!("the end");
+    });
+    let mut view = tests::run::Run::from(runner::run::Report::from(failed));
+    assert!(view.broken.is_some() && view.caused_by.is_some() && !view.notes.is_empty() && view.rpcs > 0, "{view:?}");
+    (view.abandoned, view.fatal, view.by_machine, view.may_shrink) = (true, true, true, true);
+    (view.whole, view.symptom) = (Some(Duration::from_secs(1)), Some(("Leaders.4", Duration::from_secs(2))));
+    let again = tests::run::Run::from(runner::run::Report::from(view.clone()));
+    assert_eq!(format!("{again:?}"), format!("{view:?}"));
+}
