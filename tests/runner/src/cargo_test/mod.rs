@@ -52,6 +52,7 @@ pub fn cargo_test_of(test: &'static LabTest) {
         worker::serve(&registry);
         labsim::exit(0);
     }
+    suites::check_course().unwrap_or_else(|error| panic!("{error}"));
     // Files that were saved after cargo checked them are built next time; files that cargo missed are not.
     static MISSED: LazyLock<Option<Difference>> =
         LazyLock::new(|| sources::difference().filter(Difference::is_missed_by_cargo));

@@ -20,7 +20,7 @@ mod sweep_record;
 mod test_selector;
 
 use std::io::{ErrorKind, IsTerminal, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -30,7 +30,7 @@ pub use self::delegate::COURSE_VERBS;
 use crate::run::{VERB, sources};
 use crate::worker;
 use grading::check::Kind;
-use grading::suites::Registry;
+use grading::suites::{Registry, check_course, workspace_around};
 
 /// The exit code for a call that was not understood, or unreadable input.
 const USAGE: u8 = 2;
@@ -88,7 +88,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     finish(match arguments.verb {
         Verb::List(list) => with_own_code().and_then(|()| list.execute(registry)),
         Verb::Run(run) => with_own_code().and_then(|()| run.execute(registry)),
-        Verb::Report(report) => report.execute(registry),
+        Verb::Report(report) => check_course().and_then(|()| report.execute(registry)),
         Verb::Replay(replay) => with_own_code().and_then(|()| replay.execute(registry)),
         Verb::Why(why) => with_own_code().and_then(|()| why.execute(registry)),
         Verb::Shrink(shrink) => with_own_code().and_then(|()| shrink.execute(registry)),
@@ -116,8 +116,10 @@ pub fn finish(done: Result<ExitCode, String>) -> ExitCode {
 ///
 /// # Errors
 ///
-/// If it was built from other sources. The message has the command that does what was asked for.
+/// If it was built from other sources, with the command that does what was asked for; or if `tests/course.toml` has a
+/// mistake.
 pub fn with_own_code() -> Result<(), String> {
+    check_course()?;
     let Some(difference) = sources::difference() else { return Ok(()) };
     if difference.is_of_late() {
         eprintln!("note: {} changed while this was built: this may run what was there before", difference.files());
@@ -134,10 +136,7 @@ pub fn with_own_code() -> Result<(), String> {
 /// If the working folder is in no workspace.
 pub fn workspace() -> Result<PathBuf, String> {
     let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
-    let is_root =
-        |folder: &&Path| folder.join("raft/Cargo.toml").is_file() && folder.join("tests/Cargo.toml").is_file();
-    let root = here.ancestors().find(is_root).map(Path::to_owned);
-    root.ok_or_else(|| "this folder is not in a Raftlab workspace; change into it first".to_owned())
+    workspace_around(&here).ok_or_else(|| "this folder is not in a Raftlab workspace; change into it first".to_owned())
 }
 
 /// Prints to standard output. If the reader has closed it, this process ends.

@@ -33,6 +33,7 @@ impl ReportCommand {
         for word in &self.files {
             let path = SweepStore::here().map_or_else(|_| Ok(PathBuf::from(word)), |store| store.find(word))?;
             let file = sweep_record::read(&path, registry, &mut results)?;
+            file.note_other_points(word);
             if let Some((count, line)) = file.damaged {
                 eprintln!("note: {word}: {count} damaged lines are left out, the first of them is line {line}");
             }

@@ -173,6 +173,7 @@ impl RunCommand {
         let mut record = RecordWriter::open(&path)?;
         let mut results = SweepResults::default();
         let file = sweep_record::read(&path, registry, &mut results)?;
+        file.note_other_points(&path.display().to_string());
         let plan = file.plan.ok_or_else(|| format!("{} doesn't say which runs were to be made", path.display()))?;
         if plan.sources != digest(registry) {
             return Err(format!(

@@ -8,7 +8,7 @@ use super::card::Card;
 use super::points::PartPoints;
 use crate::run::{sources, strictness};
 use crate::units::micros;
-use grading::suites::{LabTest, Registry, Scoring};
+use grading::suites::{LabTest, Registry, Scoring, points_digest};
 use grading::watch::Strictness;
 
 #[derive(Serialize)]
@@ -26,6 +26,8 @@ struct SummaryLine<'a> {
     strict: Option<&'static str>,
     /// The version of the tests.
     tests: &'static str,
+    /// The digest of the points and the weights that the summary was counted with.
+    course: String,
     /// The digest of the sources. With other sources, the same seeds make other runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     sources: Option<&'a str>,
@@ -88,6 +90,7 @@ pub(crate) fn sweep_summary(
         unknown: total.unknown,
         cpu_us: micros(total.cpu),
         tests: sources::version(),
+        course: points_digest(),
         sources: made_from,
     })
 }

@@ -25,7 +25,7 @@ pub(super) use self::writer::RecordWriter;
 use crate::report::{Card, Mistakes, RunLine, RunSummary, Verdict};
 use crate::run::{FailFast, Mode, SeedRange, strictness};
 use grading::check::{Class, Kind};
-use grading::suites::Registry;
+use grading::suites::{Registry, points_digest};
 use grading::watch::Strictness;
 
 /// The version of the format. It rises when an older program would misread what a newer one writes.
@@ -39,6 +39,8 @@ pub(super) struct SweepPlan {
     version: u32,
     /// A digest of the program's sources: with other sources, the same seeds make other runs.
     pub(super) sources: String,
+    /// A digest of the points and the weights at the start of the sweep.
+    course: Option<String>,
     pub(super) mode: Mode,
     #[serde(default)]
     pub(super) strictness: Strictness,
@@ -50,7 +52,15 @@ pub(super) struct SweepPlan {
 
 impl SweepPlan {
     pub(super) fn new(sources: &str, mode: Mode, strictness: Strictness, runs: RunSet) -> Self {
-        Self { version: VERSION, sources: sources.to_owned(), mode, strictness, have_failed: false, runs }
+        Self {
+            version: VERSION,
+            sources: sources.to_owned(),
+            course: Some(points_digest()),
+            mode,
+            strictness,
+            have_failed: false,
+            runs,
+        }
     }
 
     /// Reads the first line of a record.
@@ -83,7 +93,11 @@ impl PlanVersion1 {
             let graded = || SeedRange { first: 0, end: registry.find(test).map_or(0, |test| test.seeds()) };
             runs.add(test, self.seeds.parse().unwrap_or_else(|_| graded()));
         }
-        SweepPlan { version: 1, ..SweepPlan::new(&self.fingerprint, self.mode, Strictness::Lenient, runs) }
+        SweepPlan {
+            version: 1,
+            course: None,
+            ..SweepPlan::new(&self.fingerprint, self.mode, Strictness::Lenient, runs)
+        }
     }
 }
 
@@ -93,6 +107,7 @@ struct SummaryLine {
     #[serde(rename = "summary")]
     _is_one: bool,
     sources: Option<String>,
+    course: Option<String>,
     runs: Option<u64>,
     strict: Option<String>,
 }
@@ -169,6 +184,8 @@ pub(super) struct SweepFile {
     pub(super) plan: Option<SweepPlan>,
     /// A digest of the sources that its runs were made from.
     pub(super) sources: Option<String>,
+    /// A digest of the points and the weights with which the file was written.
+    course: Option<String>,
     /// Which warnings have ended its runs.
     pub(super) strictness: Strictness,
     /// The number of runs in the file.
@@ -204,9 +221,9 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             file.runs += 1;
             swept_us = swept_us.max(run.swept_us);
             results.add(&run, file.plan.as_ref());
-        } else if let Ok(SummaryLine { sources, runs, strict, .. }) = serde_json::from_slice(&line) {
+        } else if let Ok(SummaryLine { sources, course, runs, strict, .. }) = serde_json::from_slice(&line) {
             file.strictness = strictness::parse(&strict.unwrap_or_default()).unwrap_or(Strictness::Strict);
-            file.sources = file.sources.or(sources);
+            (file.sources, file.course) = (file.sources.or(sources), file.course.or(course));
             file.summed = Some(file.summed.unwrap_or(0) + runs.unwrap_or(0));
         } else if let Some(plan) = first_line(&line, registry).map_err(|why| format!("{name}: {why}"))? {
             file.add_plan(plan).map_err(|why| format!("{name}, line {number}: {why}"))?;
@@ -241,6 +258,13 @@ pub(super) fn mark_untimed(run: &mut RunLine) {
 }
 
 impl SweepFile {
+    /// Prints a note if the file was written with other points or weights than a card would use now.
+    pub(super) fn note_other_points(&self, name: &str) {
+        if self.course.as_ref().is_some_and(|course| *course != points_digest()) {
+            eprintln!("note: {name} was made with other points or weights; this card uses today's tests/course.toml");
+        }
+    }
+
     /// True if all runs of the sweep were made.
     pub(super) fn is_complete(&self, results: &SweepResults) -> bool {
         self.plan.as_ref().is_some_and(|plan| plan.runs.without(&results.runs).is_empty())
@@ -266,6 +290,7 @@ impl SweepFile {
 
     /// Adds the plan of a sweep. A file may consist of several records, one after the other.
     fn add_plan(&mut self, plan: SweepPlan) -> Result<(), String> {
+        self.course.clone_from(&plan.course);
         (self.sources, self.strictness) = (Some(plan.sources.clone()), plan.strictness);
         self.plan = Some(match self.plan.take() {
             None => plan,
