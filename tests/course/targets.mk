@@ -35,7 +35,7 @@ tls:
 	cargo clippy --package labrpc --package cluster --features cluster/tls --all-targets -- -D warnings
 
 smaller:
-	cargo test --workspace --test smaller
+	cargo test --workspace --test shrink
 
 bugs:
 	cargo lab bugs

@@ -22,7 +22,7 @@ use labsim::ThreadStack;
 use labsim::decision::{Kept, Taken};
 use labsim::note::Note;
 use labsim::record::Record;
-use labsim::shrink::{Runner, Trial, Tried};
+use labsim::shrink::{Runner, Trial, TrialResult};
 use serde::{Deserialize, Serialize};
 use story::Story;
 
@@ -498,7 +498,7 @@ impl<'a, 'b> Shrinker<'a, 'b> {
     }
 
     #[must_use]
-    pub fn watched(mut self, watcher: &'a dyn Fn(u64, &Tried)) -> Self {
+    pub fn watched(mut self, watcher: &'a dyn Fn(u64, &TrialResult)) -> Self {
         self.search.on_progress = Some(watcher);
         self
     }
@@ -509,7 +509,7 @@ impl<'a, 'b> Shrinker<'a, 'b> {
 }
 
 impl Runner for Shrinker<'_, '_> {
-    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
         self.search.run(trials)
     }
 
@@ -517,7 +517,7 @@ impl Runner for Shrinker<'_, '_> {
         self.search.width()
     }
 
-    fn progress(&mut self, spent: u64, best: &Tried) {
+    fn progress(&mut self, spent: u64, best: &TrialResult) {
         self.search.progress(spent, best);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use labsim::decision::{Kept, Kind, Taken};
-use labsim::shrink::{RunFile, Tried};
+use labsim::shrink::{RunFile, TrialResult};
 use serde_json::json;
 
 use super::run_selector::{RunSelector, SelectedRun};
@@ -80,7 +80,7 @@ impl Shrink {
                 .to_owned());
         }
         let bar = progress_bar(100);
-        let show_progress = |spent: u64, best: &Tried| {
+        let show_progress = |spent: u64, best: &TrialResult| {
             bar.set_position((spent / (self.steps / 100).max(1)).min(100));
             bar.set_message(format!("of the budget; so far {}, in {}", best.taken, seconds(best.elapsed)));
         };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use grading::check::{Kind, Rule};
 use labsim::decision::Kept;
-use labsim::shrink::{RunFile, Runner, Trial, Tried, Verdict, shrink};
+use labsim::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
 use super::interrupt::take_signal;
 use super::job::Job;
@@ -69,7 +69,7 @@ pub(crate) struct Search<'a> {
 }
 
 /// Receives the number of steps that are spent, and the best run so far.
-type ProgressCallback<'a> = &'a dyn Fn(u64, &Tried);
+type ProgressCallback<'a> = &'a dyn Fn(u64, &TrialResult);
 
 impl<'a> Search<'a> {
     /// Makes the run to be shrunk. None after a signal, or if the machine does not let the run finish.
@@ -102,7 +102,7 @@ impl<'a> Search<'a> {
     }
 
     /// Translates the run of a trial for labsim's search.
-    fn judge(&self, run: &Run) -> Tried {
+    fn judge(&self, run: &Run) -> TrialResult {
         let rule = self.original.finding().and_then(|finding| finding.rule).map(Rule::id);
         let verdict = match &run.outcome {
             _ if !run.has_ended_cleanly() => Verdict::Lost,
@@ -118,12 +118,18 @@ impl<'a> Search<'a> {
         };
         let call_steps = if fails_disk_check(&self.original) { CHECKED_CALL_STEPS } else { CALL_STEPS };
         let overhead = RUN_STEPS + run.stats.bytes / BYTES_PER_STEP + run.stats.rpcs * call_steps;
-        Tried { verdict, taken: run.decisions.clone(), elapsed: run.stats.elapsed, steps: run.stats.steps, overhead }
+        TrialResult {
+            verdict,
+            taken: run.decisions.clone(),
+            elapsed: run.stats.elapsed,
+            steps: run.stats.steps,
+            overhead,
+        }
     }
 }
 
 impl Runner for Search<'_> {
-    fn run(&mut self, trials: &[Trial]) -> Option<Vec<Tried>> {
+    fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
         let (checks_disks, wanted) = (fails_disk_check(&self.original), self.original.failure_signature());
         let task = |trial: &Trial| Task::Trial { trial: trial.clone(), checks_disks, wanted: wanted.clone() };
         let reports = self.pool.run_batch(self.original.job, trials.iter().map(task).collect())?;
@@ -135,7 +141,7 @@ impl Runner for Search<'_> {
         self.pool.width()
     }
 
-    fn progress(&mut self, spent: u64, best: &Tried) {
+    fn progress(&mut self, spent: u64, best: &TrialResult) {
         self.on_progress.inspect(|show| show(spent, best));
     }
 }
