@@ -37,13 +37,14 @@ pub mod cli {
 }
 
 pub mod harness {
-    //! A cluster under test.
+    //! The servers under test: a Raft group, and a testbed for further groups.
     pub use crate::compat::harness::*;
     pub use crate::observed::ServerEvent;
     pub use grading::harness::{
-        Client, ClientHandle, ELECTION_TIME, Lab, Retry, RunArtifacts, Service, Setup, TIME_LIMIT, Watching, WeakLab,
-        command,
+        Client, ClientHandle, ELECTION_TIME, Lab, RaftGroup, Retry, RunArtifacts, Service, Setup, TIME_LIMIT, Watching,
+        WeakLab, command,
     };
+    pub use grading::testbed::{Group, Host, Testbed};
 }
 
 pub mod run {

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use grading::harness::{self, Events, Lab, Reports};
+use grading::topology::Topology;
 use labrpc::{Message, ObservedMessage};
+use labsim::node::Node;
 use raft::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
     RequestVoteReply, ServerId, Term,
@@ -12,31 +14,31 @@ use raft::{
 /// Something that a server does.
 #[derive(Clone, Copy, Debug)]
 pub enum ServerEvent<'a> {
-    /// It sends a message, or receives one.
+    /// A server sends a message, or receives one.
     Message(&'a MessageEvent<'a>),
-    /// It has accepted a command.
+    /// A server has accepted a command.
     Takes {
         /// The server.
         server: usize,
     },
-    /// Its service has applied a command.
+    /// A server's service has applied a command.
     Applies {
         /// The server.
         server: usize,
         /// No server has applied that index before.
         is_first: bool,
     },
-    /// Its service has received a snapshot to install.
+    /// A server's service has received a snapshot to install.
     SnapshotTold {
         /// The server.
         server: usize,
     },
-    /// It has saved a snapshot of its service.
+    /// A server has saved a snapshot of its service.
     SnapshotSaved {
         /// The server.
         server: usize,
     },
-    /// It has written to its disk, or synced it.
+    /// A server has written to its disk, or synced it.
     Writes {
         /// The server.
         server: usize,
@@ -48,7 +50,7 @@ pub enum ServerEvent<'a> {
 /// A message at one end of its path.
 #[derive(Clone, Copy, Debug)]
 pub struct MessageEvent<'a> {
-    /// When.
+    /// When the message leaves or arrives.
     pub at: Duration,
     /// The number of its call: a reply has the number of its request.
     pub call: u64,
@@ -58,7 +60,7 @@ pub struct MessageEvent<'a> {
     pub to: ServerId,
     /// True when it leaves, false when it arrives.
     pub leaves: bool,
-    /// Its contents.
+    /// The contents of the message.
     pub said: RaftMessage<'a>,
 }
 
@@ -67,15 +69,15 @@ pub struct MessageEvent<'a> {
 pub enum RaftMessage<'a> {
     /// A candidate asks for a vote.
     RequestVote(&'a RequestVoteArgs),
-    /// The answer to that request.
+    /// The reply to a RequestVote.
     Vote(&'a RequestVoteReply),
     /// A leader sends entries, or none.
     AppendEntries(&'a AppendEntriesArgs),
-    /// The answer to those entries.
+    /// The reply to an AppendEntries.
     Appended(&'a AppendEntriesReply),
     /// A leader sends its snapshot.
     InstallSnapshot(&'a InstallSnapshotArgs),
-    /// The answer to that snapshot.
+    /// The reply to an InstallSnapshot.
     Installed(&'a InstallSnapshotReply),
 }
 
@@ -92,12 +94,12 @@ impl<'a> RaftMessage<'a> {
 
 impl<'a> MessageEvent<'a> {
     /// The message that an observer of the network received. None if it is not one of Raft's.
-    pub fn read(at: Duration, passing: &ObservedMessage<'a>) -> Option<Self> {
-        let said = RaftMessage::read(passing.value)?;
-        // A lab makes its servers before any other node.
-        let server = |node: labsim::node::Node| ServerId(node.id().0);
-        let (from, to) = (server(passing.from()), server(passing.to()));
-        Some(Self { at, call: passing.call, from, to, leaves: passing.leaves(), said })
+    pub fn read(at: Duration, message: &ObservedMessage<'a>) -> Option<Self> {
+        let said = RaftMessage::read(message.value)?;
+        let topology = Topology::current();
+        let server = |node: Node| ServerId(topology.locate(node.id()).map_or(node.id().0, |(_, server)| server.0));
+        let (from, to) = (server(message.from()), server(message.to()));
+        Some(Self { at, call: message.call, from, to, leaves: message.leaves(), said })
     }
 
     /// The term in the message, which is its sender's when it was made.
@@ -112,12 +114,12 @@ impl<'a> MessageEvent<'a> {
         }
     }
 
-    /// True if it answers a leader. A vote answers a candidate, and may arrive when the candidate leads.
+    /// True for a reply to a leader. A vote is a reply to a candidate, and may arrive when the candidate leads.
     pub fn answers_a_leader(&self) -> bool {
         matches!(self.said, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }
 
-    /// True if only the leader of its term may send it.
+    /// True for a request that only the leader of its term may send.
     pub fn is_a_leaders(&self) -> bool {
         matches!(self.said, RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_))
     }
@@ -132,15 +134,15 @@ impl Reports<Own> for Lab {}
 impl Events for Own {
     type Event<'a> = ServerEvent<'a>;
 
-    fn report(happening: &harness::ServerEvent<'_>, callback: &dyn Fn(&ServerEvent<'_>)) {
+    fn report(event: &harness::ServerEvent<'_>, callback: &dyn Fn(&ServerEvent<'_>)) {
         use harness::ServerEvent as Known;
-        let wire;
-        callback(&match *happening {
+        let message;
+        callback(&match *event {
             Known::Message(known) => {
                 let Some(said) = RaftMessage::read(known.own) else { return };
                 let (from, to) = (ServerId(known.from.0), ServerId(known.to.0));
-                wire = MessageEvent { at: known.at, call: known.call, from, to, leaves: known.leaves, said };
-                ServerEvent::Message(&wire)
+                message = MessageEvent { at: known.at, call: known.call, from, to, leaves: known.leaves, said };
+                ServerEvent::Message(&message)
             }
             Known::Takes { server } => ServerEvent::Takes { server },
             Known::Applies { server, is_first } => ServerEvent::Applies { server, is_first },

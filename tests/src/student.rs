@@ -103,7 +103,7 @@ struct Client(kvraft::Clerk);
 /// A server without a service of the student's.
 struct Alone(Arc<raft::Raft>);
 
-/// The same with the key-value service.
+/// A server with the key-value service.
 struct UnderService(Arc<kvraft::KvServer>);
 
 impl Server for Alone {

@@ -9,6 +9,7 @@ use raft_interface::{Bytes, EntryId, Index, ServerId, View};
 
 use crate::check::rule::{Group, ids};
 use crate::check::{Rule, Violation};
+use crate::harness::{Events, Lab, Reports};
 use crate::watch::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watcher};
 
 /// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. raft
@@ -207,5 +208,17 @@ impl Applies {
     /// A service forgets everything and installs `data`, the state as of `index`.
     pub fn snapshot(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Violation> {
         Ok(self.install(moment, server, index, data)?)
+    }
+}
+
+#[doc(hidden)]
+impl Lab {
+    /// The former name of [`observe`](Self::observe).
+    #[deprecated = "it is called observe"]
+    pub fn look_on<E: Events>(&self, callback: impl Fn(&E::Event<'_>) + Send + Sync + 'static)
+    where
+        Self: Reports<E>,
+    {
+        self.observe(callback);
     }
 }

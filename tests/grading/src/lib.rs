@@ -12,7 +12,8 @@
 //! | [`model`] | a mirror of a log, and what a majority is |
 //! | [`events`] | the events that a recorded run gets for Raft; the crate `story` reads them |
 //! | [`watch`] | watchers that check every step of a run, and stop it at the first wrong one |
-//! | [`harness`] | a cluster under test: connect, crash, and look for leaders |
+//! | [`testbed`] | groups of servers that run any program: links, crashes, clients, decisions and verdicts |
+//! | [`harness`] | a group of Raft servers on a testbed: leaders, agreement, and the key-value service |
 //! | [`adversary`] | runs that look for the bug: scenarios, triggers, and a heal test |
 //! | [`suites`] | the tests, and the registry of them |
 //!
@@ -26,19 +27,11 @@ pub mod harness;
 pub mod model;
 pub mod student;
 pub mod suites;
+pub mod testbed;
 pub mod topology;
 pub mod watch;
 
 pub use raft_interface;
 
-/// The tests of these crates run the solution.
-#[cfg(test)]
-#[path = "../../src/student.rs"]
-mod own_student;
-#[cfg(test)]
-#[allow(clippy::single_component_path_imports, reason = "the other two have other names here")]
-mod programs {
-    pub(crate) use {crate as grading, kvraft, raft};
-}
 #[cfg(test)]
 labsim::interpose!();

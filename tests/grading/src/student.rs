@@ -18,6 +18,9 @@ use raft_interface::{
     RequestVoteArgs, RequestVoteReply, ServerId, Settings, StartError, Term, View,
 };
 
+#[cfg(test)]
+mod idle;
+
 /// The programs that were compiled into this one: one student's.
 #[linkme::distributed_slice]
 pub static STUDENTS: [&'static dyn Student];
@@ -29,10 +32,10 @@ pub fn student() -> &'static dyn Student {
 
 /// A student's programs.
 pub trait Student: Sync {
-    /// `ELECTION_TIMEOUT`.
+    /// The student's `ELECTION_TIMEOUT`.
     fn election_timeout(&self) -> Range<Duration>;
 
-    /// `HEARTBEAT_INTERVAL`.
+    /// The student's `HEARTBEAT_INTERVAL`.
     fn heartbeat_interval(&self) -> Duration;
 
     /// A server of Raft, and the commands for its service. The channel between them has a buffer, or none.
@@ -41,7 +44,7 @@ pub trait Student: Sync {
     /// A server of the key-value service.
     fn key_value(&self, start: Start, max_raft_state: Option<usize>, reads_by_index: bool) -> Unstarted;
 
-    /// A client of that service.
+    /// A client of the key-value service.
     fn clerk(&self, servers: Vec<ClientEnd>) -> Box<dyn Clerk>;
 
     /// Calls `listener` with each view that a server publishes in this world.
@@ -57,11 +60,11 @@ pub trait Student: Sync {
 /// The arguments of a server's constructor.
 #[derive(Debug)]
 pub struct Start {
-    /// The way to each server, its own included.
+    /// An end for each server, this server included.
     pub ends: Vec<ClientEnd>,
-    /// Its number.
+    /// The server's number.
     pub me: ServerId,
-    /// Its disk.
+    /// The server's disk.
     pub disk: Disk,
     /// What is chosen for Raft.
     pub settings: Settings,
@@ -80,7 +83,7 @@ pub type Applied = Box<dyn Iterator<Item = ApplyMsg> + Send>;
 pub trait Server: Send + Sync {
     /// The methods that others call.
     fn service(&self) -> Service;
-    /// Its term, and whether it claims to lead.
+    /// The server's term, and whether it claims to lead.
     fn status(&self) -> (Term, bool);
     /// Offers a command.
     ///
@@ -90,7 +93,7 @@ pub trait Server: Send + Sync {
     fn start(&self, command: Bytes) -> Result<EntryId, StartError>;
     /// Hands over a snapshot of the service.
     fn snapshot(&self, index: Index, data: Bytes);
-    /// Ends its threads.
+    /// Ends the server's threads.
     fn kill(&self);
 }
 

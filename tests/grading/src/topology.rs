@@ -1,6 +1,6 @@
 //! Which nodes of a run are servers, of which group, and what they are called.
 //!
-//! A run has nodes, which labsim numbers in the order in which they are made. A group is a run of consecutive nodes, and
+//! A run has nodes, which labsim numbers in the order in which they are made. A group has consecutive nodes, and
 //! numbers its servers from 0. The group that a test's `Setup` asks for comes first and has no name, so its servers are
 //! `S0`, `S1` and so on. The servers of a group named `shard` are `shard/S0`, `shard/S1`. Clients are `C0`, `C1`.
 //!
@@ -65,7 +65,12 @@ impl Topology {
         self.groups.iter().find_map(|group| Some((group, group.server(node)?)))
     }
 
-    /// The group with this name.
+    /// True if both nodes are servers of one Raft group.
+    pub fn are_raft_peers(&self, one: NodeId, other: NodeId) -> bool {
+        self.locate(one).is_some_and(|(group, _)| group.is_raft && group.server(other).is_some())
+    }
+
+    /// The group with this name. The group of a test's setup is found under the empty name.
     pub fn find(&self, name: &str) -> Option<&GroupLayout> {
         self.groups.iter().find(|group| group.name.as_deref().unwrap_or_default() == name)
     }

@@ -1,6 +1,4 @@
 // Opens pages of runs in a browser, and compares what they show with what Rust has written beside them.
-//
-// Boundary: pages from outside, and the functions of their scripts. It makes no run.
 "use strict";
 const assert = require("node:assert/strict");
 const fs = require("node:fs");

@@ -1,6 +1,4 @@
 // Takes the pictures of the handouts. `make pictures` has written the pages, and the event that each of them shows.
-//
-// Boundary: from pages to PNG files.
 "use strict";
 const fs = require("node:fs");
 const path = require("node:path");

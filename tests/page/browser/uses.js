@@ -1,6 +1,4 @@
 // What a reader does with a page, each with a run that has something to show for it.
-//
-// Boundary: keys, the pointer, and what is visible then.
 "use strict";
 const assert = require("node:assert/strict");
 
@@ -15,7 +13,7 @@ const press = async (page, key) => {
   await drawn(page);
 };
 
-const theBrokenRuleIsSelected = async (page) => {
+const theViolatedRuleIsSelected = async (page) => {
   assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|has no vote in that term/);
   assert.equal(await count(page, "#facts button"), 2);
   assert.equal(await count(page, "#picture .pin.now.wrong"), 1);
@@ -125,10 +123,44 @@ const aWarningIsMarked = async (page) => {
   assert.match(await text(page, "#about"), /7 biscuits, where a frugal program needs at most 2/);
 };
 
+const names = (page) => page.locator("#states > div:not(.time) > b").allTextContents();
+
+const groupsStandSideBySide = async (page) => {
+  const servers = (group, count) => Array.from({ length: count }, (_, server) => `${group}/S${server}`);
+  assert.deepEqual(await names(page), [...servers("controller", 3), ...servers("shard", 5)]);
+  assert.deepEqual([await count(page, "#picture .border"), await count(page, "#states .border")], [1, 1]);
+  assert.match(await text(page, "#headline"), /^Group shard: S1 /);
+  await page.locator("#steps button", { hasText: "S1 crashes" }).click();
+  const cells = await page.locator("#states > div:not(.time)").allTextContents();
+  assert.deepEqual(cells.filter((cell) => cell.endsWith("down")), ["controller/S1 down", "shard/S1 down"]);
+  assert.ok(await count(page, "#states .pill.leader") > 0);
+  const [pin, cell] = await Promise.all([page.locator("#picture .pin.now"), page.locator("#states > div", { hasText: "shard/S1" })].map((it) => it.boundingBox()));
+  assert.ok(pin.x + pin.width / 2 > cell.x && pin.x < cell.x + cell.width, "the step is in the column of its server");
+};
+
+const eachGroupHasItsOwnIsolatedServers = async (page) => {
+  const cuts = await page.evaluate(() => drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).cuts.map(({ column, from, to }) => [column, to.at - from.at]));
+  assert.deepEqual(cuts.filter(([, lasts]) => lasts > 1e6).map(([column]) => column).sort(), [1, 2, 6, 7]);
+};
+
+const aStateThatIsNotRaftsHasNamesAndValues = async (page) => {
+  assert.deepEqual((await names(page)).slice(0, 3), ["desk/S0", "desk/S1", "C0"]);
+  assert.deepEqual((await page.locator("#states .values").allTextContents()).includes("ticket 1"), true);
+  assert.equal(await count(page, "#states .pill"), 0);
+  assert.match(await text(page, "#picture"), /ticket to 1/);
+  assert.ok(await count(page, "#picture .message") >= 4, "the calls of clients are drawn");
+  assert.equal(await page.locator("#legend .of-raft").first().isVisible(), false);
+  await page.locator("#steps button", { hasText: "crashes" }).click();
+  assert.match(await text(page, "#states"), /desk\/S\d down(desk|C0)/, "a crash takes the values away");
+};
+
 const uses = [
+  ["red/lost_disk_2c.html", groupsStandSideBySide],
+  ["red/two_groups_2c.html", eachGroupHasItsOwnIsolatedServers],
+  ["red/unsynced_tickets_1a.html", aStateThatIsNotRaftsHasNamesAndValues],
   ["red/warning.html", aWarningIsMarked],
-  ["red/version-1.html", theBrokenRuleIsSelected],
-  ["red/version-2.html", theBrokenRuleIsSelected],
+  ["red/version-1.html", theViolatedRuleIsSelected],
+  ["red/version-2.html", theViolatedRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],
   ["red/smaller.html", theNeighbourIsMarked],
   ["red/newer.html", theBannerSays(/version 9/)],

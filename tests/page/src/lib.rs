@@ -46,7 +46,7 @@ const SCRIPTS: [&str; 14] = [
 ];
 
 /// Writes the page of a recorded run. The header must have its `story`, and the record of a cluster the fields of
-/// `grading::story::labelled`.
+/// `story::labelled`.
 ///
 /// # Errors
 ///

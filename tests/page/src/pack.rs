@@ -10,7 +10,7 @@ use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
 /// The kinds that the page shows or needs for the servers' states.
-const SHOWN: [&str; 38] = [
+const SHOWN: [&str; 39] = [
     "append",
     "applied",
     "apply",
@@ -46,6 +46,7 @@ const SHOWN: [&str; 38] = [
     "sync",
     "term",
     "truncate",
+    "values",
     "violation",
     "vote",
     "warning",

@@ -68,15 +68,15 @@ type Reader<'a> = Option<(ServerId, Event<'a>)>;
 /// The visible mistake in a call: the same bug gives the same verdict.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Verdict {
-    /// Its entry had been replaced before it was answered.
+    /// The entry of the call had been replaced before it was answered.
     Replaced,
-    /// The log has it twice, with an earlier call of the same client between the two.
+    /// The log has the call twice, with an earlier call of the same client between the two.
     TwiceAroundLateCopy,
-    /// The log has it twice, and the reader has its state from a snapshot that ends between the two.
+    /// The log has the call twice, and the reader has its state from a snapshot that ends between the two.
     TwiceBesideSnapshot,
-    /// The log has it twice.
+    /// The log has the call twice.
     Twice,
-    /// It was answered, but the log has no entry for it.
+    /// The call was answered, but the log has no entry for it.
     NotInLog,
 }
 

@@ -4,7 +4,7 @@
 
 use super::{
     FailedRun, Story, answers, applied, calls, causes, disks, entries, indexes, logs, members, requests, roles,
-    snapshots, terms, threads, timers, traffic, votes, waits,
+    snapshots, terms, threads, timers, traffic, values, votes, waits,
 };
 use grading::check::Code;
 
@@ -16,7 +16,8 @@ pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.
     let is_vague = matches!(finding.code, Code::TestFindsViolation | Code::TestFails | Code::ExpectationMissed);
     let of_its_rule = Code::ALL.iter().filter(|code| is_vague && code.rule().is_some() && code.rule() == finding.rule);
-    let mut all = of_its_rule.chain([&finding.code]).flat_map(|code| explainers(*code));
+    let mut all =
+        of_its_rule.filter(|_| failed.group.is_raft).chain([&finding.code]).flat_map(|code| explainers(*code));
     all.find_map(|explainer| explainer(failed)).unwrap_or_else(|| causes::along_causes(failed))
 }
 
@@ -108,8 +109,11 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | RemovedLeaderLeavesEarly
         | RemovedLeaderStays
         | SnapshotHasOtherConfiguration => &[members::acted],
-        Panic | PanicBelowSnapshot => &[indexes::impossible],
-        TestFails | TestFindsViolation | ExpectationMissed => &[indexes::impossible, calls::calls, traffic::too_much],
+        Panic | PanicBelowSnapshot => &[values::changes, indexes::impossible],
+        TimeLimit => &[values::changes],
+        TestFails | TestFindsViolation | ExpectationMissed => {
+            &[values::changes, indexes::impossible, calls::calls, traffic::too_much]
+        }
         _ => &[],
     }
 }

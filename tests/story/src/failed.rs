@@ -8,6 +8,7 @@ use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Role, Term, Time
 use crate::events::format::{node, thread};
 use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 use grading::check::Finding;
+use grading::topology::GroupLayout;
 
 /// The longest text that is shown as a fact.
 const FACT_CHARS_MAX: usize = 100;
@@ -15,9 +16,10 @@ const FACT_CHARS_MAX: usize = 100;
 /// An event of a failed run.
 pub(super) type Event<'a> = &'a TypedEvent<'a>;
 
-/// A run up to a finding.
+/// The run of one group up to a finding.
 pub(super) struct FailedRun<'a> {
     pub(super) trace: &'a Trace<'a>,
+    pub(super) group: &'a GroupLayout,
     pub(super) servers: usize,
     pub(super) finding: &'a Finding,
     /// The events before the finding.
@@ -30,15 +32,16 @@ pub(super) struct FailedRun<'a> {
 
 impl<'a> FailedRun<'a> {
     /// None if nothing was recorded.
-    pub(super) fn new(trace: &'a Trace<'a>, servers: usize, finding: &'a Finding) -> Option<Self> {
-        let events = &trace.events;
+    pub(super) fn new(trace: &'a Trace<'a>, group: &'a GroupLayout, finding: &'a Finding) -> Option<Self> {
+        let (events, servers) = (&trace.events, group.servers as usize);
         let is_its_warning = |event: Event<'_>| {
-            matches!(event.what, Warning) && event.structure::<Finding>("finding").as_ref() == Some(finding)
+            let is_same = |other: Finding| (other.at, other.signature()) == (finding.at, finding.signature());
+            matches!(event.what, Warning) && event.structure("finding").is_some_and(is_same)
         };
         let at = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
         let at = at.or(events.len().checked_sub(1))?;
         let (before, end) = (&events[..at], &events[at]);
-        Some(Self { trace, servers, finding, before, end, cluster: folded(servers, before) })
+        Some(Self { trace, group, servers, finding, before, end, cluster: folded(servers, before) })
     }
 
     /// The server at fault. If the finding names none, it is the server whose thread was running, unless that thread
@@ -63,7 +66,7 @@ impl<'a> FailedRun<'a> {
         self.events_of(server).rfind(|event| is_it(event))
     }
 
-    /// The same, before another event.
+    /// The last event of a server before `until` for which `is_it` holds.
     pub(super) fn last_before(
         &self,
         server: ServerId,
@@ -73,7 +76,7 @@ impl<'a> FailedRun<'a> {
         self.last(server, |event| event.number < until.number && is_it(event))
     }
 
-    /// The same, at the very moment of the finding.
+    /// The last event of a server for which `is_it` holds, if that is at the very moment of the finding.
     pub(super) fn just(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
         self.last(server, is_it).filter(|event| event.at == self.end.at)
     }
@@ -190,7 +193,7 @@ impl<'a> FailedRun<'a> {
         )
     }
 
-    /// The same with a last step of the caller's.
+    /// The steps that the record shows, then `last`, with the two facts of the finding.
     pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
         let texts =
             self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));

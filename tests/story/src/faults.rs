@@ -13,14 +13,15 @@ use super::Story;
 use super::sentences::sentence;
 use crate::events::RaftEvent::{Crash, Link, Pause, Restart, Resume};
 use crate::events::complete::{LinkChange, link_changes};
-use crate::events::format::{names, seconds, words};
-use crate::events::{ClusterState, Trace, TypedEvent};
+use crate::events::format::{machine, names, seconds, words};
+use crate::events::{ClusterState, GroupRecord, Trace, TypedEvent};
 
 /// How many faults are reported.
 const FAULTS_SHOWN: usize = 4;
 
 /// The last faults among these events, one per line.
-pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], servers: usize) -> Vec<String> {
+pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &GroupRecord<'_>) -> Vec<String> {
+    let servers = group.servers();
     let of_machine = |event: &TypedEvent<'_>| {
         let server = event.node.filter(|node| (node.0 as usize) < servers)?;
         Some((event.number, event.at, format!("{server} {}", words(trace.record, event.raw))))
@@ -32,15 +33,18 @@ pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], servers:
     let mut faults: Vec<_> = machines.chain(link_changes(events, servers).into_iter().filter_map(of_links)).collect();
     faults.sort_unstable();
     let last = &faults[faults.len().saturating_sub(FAULTS_SHOWN)..];
-    last.iter().map(|(_, at, what)| format!("{} {what}", seconds(*at))).collect()
+    last.iter().map(|(_, at, what)| format!("{} {}", seconds(*at), group.named(what))).collect()
 }
 
 /// What a list of the faults of a run does not say: the repairs, the leaders, and the steps of its story.
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
     let trace = Trace::new(record);
     let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);
-    let leaders = trace.events.iter().filter(|event| event.won_term().is_some() && !is_step(event));
-    let leaders = leaders.filter_map(|event| Some((event.at, sentence(record, event)?)));
+    let leaders = of_all_groups(record, servers, |record, _| {
+        let trace = Trace::new(record);
+        let leaders = trace.events.iter().filter(|event| event.won_term().is_some() && !is_step(event));
+        leaders.filter_map(|event| Some((event.at, sentence(record, event)?))).collect()
+    });
     let steps =
         story.steps.iter().filter(|step| !trace.event(step.event).is_some_and(is!(Crash | Restart | Link { .. })));
     repairs(record, servers).into_iter().chain(leaders).chain(steps.map(|step| (step.at, step.text.clone()))).collect()
@@ -48,12 +52,30 @@ pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Du
 
 /// The ends of faults: restarts, and links that carry messages again.
 pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
+    of_all_groups(record, servers, repairs_in_group)
+}
+
+/// The lines that `lines_of` makes of each group's record and size, in the order of their times.
+fn of_all_groups(
+    record: &Record,
+    servers: usize,
+    lines_of: impl Fn(&Record, usize) -> Vec<(Duration, String)>,
+) -> Vec<(Duration, String)> {
+    let mut all = Vec::new();
+    for group in GroupRecord::all(record, servers) {
+        all.extend(lines_of(&group.record, group.servers()).into_iter().map(|(at, line)| (at, group.named(&line))));
+    }
+    all.sort_by_key(|(at, _)| *at);
+    all
+}
+
+fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> {
     let (trace, mut held) = (Trace::new(record), BTreeSet::new());
     let of_event = |event: &TypedEvent<'_>| match event.what {
         Link { from, to, is_held: true, .. } => held.replace((from, to)).and(None),
-        Link { from, to, is_held: false, .. } if event.raw.kind == "link" => {
-            held.take(&(from, to)).map(|_| (event.at, format!("what was held back of {from} is released")))
-        }
+        Link { from, to, is_held: false, .. } if event.raw.kind == "link" => held
+            .take(&(from, to))
+            .map(|_| (event.at, format!("what was held back of {} is released", machine(record, from)))),
         Restart => Some((event.at, sentence(record, event)?)),
         _ => None,
     };
@@ -71,7 +93,6 @@ pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
     let mut lines: Vec<_> = trace.events.iter().filter_map(of_event).collect();
     lines.dedup_by(|next, one| one.1 == next.1 && next.0 < one.0 + Duration::from_millis(1));
     lines.extend(link_changes(&trace.events, servers).into_iter().filter_map(of_links));
-    lines.sort_by_key(|(at, _)| *at);
     lines
 }
 
@@ -111,7 +132,7 @@ mod tests {
         let record = written.record();
         let trace = Trace::new(&record);
         assert_eq!(
-            last_faults(&trace, &trace.events, 3),
+            last_faults(&trace, &trace.events, &GroupRecord::all(&record, 3)[0]),
             [
                 "0.003 S0 | S1 S2, and open: S1>S0 S2>S0",
                 "0.004 S0 S2 | S1, and open: S1>S0 S1>S2 S2>S1",

@@ -5,7 +5,7 @@
 //! | the first change of a mark; a `warning` | `labels` | the mark's words, from the longest form to the shortest |
 //! | a further change of that mark | `joins` | true |
 //! | `send` | `label` | what one of Raft's messages says |
-//! | an event that changes who reaches a majority | `isolated` | the servers that are up, and reach none |
+//! | an event that changes who reaches a majority | `isolated` | the servers of that event's group that are up, and reach none |
 //!
 //! A mark stands for all that one critical section has changed.
 
@@ -18,10 +18,10 @@ use raft_interface::{Index, RoleName, ServerId};
 
 use super::failed::Event;
 use crate::events::RaftEvent::{
-    Append, Commit, Crash, Link, Members, Restart, Role, Snapshot, Term, Truncate, Vote, Warning,
+    Append, Commit, Crash, Link, Members, Restart, Role, Snapshot, Term, Truncate, Values, Vote, Warning,
 };
-use crate::events::complete::{add_fields, server_numbers};
-use crate::events::{Body, ClusterState, Trace};
+use crate::events::complete::add_fields;
+use crate::events::{Body, ClusterState, GroupRecord, Trace};
 use grading::check::Finding;
 
 /// A leader that receives many commands within this time has one mark for them.
@@ -34,21 +34,29 @@ struct Mark<'a> {
     term: raft_interface::Term,
 }
 
-/// A copy of the record of a run with this number of servers, with the fields that a page needs.
+/// A copy of the record of a run whose setup has this number of servers, with the fields that a page needs.
 pub fn labelled(record: &Record, servers: usize) -> Record {
-    let (trace, mut cluster) = (Trace::new(record), ClusterState::new(servers));
+    let mut copy = record.clone();
+    add_fields(&mut copy, GroupRecord::all(record, servers).iter().flat_map(labels).collect());
+    copy
+}
+
+/// The fields for the events of one group, each with the number of its event.
+fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
+    let (trace, mut cluster) = (Trace::new(&group.record), ClusterState::new(group.servers()));
     let (mut fields, mut isolated): (Vec<(u64, Field)>, _) = (Vec::new(), Vec::new());
     let mut marks: BTreeMap<ServerId, Vec<Mark<'_>>> = BTreeMap::new();
     for event in &trace.events {
         cluster.step(event);
-        if matches!(event.what, Link { .. } | Crash | Restart | Members { .. }) && cluster.isolated() != isolated {
+        let may_isolate = matches!(event.what, Link { .. } | Crash | Restart | Members { .. });
+        if may_isolate && group.layout.is_raft && cluster.isolated() != isolated {
             isolated = cluster.isolated();
-            fields.push((event.number, ("isolated", server_numbers(&isolated))));
+            fields.push((event.number, ("isolated", group.nodes(&isolated).into())));
         }
         fields
             .extend(event.sent().and_then(|sent| saying(sent.body)).map(|text| (event.number, ("label", text.into()))));
         if matches!(event.what, Warning) {
-            fields.extend(warning(event, &cluster).into_iter().map(|field| (event.number, field)));
+            fields.extend(warning(event, group).into_iter().map(|field| (event.number, field)));
         }
         let is_change = matches!(
             event.what,
@@ -62,6 +70,7 @@ pub fn labelled(record: &Record, servers: usize) -> Record {
                 | Snapshot(_)
                 | Commit { .. }
                 | Members { .. }
+                | Values { .. }
         );
         let Some(server) = event.node.filter(|node| is_change && cluster.is_server(*node)) else { continue };
         let (role, term) = cluster.server(server).map_or((RoleName::Follower, 0), |state| (state.role, state.term));
@@ -81,19 +90,20 @@ pub fn labelled(record: &Record, servers: usize) -> Record {
             fields.extend(mark.changes[1..].iter().map(|event| (event.number, ("joins", true.into()))));
         }
     }
-    let mut copy = record.clone();
-    add_fields(&mut copy, fields);
-    copy
+    fields
 }
 
 /// A warning stands in the column of its server. If it has none, its words say so.
-fn warning(event: Event<'_>, cluster: &ClusterState) -> Vec<Field> {
+fn warning(event: Event<'_>, group: &GroupRecord<'_>) -> Vec<Field> {
     let Some(finding) = event.structure::<Finding>("finding") else { return Vec::new() };
-    let server = finding.node.map(ServerId).filter(|node| cluster.is_server(*node));
+    if finding.group.is_some() && finding.group != group.layout.name {
+        return Vec::new();
+    }
+    let server = finding.node.filter(|server| finding.group == group.layout.name && *server < group.layout.servers);
     let what = if server.is_some() { "warning" } else { "warning for the run" };
     let labels = texts(vec![format!("{what}: {}", finding.code), finding.code.to_string(), "warning".to_owned()]);
     vec![
-        ("server", server.map_or(0, |server| server.0).into()),
+        ("server", (group.layout.first + server.unwrap_or(0)).into()),
         ("labels", labels),
         ("sentence", finding.sentence().into()),
     ]
@@ -172,6 +182,7 @@ impl Mark<'_> {
             }
             Snapshot(base) => Some(vec![format!("snapshot up to {}", base.index), owned("snap.")]),
             Members { text, .. } => Some(vec![format!("uses {text}")]),
+            Values { changes, .. } => Some(vec![(*changes).to_owned()]),
             Commit { index, .. } => Some(vec![format!("commits {index}"), format!("c. {index}")]),
             _ => None,
         };

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | [`events`] | the events of a record as types, as states and as lines; the record as a file |
 //! | `explainers.rs` | for each code, the functions that find its steps |
-//! | `failed.rs`, `sentences.rs` | what those have in common: questions to the record, and events in words |
+//! | `failed.rs`, `sentences.rs` | what those functions have in common: searches in the record, and events in words |
 //! | `entries.rs` | an entry that is committed without the right to |
 //! | `logs.rs` | a log that changes wrongly, or differs from another log |
 //! | `roles.rs` | a wrong change of role, and a request that does not fit its sender |
@@ -23,6 +23,7 @@
 //! | `applied.rs` | what a service has received from Raft |
 //! | `timers.rs` | how an election timer was set |
 //! | `traffic.rs` | messages that were sent too often, too late or never |
+//! | `values.rs` | a state that is not Raft's, as names and values |
 //! | `causes.rs` | the steps to any other failure: its evidence, and back along the causes |
 //! | `chapters.rs` | what there is to see in a run that passed |
 //! | `diff.rs` | where two runs part |
@@ -47,6 +48,7 @@ mod applied;
 mod calls;
 mod causes;
 mod chapters;
+mod compat;
 mod diff;
 mod disks;
 mod entries;
@@ -69,6 +71,7 @@ mod tests;
 mod threads;
 mod timers;
 mod traffic;
+mod values;
 mod votes;
 mod waits;
 
@@ -81,9 +84,9 @@ pub use self::diff::{diff, first_effect};
 use self::failed::FailedRun;
 pub use self::faults::{between_faults, repairs};
 pub use self::labels::labelled;
-use crate::events::format::{seconds, source_line};
-use crate::events::{Trace, TypedEvent, finding_of};
-use grading::check::{Code, Finding, Kind, Violation, says};
+use crate::events::format::source_line;
+use crate::events::{GroupRecord, Trace, TypedEvent};
+use grading::check::{Code, Finding, Kind, says};
 
 /// The most steps to a failure.
 const STEPS_MAX: usize = 5;
@@ -95,15 +98,15 @@ const PANIC_CHARS_MAX: usize = 200;
 pub struct Story {
     /// One sentence, without times.
     pub headline: String,
-    /// The sentence of the broken rule.
+    /// The sentence of the violated rule.
     pub rule: Option<String>,
     /// What this failure says of the program, if the record shows it.
     pub hint: Option<String>,
     /// Two facts that must not both be true; or none.
     pub facts: Vec<Fact>,
-    /// How they contradict each other.
+    /// How the two facts contradict each other.
     pub relation: Relation,
-    /// In order; the last one breaks the rule.
+    /// The steps in order. The last step violates the rule.
     pub steps: Vec<Step>,
     /// When a failure that lasts began, in microseconds.
     pub since_us: Option<u64>,
@@ -118,7 +121,7 @@ pub struct Story {
     /// The threads of a deadlock; a page draws them in place of the facts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_orders: Vec<LockOrder>,
-    /// The decision without which the run passes, if it was made smaller.
+    /// The decision without which the run passes, if the run was shrunk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Step>,
     /// The headline. Only `tell` fills this field and the next two.
@@ -157,25 +160,25 @@ pub struct NamedLock {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Relation {
-    /// They differ, and should be the same.
+    /// The facts differ, and should be the same.
     #[default]
     Differs,
-    /// They are the same, and should differ.
+    /// The facts are the same, and should differ.
     Same,
 }
 
 /// One side of a contradiction.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Fact {
-    /// The event that shows it.
+    /// The event that shows the fact.
     pub event: u64,
-    /// The server whose state shows it.
+    /// The node of the server whose state shows the fact.
     pub server: u64,
-    /// The part of its state.
+    /// The part of the server's state.
     pub field: Field,
     /// The index of the entry.
     pub index: Option<u64>,
-    /// In words.
+    /// The fact in words.
     pub text: String,
 }
 
@@ -183,11 +186,11 @@ pub struct Fact {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Field {
-    /// Its role in its term.
+    /// The server's role in its term.
     Role,
-    /// Its vote.
+    /// The server's vote.
     Vote,
-    /// An entry of its log.
+    /// An entry of the server's log.
     Entry,
     /// No single field.
     Message,
@@ -196,11 +199,11 @@ pub enum Field {
 /// An event, and what it means.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
-    /// Its number in the record.
+    /// The number of the event in the record.
     pub event: u64,
-    /// When it happened.
+    /// When the event happened.
     pub at: Duration,
-    /// In words.
+    /// The event in words.
     pub text: String,
     /// The source line, if the record has it; of a change of state, where its critical section began.
     pub place: Option<String>,
@@ -212,33 +215,40 @@ pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
 }
 
 impl Story {
-    /// The story of a failed run.
-    #[deprecated(note = "use `Story::of`")]
-    #[allow(deprecated, reason = "its callers read those fields")]
-    pub fn tell(record: &Record, servers: usize, broken: &Violation) -> Self {
-        let story = Self::of(record, servers, Some(broken));
-        Self {
-            heading: story.headline.clone(),
-            events: story.steps.iter().map(|step| format!("{} {}", seconds(step.at), step.text)).collect(),
-            count: record.events.last().map_or(0, |event| event.number),
-            ..story
-        }
-    }
-
-    /// As [`of_finding`](Self::of_finding), for the view of a finding.
-    pub fn of(record: &Record, servers: usize, broken: Option<&Violation>) -> Self {
-        Self::of_finding(record, servers, broken.map(|broken| finding_of(record, broken)).as_ref())
-    }
-
-    /// The story of a recorded run with this number of servers, up to a finding or one of its warnings. Without a
-    /// finding, it has the chapters of a run that passed.
+    /// The story of a recorded run whose setup has this number of servers, up to a finding or one of its warnings. It is
+    /// told of the group that the finding is about. Without a finding, it has the chapters of all groups.
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
-        let trace = Trace::new(record);
         let Some(finding) = finding else {
-            let steps = chapters::chapters(&trace, servers);
+            let of_group = |group: &GroupRecord<'_>| {
+                let chapters = chapters::chapters(&Trace::new(&group.record), group.servers());
+                Self { steps: chapters, ..Self::default() }.in_group(group).steps
+            };
+            let mut steps: Vec<Step> = GroupRecord::all(record, servers).iter().flat_map(of_group).collect();
+            steps.sort_by_key(|step| step.event);
             return Self { headline: "Every promise held".to_owned(), steps, ..Self::default() };
         };
-        let Some(failed) = FailedRun::new(&trace, servers, finding) else {
+        let (group, mut local) = (GroupRecord::of_finding(record, servers, finding), finding.clone());
+        if local.group.take() != group.layout.name {
+            local.node = None; // It is a client.
+        }
+        let mut story = Self::of_group(&group, &local).in_group(&group);
+        if let Some(name) = &finding.group {
+            story.headline = format!("Group {name}: {}", story.headline);
+        }
+        story
+    }
+
+    /// Turns a story of one group's record into a story of the whole record.
+    fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
+        self.steps.iter_mut().for_each(|step| step.text = group.named(&step.text));
+        self.beside.iter_mut().for_each(|line| *line = group.named(line));
+        self.facts.iter_mut().for_each(|fact| fact.server += u64::from(group.layout.first));
+        self
+    }
+
+    fn of_group(group: &GroupRecord<'_>, finding: &Finding) -> Self {
+        let trace = Trace::new(&group.record);
+        let Some(failed) = FailedRun::new(&trace, &group.layout, finding) else {
             return Self { headline: headline(finding), ..Self::default() };
         };
         let mut story = explainers::explain(&failed);
@@ -250,7 +260,7 @@ impl Story {
         let is_late = finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck);
         story.servers = table::table(&failed, is_late);
         if is_late {
-            story.faults = faults::last_faults(&trace, failed.before, servers);
+            story.faults = faults::last_faults(&trace, failed.before, group);
             // One fault is a step already.
             if story.faults.len() == 1 {
                 story.faults.clear();
@@ -285,7 +295,7 @@ fn shortened(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max - 2).chain("..".chars()).collect()
 }
 
-/// Of more steps than there may be, the first two and the last ones.
+/// Sorts steps. If there are too many, keeps the first two and the last ones.
 fn at_most(mut steps: Vec<Step>) -> Vec<Step> {
     steps.sort_by_key(|step| (step.event, step.at));
     steps.dedup();

@@ -28,7 +28,7 @@ pub(super) fn acted(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps))
 }
 
-/// The same for a majority that was miscounted, in a run whose members have changed.
+/// The steps to a majority that was miscounted, in a run whose members have changed.
 pub(super) fn counted(failed: &FailedRun<'_>) -> Option<Story> {
     failed.before.iter().any(is!(Members { .. })).then(|| acted(failed))?
 }

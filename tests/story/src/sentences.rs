@@ -36,6 +36,7 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
         RaftEvent::Apply { index, command, .. } => format!("{server}'s service executes entry {index}: {command}"),
         RaftEvent::Commit { index, .. } => format!("{server} commits up to entry {index}"),
         RaftEvent::Applied { index, .. } => format!("{server} sets its last applied index to {index}"),
+        RaftEvent::Values { changes, .. } => format!("{server} sets {changes}"),
         RaftEvent::Invoke { client, what } => format!("Client {client} calls {what}"),
         _ => return None,
     })

@@ -7,6 +7,7 @@ use raft_interface::{RoleName, ServerId};
 use super::FailedRun;
 use super::failed::Event;
 use super::timers::due;
+use super::values;
 use crate::events::RaftEvent::{Boot, Deadline};
 use crate::events::format::{names, seconds};
 use crate::events::typed::role_name;
@@ -19,13 +20,33 @@ const TERMS_SHOWN: usize = 4;
 /// The headings of the columns. The last column has its name in each row.
 const HEADING: [&str; 11] =
     ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "heard a leader", "refused"];
-/// Those about the log: left out while all logs are empty.
+/// The columns about the log: left out while all logs are empty.
 const OF_LOGS: Range<usize> = 4..8;
-/// Those that explain why something does not happen: left out if something wrong has happened.
+/// The columns that explain why something does not happen: left out if something wrong has happened.
 const OF_TIME: Range<usize> = 8..11;
 
-/// The servers at the failure: a heading, and a line for each. Nothing if no server has ever published a view.
+/// The servers at the failure: their Raft, and the values that a watcher of the test's own has seen.
 pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
+    let (cluster, is_raft) = (&failed.cluster, failed.group.is_raft);
+    let line = |server| {
+        let state = values::of_server(failed, server).or_else(|| (!is_raft).then(|| no_state(cluster, server)))?;
+        let links = links(cluster, server).filter(|_| !is_raft && cluster.ids().count() > 1);
+        Some(format!(
+            "{}  {state}{}",
+            failed.group.name_of(server),
+            links.map_or(String::new(), |links| format!(", {links}"))
+        ))
+    };
+    let raft = if is_raft { raft_table(failed, is_late) } else { Vec::new() };
+    raft.into_iter().chain(cluster.ids().filter_map(line)).collect()
+}
+
+fn no_state(cluster: &ClusterState, server: ServerId) -> String {
+    if cluster.is_down(server) { "down" } else { "shows nothing" }.to_owned()
+}
+
+/// A heading, and a line for each server. Nothing if no server has ever published a view.
+fn raft_table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let cluster = &failed.cluster;
     if cluster.ids().all(|server| cluster.server(server).is_none() && !cluster.is_down(server)) {
         return Vec::new();
@@ -64,8 +85,8 @@ fn progress(cluster: &ClusterState) -> Option<String> {
 fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
     let links = links(&failed.cluster, server);
     let Some(ServerState { term, role, vote, log, commit, applied, saved, .. }) = failed.now(server) else {
-        let what = if failed.cluster.is_down(server) { "down" } else { "shows nothing" };
-        return vec![server.to_string(), links.map_or(what.to_owned(), |links| format!("{what}, {links}"))];
+        let what = no_state(&failed.cluster, server);
+        return vec![failed.group.name_of(server), links.map_or(what.clone(), |links| format!("{what}, {links}"))];
     };
     let started = failed.last(server, is!(Boot(_))).map_or(0, |boot| boot.number);
     let events = || failed.events_of(server).rev().take_while(|event| event.number >= started);
@@ -82,7 +103,7 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
     });
     let settings: Vec<Event<'_>> = events().filter(is!(Boot(_) | Deadline(_))).collect();
     let cells = [
-        Some(server.to_string()),
+        Some(failed.group.name_of(server)),
         Some(role_name(*role).to_owned()),
         Some(term.to_string()),
         vote.map(|candidate| candidate.to_string()),
@@ -97,7 +118,7 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
     cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).chain(links).collect()
 }
 
-/// Its first and last index, and the term at its end, or the last few if they differ.
+/// The first and last index of a log, and the term at its end, or the last few if they differ.
 fn log_in_short(log: &Log) -> String {
     let (first, last, term) = (log.base.index + 1, log.last().index, log.last().term);
     if last == 0 {

@@ -11,6 +11,7 @@ use raft_interface::{EntryId, ServerId};
 
 use super::*;
 use crate::events::testing::Written;
+use grading::check::Violation;
 use grading::check::figures;
 
 const S1: ServerId = ServerId(1);

@@ -28,7 +28,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
 
 /// The modules of each crate of the tests that has several, each knowing only those before it.
 const MODULES: &[(&str, &[&str])] = &[
-    ("tests/grading/src", &["check", "events", "watch", "harness", "adversary", "suites"]),
+    ("tests/grading/src", &["check", "events", "watch", "testbed", "harness", "adversary", "suites"]),
     ("tests/runner/src", &["run", "report", "cargo_test", "cli"]),
 ];
 

@@ -1,6 +1,7 @@
 //! What holds of the project as a whole: the arrows between its crates, and the
 //! `lab` command as a user meets it.
 
+mod adversary;
 mod arrows;
 mod at_a_moment;
 mod bank;
@@ -16,6 +17,7 @@ mod former_names;
 mod habits;
 mod history;
 mod muted_leader;
+mod other_labs;
 mod own;
 mod page;
 mod pages;
@@ -26,6 +28,7 @@ mod record;
 mod runs;
 mod starter;
 mod sweeps;
+mod testbed;
 mod update;
 
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! A leader that hears everybody, and that nobody hears.
+//! A leader that receives messages, while all messages that it sends are lost.
 
 use tests::harness::{ELECTION_TIME, Lab, Retry, command};
 use tests::run::cargo_test_of;
@@ -10,7 +10,7 @@ fn muted_leader_2b() {
     const TEST: &LabTest = &LabTest {
         name: "muted_leader_2b",
         part: PART_2B,
-        title: "what only the leader has gives way when nobody hears it",
+        title: "a muted leader's uncommitted entries are overwritten",
         points: 0,
         setup: Setup::reliable(3).volatile(),
         must_see: &[Goal::LeaderDeposed, Goal::Conflict],
@@ -19,17 +19,17 @@ fn muted_leader_2b() {
     cargo_test_of(TEST);
 }
 
-/// Who is not heard cannot lead, and learns from its successor that it does not (§5.1).
+/// A leader whose messages are lost is replaced, and steps down when it hears from its successor (§5.1).
 fn muted_leader(lab: &Lab) {
     let old = lab.check_one_leader();
     lab.one(command(1), lab.count(), Retry::No);
 
-    // It takes a command, and there is nobody to hear of it.
+    // The muted leader accepts a command, which reaches no other server.
     let (muted_at, others) = (labsim::elapsed(), [(old + 1) % 3, (old + 2) % 3]);
     lab.mute(old);
     lab.start(old, command(2));
 
-    // The others elect one of themselves. Until then the old one says that it leads.
+    // The other servers elect a new leader. Until then the old leader says that it leads.
     lab.run_for(ELECTION_TIME);
     if lab.check_one_leader() == old {
         lab.fail_waiting("NoLeader", muted_at, &others, "the leader is not heard, and has no successor");

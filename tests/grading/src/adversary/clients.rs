@@ -17,7 +17,7 @@ use labsim::time::Duration;
 
 use super::director::Director;
 use super::heal::{leave_core, repair_all};
-use super::rng::Dice;
+use super::rng::Rng;
 use crate::harness::{Client, ClientHandle, ELECTION_TIME, Lab, Service};
 
 /// Clients write and read each other's keys. This is the number of keys.
@@ -28,26 +28,27 @@ const WRITING_LIMIT_MS: u64 = 10_000;
 
 /// The number of clients, and the faults of their requests.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) struct Calls {
-    clients: usize,
+#[doc(hidden)]
+pub struct Calls {
+    pub clients: usize,
     /// The probability that a request comes twice.
-    doubled: f64,
+    pub doubled: f64,
     /// The probability that a request is late, and the longest delay in milliseconds.
-    late: (f64, u64),
+    pub late: (f64, u64),
 }
 
 impl Calls {
     /// Draws the clients of one run.
-    pub(super) fn draw(dice: &mut Dice) -> Self {
+    pub(super) fn draw(rng: &mut Rng) -> Self {
         Self {
-            clients: dice.count(2, 4),
-            doubled: dice.one_of(&[0.1, 0.3, 0.5]),
-            late: (dice.one_of(&[0.1, 0.3]), dice.one_of(&[50, 300, 1000])),
+            clients: rng.count(2, 4),
+            doubled: rng.one_of(&[0.1, 0.3, 0.5]),
+            late: (rng.one_of(&[0.1, 0.3]), rng.one_of(&[50, 300, 1000])),
         }
     }
 
     /// Starts the clients.
-    pub(super) fn begin(self, lab: &Lab) -> Callers {
+    pub fn begin(self, lab: &Lab) -> Callers {
         let is_over = Arc::new(AtomicBool::new(false));
         let all: Vec<usize> = (0..lab.count()).collect();
         let client = |_| {
@@ -73,7 +74,8 @@ impl fmt::Display for Calls {
 }
 
 /// Clients at work.
-pub(super) struct Callers {
+#[doc(hidden)]
+pub struct Callers {
     working: Vec<ClientHandle<()>>,
     is_over: Arc<AtomicBool>,
 }
@@ -81,7 +83,7 @@ pub(super) struct Callers {
 impl Callers {
     /// The last act: after all faults are repaired, the run fails unless every call gets its
     /// answer, a bare majority serves a new client, and all answers are those of one store.
-    pub(super) fn heal_test(self, director: &mut Director<'_>) {
+    pub fn heal_test(self, director: &mut Director<'_>) {
         let lab = director.lab;
         // From now on there are no new calls: those that wait must get their answers without them.
         self.is_over.store(true, Ordering::Relaxed);
@@ -107,7 +109,9 @@ impl Director<'_> {
     pub(super) fn write_until_snapshot(&mut self, away: usize) {
         let lab = self.lab;
         if !makes_snapshots(lab)
-            || !lab.keeps(Operation, 0, || format!("a client writes until S{away} needs a snapshot"))
+            || !lab.keeps(Operation, 0, || {
+                format!("a client writes until {away} needs a snapshot", away = lab.name_of(away))
+            })
         {
             return;
         }
@@ -155,36 +159,5 @@ fn work(client: &mut Client, is_over: &AtomicBool) {
         let longest_ms = if client.draws.chance(0.1) { 400 } else { 40 };
         let pause = Duration::from_millis(client.draws.below(longest_ms));
         client.lab().run_for(pause);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::harness::{RunArtifacts, Setup};
-    use labrpc::Moment;
-    use labsim::{Config, simulate};
-    use parking_lot::Mutex;
-
-    #[test]
-    fn requests_come_twice_and_all_calls_are_answered() {
-        let outcome = simulate(Config::seed(3), || {
-            let lab = Lab::new(&Setup::reliable(3).key_value(None), RunArtifacts::default());
-            let counts = Arc::new(Mutex::new((0, 0)));
-            let (counted, servers) = (Arc::clone(&counts), lab.count());
-            lab.network().observe(move |passing| match passing.moment {
-                _ if (passing.caller.id().0 as usize) < servers => {}
-                Moment::RequestLeaves => counted.lock().0 += 1,
-                Moment::RequestArrives => counted.lock().1 += 1,
-                Moment::ReplyLeaves | Moment::ReplyArrives => {}
-            });
-            let mut director = Director::new(&lab);
-            let callers = Calls { clients: 2, doubled: 1.0, late: (0.5, 300) }.begin(&lab);
-            director.pass(3000);
-            let (left, arrived) = *counts.lock();
-            assert!(left > 20 && arrived > left * 3 / 2, "{arrived} of {left}");
-            callers.heal_test(&mut director);
-        });
-        outcome.result.unwrap();
     }
 }

@@ -23,11 +23,11 @@ use raft_interface::Term;
 pub(super) use super::injector::Leader;
 use super::injector::{Injector, Later, SIDE_LANE, State};
 use super::plan::Client;
-use super::rng::Dice;
+use super::rng::Rng;
 use super::scenario::Down;
 use super::triggers::{Armed, FaultAction, Trigger};
 use crate::check::{Code, Finding};
-use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts, listed};
+use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts};
 
 /// How long the first leader may take, and the first of each episode, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
@@ -44,11 +44,12 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 const CALLS_MAX: u64 = 80_000;
 
 /// Plays scenarios, on the test's own thread.
-pub(super) struct Director<'a> {
+#[doc(hidden)]
+pub struct Director<'a> {
     pub(super) lab: &'a Lab,
     injector: Arc<Injector>,
     commands: u64,
-    client: Option<(Client, Dice, Duration)>,
+    client: Option<(Client, Rng, Duration)>,
     /// The triggers that were drawn for the present episode, and its number. They wait for
     /// [`arm_drawn`](Self::arm_drawn).
     pub(super) drawn: (Vec<Trigger>, u64),
@@ -58,7 +59,7 @@ pub(super) struct Director<'a> {
 
 impl<'a> Director<'a> {
     /// Observes a lab that has no observer yet.
-    pub(super) fn new(lab: &'a Lab) -> Self {
+    pub fn new(lab: &'a Lab) -> Self {
         let state = State {
             armed: Armed::new(lab.count()),
             leader: None,
@@ -73,9 +74,9 @@ impl<'a> Director<'a> {
     }
 
     /// Arms an episode's triggers in place of any others.
-    pub(super) fn arm(&self, triggers: &[Trigger], fault: u64) {
+    pub fn arm(&self, triggers: &[Trigger], fault: u64) {
         let seed = labsim::seed().expect("a lab is in a world");
-        let with_dice = |(index, trigger): (u64, &Trigger)| (trigger.clone(), Dice::of_trigger(seed, fault, index));
+        let with_dice = |(index, trigger): (u64, &Trigger)| (trigger.clone(), Rng::of_trigger(seed, fault, index));
         let armed = (0..).zip(triggers).map(with_dice).collect();
         self.injector.state.lock().armed.arm(armed);
     }
@@ -87,13 +88,13 @@ impl<'a> Director<'a> {
     }
 
     /// Lets a client offer commands from now on; None: no client.
-    pub(super) fn set_client(&mut self, client: Option<(Client, Dice)>) {
-        self.client = client.map(|(client, dice)| (client, dice, labsim::elapsed()));
+    pub(super) fn set_client(&mut self, client: Option<(Client, Rng)>) {
+        self.client = client.map(|(client, rng)| (client, rng, labsim::elapsed()));
     }
 
     /// Ends all faults: triggers are off, no repair is left for later, and everything is repaired
     /// now.
-    pub(super) fn repair(&mut self) {
+    pub fn repair(&mut self) {
         self.client = None;
         {
             let state = &mut *self.injector.state.lock();
@@ -107,7 +108,7 @@ impl<'a> Director<'a> {
     // Waiting.
 
     /// Lets time pass, unless a smaller run leaves that out.
-    pub(super) fn pass(&mut self, ms: u64) {
+    pub fn pass(&mut self, ms: u64) {
         self.sleep(self.lab.kept_pause(Duration::from_millis(ms)).as_millis() as u64);
     }
 
@@ -152,11 +153,11 @@ impl<'a> Director<'a> {
                 Later::Crash(ms) => self.injector.inject(self.lab, server, FaultAction::Crash(ms)),
             }
         }
-        let Some((client, dice, due)) = &mut self.client else { return };
+        let Some((client, rng, due)) = &mut self.client else { return };
         if *due > labsim::elapsed() {
             return;
         }
-        *due = labsim::elapsed() + Duration::from_millis(dice.from(client.every_ms.0, client.every_ms.1));
+        *due = labsim::elapsed() + Duration::from_millis(rng.from(client.every_ms.0, client.every_ms.1));
         if self.has_commands()
             && self.lab.keeps(Operation, SIDE_LANE, || "a client offers a command to each server".to_owned())
         {
@@ -165,11 +166,11 @@ impl<'a> Director<'a> {
     }
 
     /// A leader that has sent messages in a higher term than `after`, and is not cut off.
-    pub(super) fn leader_after(&mut self, after: Term, limit_ms: u64) -> Option<Leader> {
+    pub fn leader_after(&mut self, after: Term, limit_ms: u64) -> Option<Leader> {
         self.leader_but(None, after, limit_ms)
     }
 
-    /// As [`leader_after`](Self::leader_after), but not that server.
+    /// Waits for a leader of a term after `after` that is not the server `but`.
     pub(super) fn leader_but(&mut self, but: Option<usize>, after: Term, limit_ms: u64) -> Option<Leader> {
         self.wait(for_declared_timeouts(limit_ms), |director| {
             let leader = {
@@ -198,7 +199,10 @@ impl<'a> Director<'a> {
     /// accept. If there is a key-value service, only its clients offer commands.
     pub(super) fn give(&mut self, server: usize, count: usize) {
         let is_kept = |_: &usize| {
-            self.has_commands() && self.lab.keeps(Operation, 0, || format!("a client offers a command to S{server}"))
+            self.has_commands()
+                && self.lab.keeps(Operation, 0, || {
+                    format!("a client offers a command to {server}", server = self.lab.name_of(server))
+                })
         };
         self.offer(server, (0..count).filter(is_kept).count());
     }
@@ -216,7 +220,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// As [`give`](Self::give), a few commands at a time, so that services have time to make
+    /// Offers commands to a server a few at a time, so that services have time to make
     /// snapshots of them.
     pub(super) fn give_slowly(&mut self, server: usize, count: usize) {
         const AT_ONCE: usize = 5;
@@ -230,11 +234,13 @@ impl<'a> Director<'a> {
 
     /// Offers at least this number of commands, and then more, until the last is one after which
     /// services make a snapshot.
-    pub(super) fn give_up_to_snapshot(&mut self, server: usize, least: usize) {
+    pub fn give_up_to_snapshot(&mut self, server: usize, least: usize) {
         let Service::Recorder { snapshot_every: Some(every) } = self.lab.service() else {
             return self.give(server, least);
         };
-        if !self.lab.keeps(Operation, 0, || format!("a client offers commands to S{server}, up to a snapshot")) {
+        if !self.lab.keeps(Operation, 0, || {
+            format!("a client offers commands to {server}, up to a snapshot", server = self.lab.name_of(server))
+        }) {
             return;
         }
         for count in 1.. {
@@ -248,7 +254,9 @@ impl<'a> Director<'a> {
 
     /// Offers one command of this length.
     pub(super) fn give_large(&mut self, server: usize, bytes: usize) {
-        if !self.lab.keeps(Operation, 0, || format!("a client offers a command of {bytes} bytes to S{server}")) {
+        if !self.lab.keeps(Operation, 0, || {
+            format!("a client offers a command of {bytes} bytes to {server}", server = self.lab.name_of(server))
+        }) {
             return;
         }
         let mut command = self.next_command().to_vec();
@@ -259,7 +267,11 @@ impl<'a> Director<'a> {
     /// Asks a server to change the members to these.
     pub(super) fn give_members(&self, server: usize, members: &[usize]) {
         if self.lab.keeps(Operation, 0, || {
-            format!("S{server} is asked to change the members to {}", listed(members.iter().copied()))
+            format!(
+                "{server} is asked to change the members to {}",
+                self.lab.listed(members.iter().copied()),
+                server = self.lab.name_of(server)
+            )
         }) {
             self.lab.offer_members(server, members);
         }
@@ -271,14 +283,14 @@ impl<'a> Director<'a> {
         command(self.commands)
     }
 
-    pub(super) fn inject(&self, server: usize, deed: FaultAction) {
-        if self.lab.keeps_fault(|| deed.of(server)) {
+    pub fn inject(&self, server: usize, deed: FaultAction) {
+        if self.lab.keeps_fault(|| deed.of(&self.lab.name_of(server))) {
             self.injector.inject(self.lab, server, deed);
         }
     }
 
     pub(super) fn isolate(&self, server: usize) {
-        if self.lab.keeps_fault(|| format!("S{server} is cut off")) {
+        if self.lab.keeps_fault(|| format!("{server} is cut off", server = self.lab.name_of(server))) {
             self.injector.isolate(self.lab, server);
         }
     }
@@ -286,7 +298,11 @@ impl<'a> Director<'a> {
     pub(super) fn keep(&self, server: usize, peers: usize) {
         let count = self.lab.count();
         if self.lab.keeps_fault(|| {
-            format!("S{server} is cut off from {}", listed((1 + peers..count).map(|steps| (server + steps) % count)))
+            format!(
+                "{server} is cut off from {}",
+                self.lab.listed((1 + peers..count).map(|steps| (server + steps) % count)),
+                server = self.lab.name_of(server)
+            )
         }) {
             self.injector.keep(self.lab, server, peers);
         }
@@ -295,7 +311,13 @@ impl<'a> Director<'a> {
     /// Leaves a server only its links to that other one.
     pub(super) fn leave_with(&self, server: usize, other: usize) {
         let peers = (0..self.lab.count()).filter(|peer| ![server, other].contains(peer));
-        if self.lab.keeps_fault(|| format!("S{server} is cut off from all but S{other}")) {
+        if self.lab.keeps_fault(|| {
+            format!(
+                "{server} is cut off from all but {other}",
+                server = self.lab.name_of(server),
+                other = self.lab.name_of(other)
+            )
+        }) {
             peers.for_each(|peer| self.lab.join(server, peer, false));
         }
     }
@@ -319,71 +341,5 @@ impl<'a> Director<'a> {
         if !self.lab.is_up(server) {
             self.lab.restart(server);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::triggers::Moment;
-    use super::*;
-    use crate::harness::{RunArtifacts, Setup};
-    use labsim::{Config, simulate};
-
-    /// Plays on three servers that have just started.
-    fn play(body: impl FnOnce(&mut Director<'_>) + Send + 'static) {
-        let outcome = simulate(Config::seed(3), move || {
-            let lab = Lab::new(&Setup::reliable(3), RunArtifacts::default());
-            body(&mut Director::new(&lab));
-        });
-        outcome.result.unwrap();
-    }
-
-    #[test]
-    fn a_repair_of_everything_cancels_later_repairs() {
-        play(|director| {
-            director.inject(0, FaultAction::Crash(40));
-            assert!(!director.lab.is_up(0));
-            director.pass(60);
-            assert!(director.lab.is_up(0), "it was down for 40 ms");
-
-            director.inject(1, FaultAction::Isolate(40));
-            director.inject(2, FaultAction::Crash(40));
-            director.repair();
-            assert!(director.lab.is_up(2));
-            director.lab.crash(2);
-            director.pass(100);
-            assert!(!director.lab.is_up(2), "the fault that would have restarted it is over");
-        });
-    }
-
-    #[test]
-    fn commands_can_end_at_a_snapshot() {
-        let outcome = simulate(Config::seed(3), || {
-            let lab = Lab::new(&Setup::reliable(3).snapshot_every(10), RunArtifacts::default());
-            let mut director = Director::new(&lab);
-            let leader = director.leader_after(0, NEXT_LIMIT_MS).expect("there is one");
-            for (least, last) in [(1, 9), (10, 19), (11, 39)] {
-                director.give_up_to_snapshot(leader.server, least);
-                director.pass(300);
-                assert_eq!([0, 1, 2].map(|server| lab.applied(server)), [last; 3]);
-            }
-        });
-        outcome.result.unwrap();
-    }
-
-    /// A crash at a disk write ends the very thread that writes, and its server may just be
-    /// starting.
-    #[test]
-    fn a_trigger_affects_the_server_that_caused_the_moment() {
-        play(|director| {
-            let trigger = Trigger { at: Moment::Writes, deed: FaultAction::Crash(10_000), p: 1.0, times: 1 };
-            director.arm(&[trigger], 0);
-            director.pass(1500);
-            let down = (0..3).filter(|server| !director.lab.is_up(*server)).count();
-            assert_eq!(down, 1, "the first candidate has written");
-            assert!(director.leader_after(0, 2000).is_some(), "two of three go on");
-            director.repair();
-            assert!((0..3).all(|server| director.lab.is_up(server)));
-        });
     }
 }

@@ -9,7 +9,7 @@ use labsim::decision::Kind;
 use labsim::links::Link;
 use labsim::time::Duration;
 
-use super::rng::Dice;
+use super::rng::Rng;
 use crate::harness::Lab;
 
 /// The lane of the decisions about slow links.
@@ -41,26 +41,26 @@ pub struct FaultProfile {
 
 impl FaultProfile {
     /// Nothing is lost, and disks take no time.
-    pub(super) fn clean(dice: &mut Dice, is_delicate: bool) -> Self {
+    pub(super) fn clean(rng: &mut Rng, is_delicate: bool) -> Self {
         let delays: &[u64] = if is_delicate { &[1, 1, 5] } else { &[1, 5, 27] };
-        Self { delay_ms_max: dice.one_of(delays), start_us_max: dice.one_of(&[200, 5_000, 30_000]), ..Self::default() }
+        Self { delay_ms_max: rng.one_of(delays), start_us_max: rng.one_of(&[200, 5_000, 30_000]), ..Self::default() }
     }
 
     /// Messages may have many faults.
-    pub(super) fn rough(dice: &mut Dice, servers: usize) -> Self {
-        let delay_ms_max = dice.one_of(&[1, 5, 27, 27, 60]);
-        let loss = dice.one_of(&[0.0, 0.0, 0.05, 0.1, 0.2]);
-        let duplicate = dice.one_of(&[0.0, 0.0, 0.1]);
-        let tail = (dice.one_of(&[0.0, 0.0, 0.1, 0.3]), dice.one_of(&[200, 500, 1500]));
-        let long_reordering = dice.chance(0.15);
-        let disk_ms_max = dice.one_of(&[0, 0, 2, 10]);
-        let start_us_max = dice.one_of(&[200, 200, 5_000, 20_000]);
+    pub(super) fn rough(rng: &mut Rng, servers: usize) -> Self {
+        let delay_ms_max = rng.one_of(&[1, 5, 27, 27, 60]);
+        let loss = rng.one_of(&[0.0, 0.0, 0.05, 0.1, 0.2]);
+        let duplicate = rng.one_of(&[0.0, 0.0, 0.1]);
+        let tail = (rng.one_of(&[0.0, 0.0, 0.1, 0.3]), rng.one_of(&[200, 500, 1500]));
+        let long_reordering = rng.chance(0.15);
+        let disk_ms_max = rng.one_of(&[0, 0, 2, 10]);
+        let start_us_max = rng.one_of(&[200, 200, 5_000, 20_000]);
         let mut slow = Vec::new();
-        if dice.chance(0.3) {
+        if rng.chance(0.3) {
             for from in 0..servers {
                 for to in (0..servers).filter(|to| *to != from) {
-                    if dice.chance(0.3) {
-                        slow.push((from, to, dice.from(20, 150)));
+                    if rng.chance(0.3) {
+                        slow.push((from, to, rng.from(20, 150)));
                     }
                 }
             }
@@ -83,7 +83,13 @@ impl FaultProfile {
             for to in (0..lab.count()).filter(|to| *to != from) {
                 let slow = self.slow.iter().find(|link| (link.0, link.1) == (from, to)).map(|link| link.2);
                 let is_kept = |ms: &u64| {
-                    lab.keeps(Kind::Fault, WEATHER_LANE, || format!("the link from S{from} to S{to} is {ms} ms slower"))
+                    lab.keeps(Kind::Fault, WEATHER_LANE, || {
+                        format!(
+                            "the link from {from} to {to} is {ms} ms slower",
+                            from = lab.name_of(from),
+                            to = lab.name_of(to)
+                        )
+                    })
                 };
                 let slow = slow.filter(is_kept).unwrap_or(0);
                 let (least, most) = (micros(DELAY_US_MIN), millis(self.delay_ms_max) + micros(1));

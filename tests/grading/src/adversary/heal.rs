@@ -17,7 +17,7 @@ use raft_interface::{Bytes, Index, Term};
 
 use super::director::Director;
 use super::recipes::Allowed;
-use crate::harness::{BatchAllowance, Lab, for_declared_timeouts, listed};
+use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
 /// The time in which a bare majority must elect and commit, in milliseconds, with the usual election timeouts.
 const CORE_LIMIT_MS: u64 = 3000;
@@ -58,7 +58,7 @@ pub(super) fn leave_core(lab: &Lab) -> Vec<usize> {
         core.remove(away);
     }
     core.sort_unstable();
-    if !lab.keeps_fault(|| format!("all servers but {} are cut off", listed(core.iter().copied()))) {
+    if !lab.keeps_fault(|| format!("all servers but {} are cut off", lab.listed(core.iter().copied()))) {
         return (0..lab.count()).collect();
     }
     for one in 0..lab.count() {

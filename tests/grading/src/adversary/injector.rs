@@ -15,9 +15,10 @@ pub(super) const SIDE_LANE: u64 = 1;
 
 /// A server that leads, and its term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Leader {
-    pub(super) server: usize,
-    pub(super) term: Term,
+#[doc(hidden)]
+pub struct Leader {
+    pub server: usize,
+    pub term: Term,
 }
 
 /// An action on a server that is due later.
@@ -26,7 +27,7 @@ pub(super) enum Later {
     Restart,
     Rejoin,
     Release,
-    /// It is down for this number of milliseconds.
+    /// The server is down for this number of milliseconds.
     Crash(u64),
 }
 
@@ -65,7 +66,9 @@ impl Injector {
         }
         if let Some(lab) = self.lab.get() {
             for (server, deed) in deeds {
-                if deed == FaultAction::ReleaseAll || lab.keeps(Kind::Fault, SIDE_LANE, || deed.of(server)) {
+                if deed == FaultAction::ReleaseAll
+                    || lab.keeps(Kind::Fault, SIDE_LANE, || deed.of(&lab.name_of(server)))
+                {
                     self.inject(&lab, server, deed);
                 }
             }

@@ -42,3 +42,5 @@ pub use self::play::run;
 pub use self::recipes::{Allowed, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
 pub use self::scenarios::ScenarioKind;
 pub use self::triggers::{FaultAction, Moment, Trigger};
+#[doc(hidden)]
+pub use self::{clients::Calls, director::Director};

@@ -13,7 +13,7 @@ use raft_interface::Index;
 
 use super::fault_profile::FaultProfile;
 use super::recipes::Recipe;
-use super::rng::Dice;
+use super::rng::Rng;
 use super::scenario::{Scenario, ScenarioContext};
 use super::scenarios::ScenarioKind;
 use super::triggers::Trigger;
@@ -26,20 +26,20 @@ pub struct Client {
     pub every_ms: (u64, u64),
     /// How long they are offered before the scenario begins, in milliseconds.
     pub before_ms: u64,
-    /// They continue during the scenario.
+    /// The commands continue during the scenario.
     pub stays: bool,
 }
 
 /// One scenario, and the conditions under which it is played.
 #[derive(Clone, Debug)]
 pub struct Episode {
-    /// Its number in the bag, which is also the number of its stream.
+    /// The scenario's number in the bag, which is also the number of its stream.
     pub number: u64,
     /// Which scenario it is.
     pub kind: ScenarioKind,
-    /// That scenario with its numbers.
+    /// The scenario with the numbers that were drawn for it.
     pub(super) scenario: Scenario,
-    /// Its network.
+    /// The faults of the network during the scenario.
     pub network: FaultProfile,
     /// The faults that follow certain moments.
     pub triggers: Vec<Trigger>,
@@ -66,20 +66,20 @@ impl Plan {
         Self::draw_for(recipe, seed, usize::MAX)
     }
 
-    /// The same, for at most this number of servers.
+    /// The plan of a seed, for at most this number of servers.
     pub(super) fn draw_for(recipe: &Recipe, seed: u64, servers_max: usize) -> Self {
-        let mut dice = Dice::of_run(seed);
-        let servers = dice.one_of(recipe.servers).min(servers_max);
-        let drawn_batch = dice.one_of(&[2, 10, 1000]);
+        let mut rng = Rng::of_run(seed);
+        let servers = rng.one_of(recipe.servers).min(servers_max);
+        let drawn_batch = rng.one_of(&[2, 10, 1000]);
         // A leader that goes back a little too far reaches the conflict with any larger batch, which hides a follower
         // that commits beyond the request. Every graded run has its share of these seeds.
         let batch_entries = if seed % 8 == 7 { 1 } else { drawn_batch };
-        let every = dice.one_of(&[3, 10]);
+        let every = rng.one_of(&[3, 10]);
         let snapshot_every = usize::try_from(every).expect("a small number");
         let context = ScenarioContext { allowed: recipe.allowed, servers, snapshot_every };
         let episode = |(number, kind)| Episode::draw(kind, seed, number, &context);
         let mut episodes: Vec<_> = (0..).zip(recipe.scenarios()).map(episode).collect();
-        dice.shuffle(&mut episodes);
+        rng.shuffle(&mut episodes);
         Self { servers, batch_entries, snapshot_every: recipe.allowed.snapshots.then_some(every), episodes }
     }
 
@@ -97,26 +97,26 @@ impl Plan {
 impl Episode {
     fn draw(kind: ScenarioKind, seed: u64, number: u64, context: &ScenarioContext) -> Self {
         let ScenarioContext { allowed, servers, .. } = *context;
-        let dice = &mut Dice::of_fault(seed, number);
-        let scenario = kind.draw(dice, context);
+        let rng = &mut Rng::of_fault(seed, number);
+        let scenario = kind.draw(rng, context);
         let mut triggers = scenario.triggers.clone();
         let is_delicate = kind.is_delicate();
-        let is_clean = dice.chance(if is_delicate { 0.8 } else { 0.4 });
+        let is_clean = rng.chance(if is_delicate { 0.8 } else { 0.4 });
         let mut network =
-            if is_clean { FaultProfile::clean(dice, is_delicate) } else { FaultProfile::rough(dice, servers) };
+            if is_clean { FaultProfile::clean(rng, is_delicate) } else { FaultProfile::rough(rng, servers) };
         if kind.has_late_threads() {
             network.start_us_max = network.start_us_max.max(30_000);
         }
-        if !is_clean && dice.chance(0.6) {
-            for _ in 0..dice.count(1, 3) {
-                triggers.push(Trigger::draw(dice, allowed));
+        if !is_clean && rng.chance(0.6) {
+            for _ in 0..rng.count(1, 3) {
+                triggers.push(Trigger::draw(rng, allowed));
             }
         }
-        let has_client = allowed.commands && !is_delicate && dice.chance(0.4);
+        let has_client = allowed.commands && !is_delicate && rng.chance(0.4);
         let client = has_client.then(|| Client {
-            every_ms: dice.one_of(&[(5, 15), (20, 60), (100, 300)]),
-            before_ms: dice.from(50, 300),
-            stays: dice.chance(0.3),
+            every_ms: rng.one_of(&[(5, 15), (20, 60), (100, 300)]),
+            before_ms: rng.from(50, 300),
+            stays: rng.chance(0.3),
         });
         Self { number, kind, scenario, network, triggers, client }
     }

@@ -5,7 +5,7 @@ use super::director::{Director, LEADER_LIMIT_MS};
 use super::heal::heal_test;
 use super::plan::{Episode, Plan};
 use super::recipes::Recipe;
-use super::rng::Dice;
+use super::rng::Rng;
 use crate::harness::{Lab, Service};
 
 /// The index of the stream of an episode's client, among its triggers.
@@ -25,7 +25,7 @@ pub fn run(lab: &Lab, recipe: &Recipe) {
     if let Some(number) = lab.only() {
         plan.episodes.retain(|episode| episode.number == number);
     }
-    let calls = matches!(lab.service(), Service::KeyValue { .. }).then(|| Calls::draw(&mut Dice::of_clients(seed)));
+    let calls = matches!(lab.service(), Service::KeyValue { .. }).then(|| Calls::draw(&mut Rng::of_clients(seed)));
     lab.note_fault(calls.map_or_else(|| plan.to_string(), |calls| format!("{plan}, {calls}")));
     lab.allow_slack(plan.slack());
 
@@ -57,7 +57,7 @@ fn play_episode(director: &mut Director<'_>, episode: &Episode, seed: u64) -> Op
     episode.network.apply_to(director.lab);
     let first = director.leader_after(0, LEADER_LIMIT_MS)?;
     if let Some(client) = episode.client {
-        director.set_client(Some((client, Dice::of_trigger(seed, episode.number, CLIENT_STREAM))));
+        director.set_client(Some((client, Rng::of_trigger(seed, episode.number, CLIENT_STREAM))));
         director.pass(client.before_ms);
         if !client.stays {
             director.set_client(None);

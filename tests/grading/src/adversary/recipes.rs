@@ -21,7 +21,7 @@ pub struct Allowed {
 /// The recipe for the adversary of one part.
 #[derive(Clone, Copy, Debug)]
 pub struct Recipe {
-    /// Its permissions.
+    /// The faults that the adversary may cause.
     pub allowed: Allowed,
     /// The number of servers: one of these.
     pub servers: &'static [usize],

@@ -4,25 +4,25 @@ use labsim::rand::Stream;
 
 /// Draws the numbers of one part of a plan, from a stream of its own.
 #[derive(Debug)]
-pub(super) struct Dice(Stream);
+pub(super) struct Rng(Stream);
 
-impl Dice {
-    /// The dice of the `index`-th fault of a run.
+impl Rng {
+    /// The random numbers of the `index`-th fault of a run.
     pub(super) fn of_fault(seed: u64, index: u64) -> Self {
         Self(Stream::new(seed, "faults", 0, index))
     }
 
-    /// The dice of the parts that a run has only once.
+    /// The random numbers of the parts that a run has only once.
     pub(super) fn of_run(seed: u64) -> Self {
         Self(Stream::new(seed, "plan", 0, 0))
     }
 
-    /// The dice of a run's clients.
+    /// The random numbers of a run's clients.
     pub(super) fn of_clients(seed: u64) -> Self {
         Self(Stream::new(seed, "callers", 0, 0))
     }
 
-    /// The dice of one trigger's occurrences, which are drawn during the run.
+    /// The random numbers of one trigger's occurrences, which are drawn during the run.
     pub(super) fn of_trigger(seed: u64, fault: u64, index: u64) -> Self {
         Self(Stream::new(seed, "trigger", fault, index))
     }

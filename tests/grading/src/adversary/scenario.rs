@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::director::{Director, Leader};
 use super::recipes::Allowed;
-use super::rng::Dice;
+use super::rng::Rng;
 use super::triggers::Trigger;
 
 /// A short sequence of faults and commands that one family of bugs cannot survive, with its numbers.
@@ -16,7 +16,7 @@ use super::triggers::Trigger;
 /// role, or by a number of any size that is reduced to one of the available servers.
 #[derive(Clone)]
 pub(super) struct Scenario {
-    /// Its actions, with their numbers, in one line of a report.
+    /// The scenario's actions, with their numbers, in one line of a report.
     pub(super) text: String,
     /// The triggers that belong to it. More triggers may be drawn.
     pub(super) triggers: Vec<Trigger>,
@@ -54,13 +54,13 @@ pub(super) struct ScenarioContext {
 
 impl ScenarioContext {
     /// A number of commands; none if the part has no commands.
-    pub(super) fn commands(&self, dice: &mut Dice, low: usize, high: usize) -> usize {
-        if self.allowed.commands { dice.count(low, high) } else { 0 }
+    pub(super) fn commands(&self, rng: &mut Rng, low: usize, high: usize) -> usize {
+        if self.allowed.commands { rng.count(low, high) } else { 0 }
     }
 
     /// How a server is taken down.
-    pub(super) fn down(&self, dice: &mut Dice) -> Down {
-        if self.allowed.crashes && dice.chance(0.6) { Down::Crash } else { Down::Isolate }
+    pub(super) fn down(&self, rng: &mut Rng) -> Down {
+        if self.allowed.crashes && rng.chance(0.6) { Down::Crash } else { Down::Isolate }
     }
 
     /// A crash, or isolation if servers may not crash.
@@ -72,9 +72,9 @@ impl ScenarioContext {
 /// How a server is taken down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Down {
-    /// It loses the data that it had not synced.
+    /// The server loses the data that it had not synced.
     Crash,
-    /// It goes on, isolated.
+    /// The server goes on, isolated.
     Isolate,
 }
 

@@ -16,40 +16,40 @@ use std::fmt;
 use raft_interface::{ServerId, Term};
 
 use super::recipes::Allowed;
-use super::rng::Dice;
+use super::rng::Rng;
 use crate::harness::ServerEvent;
 use crate::watch::{MessageEvent, RaftMessage};
 
 /// A moment of one server that is visible from outside.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Moment {
-    /// Its vote is about to leave.
+    /// The server's vote is about to leave.
     VoteLeaves,
-    /// Its vote has arrived.
+    /// The server's vote has arrived.
     VoteLeft,
-    /// It has asked all others but one for their votes.
+    /// The server has asked all others but one for their votes.
     AsksForVotes,
-    /// It sends its first message as a leader of a term.
+    /// The server sends its first message as a leader of a term.
     Leads,
-    /// It has accepted a command.
+    /// The server has accepted a command.
     Takes,
-    /// It is about to confirm that it has stored entries.
+    /// The server is about to confirm that it has stored entries.
     AckLeaves,
-    /// Its confirmation has arrived.
+    /// The server's confirmation has arrived.
     AckLeft,
-    /// It has written to its disk, or synced it.
+    /// The server has written to its disk, or synced it.
     Writes,
-    /// It is the first to apply an index.
+    /// The server is the first to apply an index.
     Commits,
-    /// It is the first to send a message in a term.
+    /// The server is the first to send a message in a term.
     TermRises,
-    /// It sends its snapshot.
+    /// The server sends its snapshot.
     SnapshotLeaves,
-    /// Its service has received a snapshot to install.
+    /// The server's service has received a snapshot to install.
     SnapshotTold,
-    /// It has saved a snapshot of its service.
+    /// The server has saved a snapshot of its service.
     SnapshotSaved,
-    /// It has made a file shorter.
+    /// The server has made a file shorter.
     Cuts,
 }
 
@@ -77,13 +77,13 @@ impl Moment {
 /// A fault of a server, and its duration in milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FaultAction {
-    /// It crashes, and is started again.
+    /// The server crashes, and is started again.
     Crash(u64),
-    /// It crashes after the first number of milliseconds, and is started again after the second.
+    /// The server crashes after the first number of milliseconds, and is started again after the second.
     CrashLater(u64, u64),
     /// All its links are cut.
     Isolate(u64),
-    /// It keeps links to less than a majority, itself included.
+    /// The server keeps links to less than a majority, itself included.
     Minority(u64),
     /// The messages that it sends are lost.
     Mute(u64),
@@ -96,16 +96,16 @@ pub enum FaultAction {
 }
 
 impl FaultAction {
-    /// What it does to a server, as a sentence.
-    pub(super) fn of(self, server: usize) -> String {
+    /// What the action does to the server of this name, as a sentence.
+    pub(super) fn of(self, server: &str) -> String {
         match self {
-            Self::Crash(ms) => format!("S{server} crashes, and is down for {ms} ms"),
-            Self::CrashLater(after_ms, ms) => format!("S{server} crashes {after_ms} ms later, and is down for {ms} ms"),
-            Self::Isolate(ms) => format!("S{server} is cut off for {ms} ms"),
-            Self::Minority(ms) => format!("S{server} reaches only a minority for {ms} ms"),
-            Self::Mute(ms) => format!("all messages from S{server} are lost for {ms} ms"),
-            Self::Deaf(ms) => format!("all messages to S{server} are lost for {ms} ms"),
-            Self::Hold(ms) => format!("all messages from S{server} are held back for up to {ms} ms"),
+            Self::Crash(ms) => format!("{server} crashes, and is down for {ms} ms"),
+            Self::CrashLater(after_ms, ms) => format!("{server} crashes {after_ms} ms later, and is down for {ms} ms"),
+            Self::Isolate(ms) => format!("{server} is cut off for {ms} ms"),
+            Self::Minority(ms) => format!("{server} reaches only a minority for {ms} ms"),
+            Self::Mute(ms) => format!("all messages from {server} are lost for {ms} ms"),
+            Self::Deaf(ms) => format!("all messages to {server} are lost for {ms} ms"),
+            Self::Hold(ms) => format!("all messages from {server} are held back for up to {ms} ms"),
             Self::ReleaseAll => "all messages that are held back arrive".to_owned(),
         }
     }
@@ -148,7 +148,7 @@ impl fmt::Display for Trigger {
 
 impl Trigger {
     /// Draws a trigger that the permissions of its part allow.
-    pub(super) fn draw(dice: &mut Dice, allowed: Allowed) -> Self {
+    pub(super) fn draw(rng: &mut Rng, allowed: Allowed) -> Self {
         use Moment as M;
         let mut moments = vec![M::VoteLeaves, M::VoteLeft, M::AsksForVotes, M::Leads, M::TermRises];
         if allowed.commands {
@@ -160,33 +160,33 @@ impl Trigger {
         if allowed.snapshots {
             moments.extend([M::SnapshotLeaves, M::SnapshotTold, M::SnapshotSaved]);
         }
-        let at = dice.one_of(&moments);
-        let deed = Self::draw_deed(dice, at);
+        let at = rng.one_of(&moments);
+        let deed = Self::draw_deed(rng, at);
         let deed = if allowed.crashes { deed } else { without_crash(deed) };
-        Self { at, deed, p: dice.one_of(&[0.05, 0.2, 0.5]), times: dice.count(1, 4) as u32 }
+        Self { at, deed, p: rng.one_of(&[0.05, 0.2, 0.5]), times: rng.count(1, 4) as u32 }
     }
 
-    fn draw_deed(dice: &mut Dice, at: Moment) -> FaultAction {
+    fn draw_deed(rng: &mut Rng, at: Moment) -> FaultAction {
         use Moment as M;
-        let short = FaultAction::Crash(dice.from(1, 50));
-        let long = FaultAction::Crash(dice.from(300, 1200));
+        let short = FaultAction::Crash(rng.from(1, 50));
+        let long = FaultAction::Crash(rng.from(300, 1200));
         match at {
             M::VoteLeaves | M::VoteLeft => {
-                let hold = FaultAction::Hold(dice.from(200, 900));
-                dice.one_of(&[short, long, hold])
+                let hold = FaultAction::Hold(rng.from(200, 900));
+                rng.one_of(&[short, long, hold])
             }
             M::AsksForVotes => {
-                let (crash, hold) = (FaultAction::Crash(dice.from(1, 400)), FaultAction::Hold(dice.from(200, 900)));
-                dice.one_of(&[crash, hold])
+                let (crash, hold) = (FaultAction::Crash(rng.from(1, 400)), FaultAction::Hold(rng.from(200, 900)));
+                rng.one_of(&[crash, hold])
             }
             M::Leads => {
-                let ms = dice.from(300, 1000);
-                dice.one_of(&[long, FaultAction::Isolate(ms), FaultAction::Minority(ms), FaultAction::Deaf(ms)])
+                let ms = rng.from(300, 1000);
+                rng.one_of(&[long, FaultAction::Isolate(ms), FaultAction::Minority(ms), FaultAction::Deaf(ms)])
             }
             M::Takes => {
-                let (later, ms, hold) = (dice.from(0, 30), dice.from(200, 1200), dice.from(100, 800));
+                let (later, ms, hold) = (rng.from(0, 30), rng.from(200, 1200), rng.from(100, 800));
                 let crash_later = FaultAction::CrashLater(later, ms);
-                dice.one_of(&[
+                rng.one_of(&[
                     short,
                     long,
                     crash_later,
@@ -196,18 +196,18 @@ impl Trigger {
                 ])
             }
             M::AckLeaves | M::AckLeft => {
-                let (mute, hold) = (FaultAction::Mute(dice.from(200, 1000)), FaultAction::Hold(dice.from(200, 1500)));
-                dice.one_of(&[short, long, mute, hold])
+                let (mute, hold) = (FaultAction::Mute(rng.from(200, 1000)), FaultAction::Hold(rng.from(200, 1500)));
+                rng.one_of(&[short, long, mute, hold])
             }
             // During a disk write, the only possible fault is a crash of its server.
             M::Writes | M::Cuts => short,
             M::Commits => {
-                let ms = dice.from(300, 1200);
-                dice.one_of(&[short, long, FaultAction::Isolate(ms)])
+                let ms = rng.from(300, 1200);
+                rng.one_of(&[short, long, FaultAction::Isolate(ms)])
             }
             M::TermRises => FaultAction::ReleaseAll,
-            M::SnapshotLeaves => FaultAction::Hold(dice.from(100, 900)),
-            M::SnapshotTold | M::SnapshotSaved => dice.one_of(&[short, long]),
+            M::SnapshotLeaves => FaultAction::Hold(rng.from(100, 900)),
+            M::SnapshotTold | M::SnapshotSaved => rng.one_of(&[short, long]),
         }
     }
 }
@@ -223,7 +223,7 @@ pub(super) fn without_crash(deed: FaultAction) -> FaultAction {
 /// The triggers of the present episode, and the data that is needed to recognise their moments.
 #[derive(Debug, Default)]
 pub(super) struct Armed {
-    triggers: Vec<(Trigger, Dice)>,
+    triggers: Vec<(Trigger, Rng)>,
     servers: usize,
     /// The last term in which each server was a candidate, and how many servers it asked.
     asked: Vec<(Term, usize)>,
@@ -240,7 +240,7 @@ impl Armed {
     }
 
     /// Arms these triggers in place of the earlier ones.
-    pub(super) fn arm(&mut self, triggers: Vec<(Trigger, Dice)>) {
+    pub(super) fn arm(&mut self, triggers: Vec<(Trigger, Rng)>) {
         self.triggers = triggers;
         self.with_entries.clear();
     }
@@ -250,8 +250,8 @@ impl Armed {
         let mut deeds = Vec::new();
         for (moment, server) in self.read(event).into_iter().flatten() {
             let waits = self.triggers.iter_mut().filter(|(trigger, _)| trigger.at == moment && trigger.times > 0);
-            for (trigger, dice) in waits {
-                if dice.chance(trigger.p) {
+            for (trigger, rng) in waits {
+                if rng.chance(trigger.p) {
                     trigger.times -= 1;
                     deeds.push((server, trigger.deed));
                 }
@@ -365,7 +365,7 @@ mod tests {
     fn a_trigger_causes_a_limited_number_of_faults() {
         let mut armed = Armed::new(3);
         let trigger = Trigger { at: Moment::Cuts, deed: FaultAction::Crash(5), p: 1.0, times: 2 };
-        armed.arm(vec![(trigger, Dice::of_trigger(1, 0, 0))]);
+        armed.arm(vec![(trigger, Rng::of_trigger(1, 0, 0))]);
         let cut = ServerEvent::Writes { server: 2, is_cut: true };
         let whole = ServerEvent::Writes { server: 2, is_cut: false };
         assert_eq!(armed.due(&whole), []);

@@ -12,7 +12,7 @@ use super::{Kind, Rule};
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Class {
-    /// In some program that is otherwise correct, it leads to two leaders, a lost or changed committed entry, a wrong
+    /// In some program that is otherwise correct, the mistake leads to two leaders, a lost or changed committed entry, a wrong
     /// apply or a wrong answer. It ends the run.
     Safety,
     /// The test's goal is missed, or there is a panic, a deadlock, or a limit is exceeded. It ends the run.
@@ -22,7 +22,7 @@ pub enum Class {
 }
 
 impl Class {
-    /// Its name in JSON and on the page of rules.
+    /// The name of the class in JSON and on the page of rules.
     pub fn name(self) -> &'static str {
         match self {
             Self::Safety => "safety",
@@ -61,7 +61,7 @@ macro_rules! codes {
 }
 
 impl Code {
-    /// Its stable name, such as `match-index-too-high`.
+    /// The stable name of the code, such as `match-index-too-high`.
     pub fn name(self) -> &'static str {
         self.row().name
     }
@@ -71,12 +71,12 @@ impl Code {
         Self::ALL.iter().copied().find(|code| code.name() == name)
     }
 
-    /// Its class.
+    /// The class of findings with this code.
     pub fn class(self) -> Class {
         self.row().class
     }
 
-    /// The rule that it breaks. A finding may name a more exact rule.
+    /// The rule that a finding with this code violates. A finding may name a more exact rule.
     pub fn rule(self) -> Option<Rule> {
         self.row().rule
     }
@@ -86,7 +86,7 @@ impl Code {
         self.row().kind
     }
 
-    /// Why it matters, and so why it has its class: the last column of its row on the page of rules.
+    /// Why such a finding matters, and so why it has its class: the last column of its row on the page of rules.
     pub fn reason(self) -> &'static str {
         self.cells_on_page().last().unwrap_or_default()
     }

@@ -20,9 +20,9 @@ use crate::topology::Topology;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The check that has made it.
+    /// The check that has made the finding.
     pub code: Code,
-    /// The rule that is violation.
+    /// The rule that is violated.
     pub rule: Option<Rule>,
     /// The kind of failure, and so the exit code, if it ends the run.
     pub kind: Kind,
@@ -32,11 +32,11 @@ pub struct Finding {
     pub group: Option<String>,
     /// The number of the server at fault in its group; for a client, the number of its node.
     pub node: Option<u32>,
-    /// The number of the other node that it is about.
+    /// The number of the other server that the finding is about.
     pub peer: Option<u32>,
-    /// The term in which it happened.
+    /// The term in which the mistake happened.
     pub term: Option<Term>,
-    /// The index of the entry that it is about.
+    /// The index of the entry that the finding is about.
     pub index: Option<Index>,
     /// The value that was seen.
     pub actual: Option<u64>,
@@ -44,7 +44,7 @@ pub struct Finding {
     pub expected: Option<u64>,
     /// The name of what `actual` measures, if the code is used for several things.
     pub figure: Option<String>,
-    /// When it was found.
+    /// When the finding was made.
     pub at: Duration,
     /// When the earlier fact that it contradicts was seen, or when the wait began.
     pub since: Option<Duration>,
@@ -158,12 +158,12 @@ impl Finding {
         }
     }
 
-    /// How much harm it stands for.
+    /// How much harm the finding stands for.
     pub fn class(&self) -> Class {
         self.code.class()
     }
 
-    /// What it has in common with other findings of the same mistake.
+    /// What this finding has in common with other findings of the same mistake.
     pub fn signature(&self) -> Signature {
         Signature { code: self.code, rule: self.rule, place: self.place.clone(), figure: self.figure.clone() }
     }

@@ -26,7 +26,7 @@ pub use crate::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
-    /// A promise of the paper was broken.
+    /// A safety rule of the paper was violated.
     Safety = 10,
     /// Clients saw results that no single store could have given.
     NotLinearizable = 11,
@@ -49,7 +49,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All of them, in the order of their exit codes.
+    /// All kinds, in the order of their exit codes.
     pub const ALL: [Kind; 10] = [
         Kind::Safety,
         Kind::NotLinearizable,
@@ -63,7 +63,7 @@ impl Kind {
         Kind::Harness,
     ];
 
-    /// Its name in JSON.
+    /// The name of the kind in JSON.
     pub fn name(self) -> &'static str {
         match self {
             Self::Safety => "safety",
@@ -79,7 +79,7 @@ impl Kind {
         }
     }
 
-    /// The exit code of a command that found it.
+    /// The exit code of a command that has found a failure of this kind.
     pub fn exit_code(self) -> u8 {
         self as u8
     }
@@ -88,7 +88,7 @@ impl Kind {
 /// How much a run used of something that has a limit ([`Rule::Economy`]).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ResourceUsage {
-    /// The most that it used.
+    /// The most that the run has used.
     pub most: u64,
     /// The most that is allowed.
     pub allowed: u64,

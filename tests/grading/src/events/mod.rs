@@ -9,6 +9,8 @@
 //!
 //! | kind | fields | when |
 //! |---|---|---|
+//! | `group` | `name`, `first`, `servers`, `is_raft`: a [`GroupLayout`](crate::topology::GroupLayout) | the test adds a named group |
+//! | `values` | `names` and `values`, as lists of texts; `changes`, in words | a value has changed that a watcher of the test's own judges |
 //! | `boot` | all of a server's state; `first_members`, if the first configuration has fewer than all servers | it publishes its first view after a start |
 //! | `state` | all of a server's state, and `saved`, `saved_term`, `saved_vote` | now and then, so that a fold can begin in the middle |
 //! | `term`, `role`, `vote` | `term`, `role`, `candidate` | the value has changed |
@@ -26,16 +28,19 @@
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
-//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](grading::check::Finding) | a finding ends the run |
-//! | `warning` | the same | a warning is given for the first time |
+//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](crate::check::Finding) | a finding ends the run |
+//! | `warning` | the fields of a `violation` | a warning is given for the first time |
+//!
+//! The field `server` is the number of a node. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
+//! within that node's group.
 //!
 //! Boundary: writes events, and only while a run is recorded. Judges nothing, and reads no record.
 
 mod recorder;
 pub mod values;
 
-pub(crate) use self::recorder::members;
 pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, finding, installs, invokes, kills, results, returns,
     short_digest, violation, warning,
 };
+pub(crate) use self::recorder::{group, members, published};

@@ -18,7 +18,7 @@ use crate::topology::GroupLayout;
 /// After this number of events, the whole state of each server is recorded; later if the states are
 /// large, so that this costs less than the events in between.
 const STATE_EVERY_MIN: u64 = 500;
-/// How many characters are kept of a message that is not one of Raft's.
+/// How many characters are kept of a message or a value that is not one of Raft's.
 const SAYS_CHARS_MAX: usize = 160;
 /// How many bytes of a command are shown.
 const COMMAND_BYTES_SHOWN: usize = 24;
@@ -41,7 +41,7 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// For this number of servers. None if the run is not recorded.
+    /// A recorder for this number of servers. None if the run is not recorded.
     pub fn new(servers: usize) -> Option<Self> {
         record::is_on().then(|| Self {
             last: vec![None; servers],
@@ -266,12 +266,15 @@ fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> Vec<Fiel
 
 /// A message that is not one of Raft's.
 fn other(observed: &ObservedMessage<'_>) -> Vec<Field> {
-    let mut says = format!("{:?}", observed.value);
-    if let Some((end, _)) = says.char_indices().nth(SAYS_CHARS_MAX) {
-        says.truncate(end);
-        says += " ..";
+    vec![("says", clipped(format!("{:?}", observed.value)).into())]
+}
+
+fn clipped(mut text: String) -> String {
+    if let Some((end, _)) = text.char_indices().nth(SAYS_CHARS_MAX) {
+        text.truncate(end);
+        text += " ..";
     }
-    vec![("says", says.into())]
+    text
 }
 
 /// A service receives a command to execute.
@@ -296,6 +299,22 @@ pub(crate) fn members(node: NodeId, index: Index, configuration: &Configuration)
     let mut fields = vec![("index", index.into()), ("configuration", configuration.to_string().into())];
     fields.extend([("stage", stage.into()), ("old", ids(old)), ("new", ids(new))]);
     shows(Class::Milestone, "members", node, fields);
+}
+
+/// The test adds a group. The group without a name is not recorded: the header of a record has its size.
+pub(crate) fn group(layout: &GroupLayout) {
+    let Some(name) = layout.name.clone() else { return };
+    let size = [("first", layout.first.into()), ("servers", layout.servers.into()), ("is_raft", layout.is_raft.into())];
+    record::emit_as(Class::Milestone, "group", || [&[("name", name.into())], &size[..]].concat());
+}
+
+/// A server has published values for a watcher of the test's own, and some have changed.
+pub(crate) fn published(node: NodeId, all: &serde_json::Map<String, serde_json::Value>, changes: String) {
+    let names = all.keys().map(|name| name.clone().into()).collect();
+    let values = all.values().map(|value| clipped(value.to_string()).into()).collect();
+    let fields =
+        vec![("names", Value::List(names)), ("values", Value::List(values)), ("changes", clipped(changes).into())];
+    shows(Class::Normal, "values", node, fields);
 }
 
 /// A client offers a command. Returns the event, for [`returns`].
@@ -342,9 +361,9 @@ pub fn checks(what: impl FnOnce() -> String) {
     record::emit("check", || vec![("what", what().into())]);
 }
 
-/// A promise is broken.
-pub fn violation(broken: &Violation) {
-    finding(&broken.into());
+/// A violation ends the run.
+pub fn violation(violation: &Violation) {
+    finding(&violation.into());
 }
 
 /// A finding ends the run.

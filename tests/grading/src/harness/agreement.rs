@@ -3,20 +3,20 @@
 use labsim::time::{Duration, Instant};
 use raft_interface::{Bytes, Index, ServerId, Term};
 
-use super::{BatchAllowance, Lab};
+use super::{BatchAllowance, RaftGroup};
 use crate::check::{Code, Finding};
 use crate::events;
 use crate::watch::show;
 
-/// The total time that [`Lab::one`] has.
+/// The total time that [`RaftGroup::one`] has.
 const ONE_BUDGET: Duration = Duration::from_secs(10);
 /// The time in which an accepted command must be committed.
 const COMMIT_BUDGET: Duration = Duration::from_secs(2);
-/// How often this is checked.
+/// How often a test checks whether the command is committed.
 const COMMIT_POLL: Duration = Duration::from_millis(20);
-/// How long [`Lab::one`] waits before it offers the command again.
+/// How long [`RaftGroup::one`] waits before it offers the command again.
 const NO_LEADER_WAIT: Duration = Duration::from_millis(50);
-/// How often [`Lab::wait`] checks, and its first and longest pause.
+/// How often [`RaftGroup::wait`] checks, and its first and longest pause.
 const WAIT_POLLS: u32 = 30;
 const WAIT_MIN: Duration = Duration::from_millis(10);
 const WAIT_MAX: Duration = Duration::from_millis(1280);
@@ -30,7 +30,7 @@ pub enum Retry {
     No,
 }
 
-impl Lab {
+impl RaftGroup {
     /// How many servers have applied `index`. The watchers check that all have applied the same
     /// command there.
     pub fn n_committed(&self, index: Index) -> usize {
@@ -88,7 +88,7 @@ impl Lab {
         self.one_within(ONE_BUDGET, command, expected, retry)
     }
 
-    /// As [`one`](Self::one), but fails after `budget`.
+    /// Gets `command` applied by `expected` servers as [`one`](Self::one) does, and fails after `budget`.
     pub fn one_within(&self, budget: Duration, command: impl Into<Bytes>, expected: usize, retry: Retry) -> Index {
         let command = command.into();
         let (begun, since) = (Instant::now(), labsim::elapsed());
@@ -177,7 +177,7 @@ mod tests {
 
     use super::*;
     use crate::check::Violation;
-    use crate::harness::{RunArtifacts, Setup};
+    use crate::harness::{Lab, RunArtifacts, Setup};
 
     #[test]
     fn a_test_can_set_its_own_time_limit_2b() {

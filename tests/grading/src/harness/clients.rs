@@ -10,18 +10,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labrpc::CallPhase;
-use labsim::channel::{self, Receiver, RecvTimeoutError};
-use labsim::links::{self, Link};
-use labsim::node::Node;
 use labsim::rand::Stream;
 use labsim::record;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 
-use super::{Lab, TIME_LIMIT};
+use super::RaftGroup;
 use crate::check::{Code, Finding};
 use crate::events;
 use crate::student::{Clerk, student};
+use crate::testbed::{CHECK_INTERVAL, ClientHandle, Host, TIME_LIMIT};
 use linear::{self, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
 
 /// How many steps of its search the checker may make for a run: ten times as many as the longest
@@ -35,16 +33,11 @@ const ANSWER_TIME: Duration = Duration::from_secs(20);
 /// How many of the last calls are timed for a client that is not done in time.
 const CALLS_TIMED: usize = 20;
 
-/// How often a waiting client is checked.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The calls of a run, and the clients that made them.
+/// The calls that clients have made of one group.
 #[derive(Default)]
 pub(super) struct Clients {
     /// In the order in which they were made. A call that has not returned is Unknown.
     history: Mutex<Vec<Operation>>,
-    /// The clients' nodes, in the order in which the clients came.
-    nodes: Mutex<Vec<Node>>,
     /// The methods of servers that they have called.
     methods: Arc<Mutex<BTreeSet<&'static str>>>,
 }
@@ -60,73 +53,46 @@ impl Clients {
     }
 }
 
-/// A client that has been given a task.
-pub struct ClientHandle<T> {
-    number: u64,
-    done: Receiver<T>,
-}
-
 /// A client at work: a clerk whose calls are recorded.
 pub struct Client {
-    lab: Lab,
+    lab: RaftGroup,
     number: u64,
     clerk: Box<dyn Clerk>,
-    /// Its random numbers.
+    /// The client's own random numbers.
     pub draws: Stream,
 }
 
-impl Lab {
-    /// Runs `body` as a new client, which can reach those servers, on a thread of its own.
+impl RaftGroup {
+    /// Runs `body` on a thread of a new client, which can reach only these servers of the group.
     pub fn client<T: Send + 'static>(
         &self,
         servers: &[usize],
         body: impl FnOnce(&mut Client) -> T + Send + 'static,
     ) -> ClientHandle<T> {
-        let (node, number) = {
-            let mut nodes = self.shared.clients.nodes.lock();
-            let number = nodes.len();
-            nodes.push(Node::new(format!("C{number}")));
-            (nodes[number], number as u64)
-        };
-        for server in (0..self.count()).filter(|server| !servers.contains(server)) {
-            self.join_client(node, server, false);
-        }
-        let ends = (0..self.count()).map(|server| self.network().end(node, self.node(server))).collect();
-        let (lab, draws) = (self.clone(), self.stream());
-        let (done_tx, done_rx) = channel::bounded(1);
-        node.spawn("client", move || {
-            // On this node, so that the threads of the clerk belong to it.
-            let mut client = Client { lab, number, clerk: student().clerk(ends), draws };
-            let _ = done_tx.send(body(&mut client)); // The test may not wait for it.
-        });
-        ClientHandle { number, done: done_rx }
+        let group = self.layout().name.clone().unwrap_or_default();
+        self.client_with(servers, move |host| student().clerk(host.ends(&group)), body)
     }
 
-    /// As [`client`](Self::client), for a client that can reach all servers; waits until it is
-    /// done.
+    /// Runs a client as [`client`](Self::client) does, with a clerk of the test's choice, which may call other groups too.
+    /// Its calls are in the history of this group.
+    #[doc(hidden)]
+    pub fn client_with<T: Send + 'static>(
+        &self,
+        servers: &[usize],
+        clerk: impl FnOnce(&Host) -> Box<dyn Clerk> + Send + 'static,
+        body: impl FnOnce(&mut Client) -> T + Send + 'static,
+    ) -> ClientHandle<T> {
+        let host = self.add_client();
+        self.restrict_client(host.node(), servers);
+        let (lab, draws) = (self.clone(), self.stream());
+        // The clerk is made on the client's node, so that its threads belong to that node.
+        host.run(move |host| Client { lab, number: host.number() as u64, clerk: clerk(host), draws }, body)
+    }
+
+    /// Runs `body` as a new client that can reach all servers, and waits until it is done.
     pub fn with_client<T: Send + 'static>(&self, body: impl FnOnce(&mut Client) -> T + Send + 'static) -> T {
         let all: Vec<usize> = (0..self.count()).collect();
         self.finish(self.client(&all, body))
-    }
-
-    /// From now on every client can reach all servers.
-    pub fn connect_clients(&self) {
-        let nodes = self.shared.clients.nodes.lock().clone();
-        for (node, server) in nodes.into_iter().flat_map(|node| (0..self.count()).map(move |server| (node, server))) {
-            self.join_client(node, server, true);
-        }
-    }
-
-    /// Changes the links from all present clients to all servers.
-    pub fn change_client_requests(&self, change: impl Fn(&mut Link)) {
-        for client in self.shared.clients.nodes.lock().clone() {
-            (0..self.count()).for_each(|server| links::change(client, self.node(server), &change));
-        }
-    }
-
-    fn join_client(&self, client: Node, server: usize, up: bool) {
-        links::change(client, self.node(server), |link| link.up = up);
-        links::change(self.node(server), client, |link| link.up = up);
     }
 
     /// Waits for a client whose servers are well now. Ends the run if one of its calls takes long;
@@ -134,13 +100,8 @@ impl Lab {
     pub fn finish<T>(&self, client: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         loop {
-            match client.done.recv_timeout(CHECK_INTERVAL) {
-                Ok(done) => return done,
-                Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => {
-                    let message = format!("client {} has ended and returned nothing", client.number);
-                    self.end(Finding::quoting(Code::HarnessFault, message));
-                }
+            if let Some(result) = self.poll_client(&client) {
+                return result;
             }
             if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
                 let calls = self.last_calls(client.number);
@@ -174,10 +135,10 @@ impl Lab {
 
     /// Records the methods that clients call: a thread that serves them has the method's name.
     pub(super) fn note_methods(&self) {
-        let (clients, servers) = (Arc::clone(&self.shared.clients.methods), self.count());
-        self.network().observe(move |passing| {
-            if passing.moment == CallPhase::RequestLeaves && passing.caller.id().0 as usize >= servers {
-                clients.lock().insert(passing.method);
+        let (methods, group) = (Arc::clone(&self.shared.clients.methods), self.layout().clone());
+        self.network().observe(move |message| {
+            if message.moment == CallPhase::RequestLeaves && group.server(message.caller.id()).is_none() {
+                methods.lock().insert(message.method);
             }
         });
     }
@@ -229,13 +190,13 @@ impl Lab {
 }
 
 impl Client {
-    /// Its number, from 0 on.
+    /// The number of the client, from 0 on.
     pub fn number(&self) -> u64 {
         self.number
     }
 
-    /// Its lab.
-    pub fn lab(&self) -> &Lab {
+    /// The group that the client calls.
+    pub fn lab(&self) -> &RaftGroup {
         &self.lab
     }
 

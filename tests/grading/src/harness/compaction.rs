@@ -10,9 +10,9 @@ use std::sync::Arc;
 use labrpc::CallPhase;
 use parking_lot::Mutex;
 
-use super::servers::server_id;
-use super::{Lab, Service};
+use super::{RaftGroup, Service};
 use crate::check::{Code, Finding};
+use crate::testbed::server_id;
 use crate::watch::Goal;
 
 /// The log may reach this many times the requested size between two snapshots.
@@ -21,15 +21,18 @@ const SLACK: usize = 8;
 /// The servers that have answered an InstallSnapshot.
 pub(super) type Receivers = Arc<Mutex<BTreeSet<usize>>>;
 
-impl Lab {
+impl RaftGroup {
     /// Records which servers get a snapshot from a leader.
     pub(super) fn note_snapshots(&self) {
-        let (receivers, sights) =
-            (Arc::clone(&self.shared.snapshot_receivers), Arc::clone(&self.shared.artifacts.sights));
-        self.network().observe(move |passing| {
-            if passing.moment == CallPhase::ReplyLeaves && passing.method == "InstallSnapshot" {
-                receivers.lock().insert(passing.server.id().0 as usize);
-                sights.lock().see(Goal::SnapshotInstalled);
+        let (receivers, group) = (Arc::clone(&self.shared.snapshot_receivers), self.layout().clone());
+        let coverage = Arc::clone(&self.artifacts().sights);
+        self.network().observe(move |message| {
+            if message.moment == CallPhase::ReplyLeaves
+                && message.method == "InstallSnapshot"
+                && let Some(server) = group.server(message.server.id())
+            {
+                receivers.lock().insert(server.0 as usize);
+                coverage.lock().see(Goal::SnapshotInstalled);
             }
         });
     }
@@ -75,7 +78,7 @@ impl Lab {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::{RunArtifacts, Setup};
+    use crate::harness::{Lab, RunArtifacts, Setup};
     use crate::watch::FindingLog;
     use labsim::{Config, simulate};
 

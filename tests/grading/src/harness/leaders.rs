@@ -3,18 +3,18 @@
 use labsim::time::Duration;
 use raft_interface::Term;
 
-use super::Lab;
-use super::servers::server_id;
+use super::RaftGroup;
 use crate::check::{Code, Finding, Rule};
 use crate::events;
+use crate::testbed::server_id;
 
-/// How often [`Lab::check_one_leader`] checks before it gives up.
+/// How often [`RaftGroup::check_one_leader`] checks before it gives up.
 const LEADER_POLLS: u32 = 10;
-/// Its pause before each check, in milliseconds, and the most that is added at random.
+/// The pause before each check for a leader, in milliseconds, and the most that is added at random.
 const LEADER_POLL_MS: u64 = 450;
 const LEADER_POLL_MS_MORE: u64 = 100;
 
-impl Lab {
+impl RaftGroup {
     /// The connected servers that claim to lead, with their terms.
     pub fn connected_leaders(&self) -> Vec<(Term, usize)> {
         let leads = |server| self.status(server).filter(|(_, leads)| *leads).map(|(term, _)| (term, server));

@@ -4,17 +4,17 @@ use labsim::time::Duration;
 use raft_config::Configuration;
 use raft_interface::{Index, Term};
 
-use super::Lab;
-use super::servers::server_id;
+use super::RaftGroup;
 use crate::events;
+use crate::testbed::server_id;
 use crate::watch::servers_of;
 
-/// The time that [`Lab::change_members`] has.
+/// The time that [`RaftGroup::change_members`] has.
 const CHANGE_BUDGET: Duration = Duration::from_secs(15);
-/// How often it looks, and asks again.
+/// How often a test looks at the configuration, and asks for the change again.
 const CHANGE_POLL: Duration = Duration::from_millis(200);
 
-impl Lab {
+impl RaftGroup {
     /// The last configuration that any service has received, or else the first one.
     pub fn configuration(&self) -> Configuration {
         let applied =

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use raft_interface::Bytes;
 
-use super::Lab;
+use super::RaftGroup;
 
 /// Makes the commands of a lab. Each has a clone of this until it is dropped.
 #[derive(Clone, Debug, Default)]
@@ -38,8 +38,8 @@ impl Memory {
     }
 }
 
-impl Lab {
-    /// How many commands that came from [`Lab::any_command`] are still in memory: in a log, in a
+impl RaftGroup {
+    /// How many commands that came from [`RaftGroup::any_command`] are still in memory: in a log, in a
     /// message that is being sent, or with the caller.
     pub fn commands_held(&self) -> u64 {
         self.shared.memory.held()

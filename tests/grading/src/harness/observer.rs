@@ -9,27 +9,28 @@ use labsim::disk::Change;
 use raft_interface::ServerId;
 
 use super::{Lab, Shared};
+use crate::testbed::{GroupState, WeakTestbed};
 use crate::watch::MessageEvent;
 
 /// Something that a server does; `server` is its number.
 #[derive(Clone, Copy, Debug)]
 #[expect(missing_docs, reason = "`server` means the same in all of them")]
 pub enum ServerEvent<'a> {
-    /// It sends a message, or receives one.
+    /// A server sends a message, or receives one.
     Message(&'a MessageEvent<'a>),
-    /// It has accepted a command.
+    /// A server has accepted a command.
     Takes { server: usize },
-    /// Its service has applied a command.
+    /// A server's service has applied a command.
     Applies {
         server: usize,
         /// No server has applied that index before.
         is_first: bool,
     },
-    /// Its service has received a snapshot to install.
+    /// A server's service has received a snapshot to install.
     SnapshotTold { server: usize },
-    /// It has saved a snapshot of its service.
+    /// A server has saved a snapshot of its service.
     SnapshotSaved { server: usize },
-    /// It has written to its disk, or synced it.
+    /// A server has written to its disk, or synced it.
     Writes {
         server: usize,
         /// A file has become shorter.
@@ -72,19 +73,23 @@ impl Observer {
 
 /// A lab that may no longer exist: for data that the lab itself owns.
 #[derive(Clone)]
-pub struct WeakLab(Weak<Shared>);
+pub struct WeakLab {
+    testbed: WeakTestbed,
+    group: Weak<GroupState>,
+    shared: Weak<Shared>,
+}
 
 impl WeakLab {
     /// The lab, unless the run is over.
     pub fn get(&self) -> Option<Lab> {
-        self.0.upgrade().map(|shared| Lab { shared })
+        Some(Lab { group: self.testbed.get()?.group_of(self.group.upgrade()?), shared: self.shared.upgrade()? })
     }
 }
 
 impl Lab {
     /// A reference to this lab that does not keep it alive.
     pub fn downgrade(&self) -> WeakLab {
-        WeakLab(Arc::downgrade(&self.shared))
+        WeakLab { testbed: self.weak(), group: Arc::downgrade(self.state()), shared: Arc::downgrade(&self.shared) }
     }
 
     /// Calls `callback` for all events from now on, after the watchers have judged them. It must not
@@ -101,16 +106,7 @@ impl Lab {
         self.on_event(move |event| E::report(event, &callback));
     }
 
-    /// The former name of [`observe`](Self::observe).
-    #[deprecated = "it is called observe"]
-    pub fn look_on<E: Events>(&self, callback: impl Fn(&E::Event<'_>) + Send + Sync + 'static)
-    where
-        Self: Reports<E>,
-    {
-        self.observe(callback);
-    }
-
-    /// [`observe`](Self::observe) with the types that the tests know.
+    /// Sets the observer, which gets messages in the types of `raft_interface`.
     pub(crate) fn on_event(&self, callback: impl Fn(&ServerEvent<'_>) + Send + Sync + 'static) {
         let set = self.shared.observer.0.set(Box::new(callback));
         assert!(set.is_ok(), "there is an observer already");

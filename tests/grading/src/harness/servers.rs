@@ -1,4 +1,4 @@
-//! How servers start, crash, and serve.
+//! How the servers of a Raft group start, stop, and serve.
 //!
 //! Each server has a service, which records the commands that it receives, and makes a snapshot of
 //! them now and then.
@@ -9,77 +9,45 @@ use labsim::time::Duration;
 use raft_interface::{ApplyMsg, Bytes, EntryId, Index, ServerId};
 
 use super::observer::ServerEvent;
-use super::{Lab, Service};
+use super::{RaftGroup, Service, Shared};
 use crate::check::{Code, Finding};
 use crate::events;
-use crate::student::{Server, Start, student};
+use crate::student::{Server, Start, Unstarted, student};
+use crate::testbed::{Group, Program, server_id};
 use crate::watch::{Goal, threads};
 
 /// Calls of a server that was killed may take this long to end.
 const LAST_CALL: Duration = Duration::from_secs(8);
 
-impl Lab {
-    /// True unless it has crashed and has not been started since.
-    pub fn is_up(&self, server: usize) -> bool {
-        self.raft(server).is_some()
+impl Program for Shared {
+    fn start(self: Arc<Self>, group: &Group, server: usize) -> bool {
+        RaftGroup { group: group.clone(), shared: self }.start_raft(server)
     }
 
-    /// Stops a server abruptly: its threads end where they are, and data that it has not synced to
-    /// its disk is lost. Does nothing if it is down.
-    pub fn crash(&self, server: usize) {
-        if self.keeps_fault(|| format!("S{server} crashes")) {
-            self.stop(server);
-        }
-    }
-
-    /// A crash that is decided.
-    pub(crate) fn stop(&self, server: usize) {
-        self.disturb();
-        let (node, raft) = {
-            let mut servers = self.shared.servers.lock();
-            (servers[server].node, servers[server].raft.take())
-        };
+    fn stop(&self, server: usize, crash: &dyn Fn()) {
+        let raft = self.servers.lock()[server].take();
         // This comes first: a thread of that node that crashes it never returns.
-        self.shared.watchers.lock().crashes(server_id(server));
-        node.crash();
-        self.shared.network.withdraw(node);
+        self.watchers.lock().crashes(server_id(server));
+        crash();
         drop(raft);
     }
 
-    /// Starts a server that is down from its disk. Its links stay as they are. It may be down again
-    /// when this returns: an observer may crash it.
-    pub fn restart(&self, server: usize) {
-        if self.is_up(server) && self.shared.names.lock().lacks_a_fault {
-            return; // Its crash was left out.
-        }
-        self.node(server).restart();
-        self.start_server(server);
+    fn sum_up(self: Arc<Self>, group: &Group) {
+        RaftGroup { group: group.clone(), shared: self }.record_figures();
     }
+}
 
-    /// Crashes all servers, and starts them again.
-    pub fn restart_all(&self) {
-        self.crash_all();
-        self.restart_missing();
-    }
-
-    pub(crate) fn crash_all(&self) {
-        (0..self.count()).for_each(|server| self.crash(server));
-    }
-
-    /// Starts the servers that are down.
-    pub(crate) fn restart_missing(&self) {
-        (0..self.count()).filter(|server| !self.is_up(*server)).for_each(|server| self.restart(server));
-    }
-
-    /// Kills all servers that are up, and warns of each of their threads that waits for ever afterwards.
+impl RaftGroup {
+    /// Kills all servers that are up, and warns of each of their threads that waits for ever afterwards. This is for the
+    /// end of a test: afterwards a panic of any node is forgiven.
     pub fn kill_all(&self) {
         let begun = labsim::elapsed();
         self.note_fault(format!("{:.3}s all servers are killed, and their threads should end", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
-        self.shared.findings.note_kill();
-        *self.shared.artifacts.killed.lock() = Some(begun);
+        self.findings().note_kill();
+        *self.artifacts().killed.lock() = Some(begun);
         for server in 0..self.count() {
-            crate::events::kills(server);
+            events::kills(self.node(server).id().0 as usize);
             self.ask(server, |raft| raft.kill());
         }
         self.run_for(LAST_CALL);
@@ -94,31 +62,29 @@ impl Lab {
         }
     }
 
-    pub(super) fn start_server(&self, id: usize) {
-        let node = self.node(id);
-        let ends = (0..self.shared.first_members).map(|peer| self.shared.network.end(node, self.node(peer))).collect();
-        let me = server_id(id);
+    /// Starts a server and its service. Returns false if its node crashes meanwhile.
+    fn start_raft(&self, server: usize) -> bool {
+        let (node, me) = (self.node(server), server_id(server));
+        let ends = (0..self.shared.first_members).map(|peer| self.network().end(node, self.node(peer))).collect();
         let start = Start { ends, me, disk: node.disk(), settings: self.shared.settings };
         self.shared.applies.lock().begin_life(me);
         self.shared.watchers.lock().begin_life(labsim::elapsed(), me);
         let life = node.life();
-        // Without a buffer, as in the course: the thread that sends to the service waits for it.
-        let (unstarted, applied) = match self.shared.service {
-            Service::KeyValue { max_raft_state } => {
+        let (unstarted, applied): (Unstarted, _) = match (self.shared.constructor.clone(), self.shared.service) {
+            (Some(constructor), _) => {
+                let host = self.host(server);
+                (Box::new(move || constructor(&host, start)), None)
+            }
+            (None, Service::KeyValue { max_raft_state }) => {
                 (student().key_value(start, max_raft_state, self.shared.reads_by_index), None)
             }
-            Service::Recorder { .. } => {
+            (None, Service::Recorder { .. }) => {
+                // Without a buffer, as in the course: the thread that sends to the service waits for it.
                 let (unstarted, applied) = student().raft(start, false);
                 (unstarted, Some(applied))
             }
         };
-        let started = node.spawn("start", unstarted).join();
-        if !node.is_in_life(life) {
-            return;
-        }
-        let Ok(raft) = started else {
-            self.end(Finding::quoting(Code::HarnessFault, format!("{me} did not start")));
-        };
+        let Some(raft) = self.construct(server, life, unstarted) else { return false };
         if let Some(applied) = applied {
             let (lab, served) = (self.clone(), Arc::clone(&raft));
             node.spawn(threads::SERVICE, move || {
@@ -127,10 +93,12 @@ impl Lab {
                 }
             });
         }
-        self.shared.network.serve(node, raft.service());
-        if node.is_in_life(life) {
-            self.shared.servers.lock()[id].raft = Some(raft);
+        self.network().serve(node, raft.service());
+        let is_up = node.is_in_life(life);
+        if is_up {
+            self.shared.servers.lock()[server] = Some(raft);
         }
+        is_up
     }
 
     fn snapshot_every(&self) -> Option<Index> {
@@ -140,8 +108,8 @@ impl Lab {
         }
     }
 
-    /// Lets each service read its snapshot by itself whose server has restarted, and counts it as applied without having
-    /// sent it.
+    /// Lets a service read its snapshot by itself if its server has restarted, and counts the snapshot as applied without
+    /// having sent it. Does so for all servers.
     pub(crate) fn restore_snapshots(&self) {
         (0..self.count()).for_each(|server| self.restore_snapshot(server_id(server), None));
     }
@@ -188,13 +156,13 @@ impl Lab {
                 events::installs(*index);
                 let mut applies = self.shared.applies.lock();
                 if applies.last(me) > 0 {
-                    self.shared.artifacts.sights.lock().see(Goal::SnapshotInstalled);
+                    self.artifacts().sights.lock().see(Goal::SnapshotInstalled);
                 }
                 (applies.install(at, me, *index, data), ServerEvent::SnapshotTold { server })
             }
         };
         // After `kill` only the end of a server's threads is judged.
-        let is_killed = self.shared.artifacts.killed.lock().is_some();
+        let is_killed = self.artifacts().killed.lock().is_some();
         if let Err(finding) = judged
             && !is_killed
         {
@@ -211,8 +179,4 @@ impl Lab {
             self.shared.observer.show(&ServerEvent::SnapshotSaved { server });
         }
     }
-}
-
-pub(super) fn server_id(server: usize) -> ServerId {
-    ServerId(u32::try_from(server).expect("a few servers"))
 }

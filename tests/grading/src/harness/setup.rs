@@ -1,11 +1,14 @@
-//! The cluster that a test asks for.
-//!
-//! `mod.rs` builds a lab of it.
+//! The Raft group that a test asks for.
 
 use labsim::decision::{self, Kind, Name};
 use raft_interface::Index;
 
-/// The setup of a test.
+use crate::testbed::Watching;
+
+/// The owner of the decisions about the size of the first added group, above the owners of any client.
+const GROUP_OWNERS: u64 = 0x1000_0000;
+
+/// The setup of a test, or of one Raft group in it.
 #[derive(Clone, Copy, Debug)]
 pub struct Setup {
     /// The number of servers.
@@ -24,12 +27,12 @@ pub struct Setup {
     pub watching: Watching,
     /// If given, the only scenario that an adversary plays.
     pub only: Option<u64>,
-    /// The fewest servers of a smaller run, if the test is [flexible](Self::flexible).
+    /// The fewest servers of a shrunk run, if the test is [flexible](Self::flexible).
     pub fewest_servers: Option<usize>,
 }
 
 impl Setup {
-    /// This number of servers, and a network that loses nothing.
+    /// A setup with this number of servers and a network that loses nothing.
     pub const fn reliable(servers: usize) -> Self {
         let service = Service::Recorder { snapshot_every: None };
         Self {
@@ -45,7 +48,12 @@ impl Setup {
         }
     }
 
-    /// This number of servers, and the course's unreliable network.
+    /// No servers, and a network that loses nothing: for a test that adds groups of its own to the testbed.
+    pub const fn empty() -> Self {
+        Self::reliable(0)
+    }
+
+    /// A setup with this number of servers and the course's unreliable network.
     pub const fn unreliable(servers: usize) -> Self {
         Self { reliable: false, ..Self::reliable(servers) }
     }
@@ -74,12 +82,18 @@ impl Setup {
 
     /// This setup with the servers that the calling thread's run keeps. They go two at a time.
     pub(crate) fn kept(&self) -> Self {
+        self.kept_in_group(0)
+    }
+
+    /// This setup with the servers that the run keeps of a group. The groups that a test adds count from 1.
+    pub(super) fn kept_in_group(&self, group: u64) -> Self {
         let fewest = self.fewest_servers.unwrap_or(self.servers).min(self.servers);
         let mut servers = fewest;
         while servers < self.servers {
             let more = self.servers.min(servers + 2);
-            if !decision::keeps(Name(Kind::Size, 0, more as u64), || format!("there are {more} servers, not {servers}"))
-            {
+            if !decision::keeps(Name(Kind::Size, group * GROUP_OWNERS, more as u64), || {
+                format!("there are {more} servers, not {servers}")
+            }) {
                 break;
             }
             servers = more;
@@ -93,29 +107,17 @@ impl Setup {
     }
 }
 
-/// How closely a run is watched.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub enum Watching {
-    /// Not at all, to measure the cost of watching.
-    Nothing,
-    /// Every step; now and then a server is started from a copy of a disk.
-    #[default]
-    Steps,
-    /// Every step; a server is started from a copy of a disk for every promise.
-    Promises,
-}
-
 /// The service on each server, on top of Raft.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Service {
-    /// It records the commands that it receives, and compares them with those that the others received.
+    /// A service that records the commands that it receives, and compares them with those that the others received.
     Recorder {
-        /// It makes a snapshot at every index for which `index + 1` is a multiple of this.
+        /// The service makes a snapshot at every index for which `index + 1` is a multiple of this.
         snapshot_every: Option<Index>,
     },
     /// The key-value service.
     KeyValue {
-        /// It makes a snapshot when the log has this number of bytes. None: never.
+        /// The service makes a snapshot when the log has this number of bytes. None: never.
         max_raft_state: Option<usize>,
     },
 }

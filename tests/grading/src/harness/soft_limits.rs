@@ -8,9 +8,8 @@
 //! The limits that fail a run are in `economy`.
 
 use std::ops::Range;
-use std::sync::atomic::Ordering;
 
-use super::{Lab, Service};
+use super::{RaftGroup, Service};
 use crate::check::{Code, Finding, ResourceUsage, figures};
 use crate::student::student;
 
@@ -25,7 +24,7 @@ const SNAPSHOTS: u64 = 10;
 /// The bytes that a server writes to its disk for each command, if it makes snapshots.
 const DISK_BYTES: u64 = 2000;
 
-/// One more figure, as the card names it.
+/// The name of the figure that counts by how much a batch was too long.
 const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendEntries";
 
 /// Advice for a program that uses more than the usual amount of `what`.
@@ -53,12 +52,12 @@ pub fn advice(what: &str) -> Option<String> {
     Some(helps.to_owned())
 }
 
-impl Lab {
+impl RaftGroup {
     /// Records how much a run used of something that has only a usual amount. `what` continues the sentence after a
     /// number. Of several runs, the highest amount counts.
     pub fn thrift(&self, most: u64, usual: u64, what: &str) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
-        self.shared.artifacts.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
+        self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         // The watchers have warned of a long batch, with its line.
         if most > usual && what != EXCESS {
             let finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
@@ -66,22 +65,23 @@ impl Lab {
         }
     }
 
-    /// From now on servers and links are disturbed.
-    pub(super) fn disturb(&self) {
-        self.shared.is_disturbed.store(true, Ordering::Relaxed);
+    /// Records the figures of all groups of a run whose test has finished.
+    pub fn sum_up(&self) {
+        self.sum_up_groups();
     }
 
-    /// Records the figures of a run whose test has finished.
-    pub fn sum_up(&self) {
+    pub(super) fn record_figures(&self) {
+        let goals = self.shared.coverage.lock().seen().clone();
+        goals.into_iter().for_each(|goal| self.artifacts().sights.lock().see(goal));
         let excess = self.shared.watchers.lock().excess_entries();
         self.thrift(excess, 0, EXCESS);
-        let is_disturbed = self.shared.is_disturbed.load(Ordering::Relaxed);
+        let is_disturbed = self.is_disturbed();
         if !is_disturbed {
-            let leaders = self.shared.artifacts.sights.lock().leaders();
+            let leaders = self.shared.coverage.lock().leaders();
             self.thrift(leaders, LEADERS, figures::LEADERS);
         }
         let Service::KeyValue { max_raft_state } = self.service() else { return };
-        if let Some(mean) = self.shared.clients.mean_of_several().filter(|_| self.shared.is_reliable && !is_disturbed) {
+        if let Some(mean) = self.shared.clients.mean_of_several().filter(|_| self.is_reliable() && !is_disturbed) {
             let millis = u64::try_from(mean.as_millis()).unwrap_or(u64::MAX);
             self.thrift(millis, CALL_MS, figures::CALL_MS);
         }

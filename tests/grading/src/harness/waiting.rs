@@ -8,9 +8,9 @@ use labsim::time::Duration;
 use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
 use raft_interface::{Index, ServerId};
 
-use super::servers::server_id;
-use super::{Lab, Service};
+use super::{RaftGroup, Service};
 use crate::check::{Code, Finding, Kind, Rule};
+use crate::testbed::server_id;
 use crate::watch::{self, Diagnosis};
 
 /// A thread counts as blocked if it has waited this long.
@@ -18,7 +18,7 @@ const BLOCKED_MIN: Duration = Duration::from_secs(1);
 /// How many blocked threads a finding names.
 const THREADS_NAMED: usize = 3;
 
-impl Lab {
+impl RaftGroup {
     /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`,
     /// and `message` is what the test waited for. The watchers add what `servers` have been doing
     /// instead since that moment.

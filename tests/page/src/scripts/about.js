@@ -1,6 +1,6 @@
 // What is said of a message or a mark: what the network did to it, and which messages led to it.
 
-const nameOf = ({ header }, node) => (node < header.servers ? `S${node}` : (header.nodes?.[node] ?? `node ${node}`));
+const nameOf = ({ header }, node) => header.nodes?.[node] ?? (node < header.servers ? `S${node}` : `node ${node}`);
 
 // What a message says, where there is room for it.
 const sayingOf = ({ label, method, leg }) => label ?? (leg === "request" ? method : "an answer");
@@ -40,7 +40,7 @@ const aboutMark = (run, { event, changes, labels }) => {
     labels[0],
     event.sentence,
     commands.length > 0 && `commands: ${commands.join(", ")}`,
-    event.answered_by !== undefined && `answered by S${event.answered_by}${event.entry === undefined ? "" : `, as entry ${event.entry}`}`,
+    event.answered_by !== undefined && `answered by ${nameOf(run, event.answered_by)}${event.entry === undefined ? "" : `, as entry ${event.entry}`}`,
     event.thread && `thread ${event.thread}`,
   ].filter(Boolean).join("; ");
 };
@@ -50,9 +50,10 @@ const aboutEvent = (run, drawn, event) => {
   const original = event.kind === "duplicate" ? run.eventOf(event.causes[0]) : event;
   const message = drawn.messages.find(({ sent, arrived, losses }) => sent === original || arrived.includes(event) || losses.includes(event));
   const mark = [...drawn.marks, ...drawn.notes].find(({ changes }) => changes.includes(event));
-  const { groups = [] } = run.events.findLast((other) => other.groups && other.number <= event.number) ?? {};
-  const parts = groups.length > 1 && `partition: ${groups.map((group) => group.map((server) => `S${server}`).join(" ")).join(" | ")}`;
-  return [message ? aboutMessage(run, message) : mark && aboutMark(run, mark), parts].filter(Boolean).join(" \u00b7 ");
+  // The sides of the last partition in each group of servers.
+  const last = new Map(run.events.filter((other) => other.groups && other.number <= event.number).map(({ groups }) => [groupOf(run, groups[0]?.[0])?.first, groups]));
+  const parts = [...last.values()].filter((sides) => sides.length > 1).map((sides) => `partition: ${sides.map((side) => side.map((node) => nameOf(run, node)).join(" ")).join(" | ")}`);
+  return [message ? aboutMessage(run, message) : mark && aboutMark(run, mark), ...parts].filter(Boolean).join(" \u00b7 ");
 };
 
 const CHAIN_MAX = 6;

@@ -22,7 +22,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   });
   // The pin of a step needs as much room as a mark, unless it is on one.
   for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
-    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: serverOf(event, run.header.servers) });
+    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: serverOf(event, run.columns) });
   }
   // The line at which a run that passes parts from this one has its words above it.
   const parting = run.eventOf(run.header.story.neighbour?.event);
@@ -39,7 +39,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   for (const { event, column, after, above = 0, below = 0 } of rows) {
     y += above;
     const gap = event.at - at;
-    if (event.number !== number) y += run.header.servers === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
+    if (event.number !== number) y += run.columns === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
     if (column !== undefined) {
       y = Math.max(y, (last.get(column) ?? -MARKS_APART) + MARKS_APART);
       last.set(column, y);

@@ -3,6 +3,19 @@
 // A moment in seconds. A history without times has lines or events in their place.
 const momentOf = ({ header }, at, digits = 4) => (header.clock && header.clock !== "seconds" ? `${header.clock} ${at}` : (at / 1e6).toFixed(digits));
 
+// The most clients that have a column of their own although they make no calls of the key-value service.
+const PLAIN_CLIENTS_MAX = 6;
+
+// The group of a node; undefined for a client. A header without `groups` has one Raft group.
+const groupOf = ({ header }, node) => (header.groups ?? [{ first: 0, servers: header.servers, is_raft: true }]).find(({ first, servers }) => node >= first && node < first + servers);
+
+// How many of the first nodes have a column: all servers, and the clients whose calls are shown in no other way.
+const columnsOf = ({ groups, servers, nodes }, events) => {
+  if (!groups?.length) return servers;
+  const end = groups.at(-1).first + groups.at(-1).servers;
+  return Math.min(nodes.length, events.some((event) => event.kind === "invoke") ? end : end + PLAIN_CLIENTS_MAX);
+};
+
 const readRun = (packed) => {
   const { strings, columns, fields } = packed;
   const text = (index) => (index === null ? null : strings[index]);
@@ -36,5 +49,5 @@ const readRun = (packed) => {
     events.push(event);
   }
   const commands = new Map(events.filter((event) => event.digest !== undefined).map(({ digest, command }) => [digest, command]));
-  return { header: packed.header, events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
+  return { header: packed.header, columns: columnsOf(packed.header, events), events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
 };

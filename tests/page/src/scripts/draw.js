@@ -59,7 +59,7 @@ const notesOf = (drawn, axis) => new Map(drawn.notes.map((note) => [`${note.colu
 
 const pictureOf = (run, drawn, axis, colour) => {
   const target = document.getElementById("picture");
-  const servers = run.header.servers;
+  const servers = run.columns;
   const steps = run.header.story.steps;
   const stepOf = new Map(steps.map((step, at) => [step.event, at]));
   const endOf = (bar) => (bar.to ? axis.heightOf(bar.to) : axis.end - 16);
@@ -246,6 +246,10 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (!isNew) return;
     pins.replaceChildren();
     const add = adderTo(pins);
+    // A line before each group but the first, and before the clients.
+    for (let node = 1; node < servers && run.header.groups; node += 1) {
+      if (groupOf(run, node) !== groupOf(run, node - 1)) add("path", { class: "border", d: `M${columnX(node) - 18} 0V${axis.height}` });
+    }
     const cursor = run.eventOf(chosen.event);
     if (cursor) add("path", { class: "cursor", d: `M${GUTTER - 9} ${axis.heightOf(cursor) - 5}l7 5l-7 5Z` });
     if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });

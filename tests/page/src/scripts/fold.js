@@ -39,12 +39,15 @@ class Fold {
     this.lives = Array(servers).fill(null);
     this.down = Array(servers).fill(false);
     this.cut = new Set();
+    // For a state that is not Raft's: pairs of a name and a value.
+    this.values = Array(servers).fill([]);
   }
 
   copy() {
     const copy = new Fold(0);
     copy.lives = this.lives.slice();
     copy.down = this.down.slice();
+    copy.values = this.values.slice();
     copy.cut = new Set(this.cut);
     return copy;
   }
@@ -61,7 +64,9 @@ class Fold {
     if (event.kind === "crash") {
       this.down[server] = true;
       this.lives[server] = null;
-    } else if (event.kind === "restart") this.down[server] = false;
+      this.values[server] = [];
+    } else if (event.kind === "values") this.values[server] = event.names.map((name, at) => [name, event.values[at]]);
+    else if (event.kind === "restart") this.down[server] = false;
     else if (event.kind === "boot") {
       const whole = wholeLife(event);
       this.lives[server] = { ...whole, disk: [whole.term, whole.vote] };
@@ -76,7 +81,7 @@ class Fold {
 
 // The terms and digests of a server's entries right after the event at `place`: since its last whole state.
 const logAt = (run, server, place) => {
-  const about = (event) => serverOf(event, run.header.servers) === server;
+  const about = (event) => serverOf(event, run.columns) === server;
   const isWhole = (event) => (event.kind === "boot" || event.kind === "state") && about(event);
   let from = place;
   while (from > 0 && !isWhole(run.events[from])) from -= 1;
@@ -99,14 +104,14 @@ const logAt = (run, server, place) => {
 const foldRun = (run) => {
   const EVERY = 500;
   const saved = [];
-  const fold = new Fold(run.header.servers);
+  const fold = new Fold(run.columns);
   run.events.forEach((event, place) => {
     if (place % EVERY === 0) saved.push(fold.copy());
     fold.step(event);
   });
   return (place) => {
     const at = Math.floor(place / EVERY);
-    const then = (saved[at] ?? new Fold(run.header.servers)).copy();
+    const then = (saved[at] ?? new Fold(run.columns)).copy();
     for (let next = at * EVERY; next <= place; next += 1) then.step(run.events[next]);
     then.lives = then.lives.map((life, server) => life && { ...life, entries: logAt(run, server, place) });
     return then;

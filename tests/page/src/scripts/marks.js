@@ -1,7 +1,7 @@
 // What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
 // are only counted. `tests/story/src/labels.rs` writes the words of the marks, and says who is isolated.
 
-const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members"]);
+const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members", "values"]);
 
 const span = (from, count) => (count === 1 ? `${from}` : `${from}\u2013${from + count - 1}`);
 
@@ -43,7 +43,7 @@ const messagesOf = (run, clients = new Map()) => {
     else newest.set(link, sent.number);
     arrived.push(event);
   };
-  const isDrawn = (node) => node < run.header.servers || clients.has(node);
+  const isDrawn = (node) => node < run.columns || clients.has(node);
   for (const event of run.events) {
     if (event.kind === "send" && isDrawn(event.from) && isDrawn(event.to)) {
       messages.set(event.number, { sent: event, arrived: [], losses: [] });
@@ -80,11 +80,11 @@ const callsOf = (run, named) => {
   const invokes = new Map(run.events.filter((event) => event.kind === "invoke").map((event) => [event.number, event]));
   const clientOf = (event) => (event?.kind === "result" ? invokes.get(event.invoke) : event)?.client;
   // A history alone has nothing else to show.
-  const about = run.header.servers > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
+  const about = run.columns > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
   const clients = [...new Set(about.map(clientOf).filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
   const [bars, marks] = [[], []];
   const open = new Map();
-  const columnOf = (event) => run.header.servers + clients.indexOf(clientOf(event));
+  const columnOf = (event) => run.columns + clients.indexOf(clientOf(event));
   const nodes = new Map();
   // The longest order that explains the calls of a failed run, by their numbers.
   const places = new Map(run.events.find((event) => event.kind === "order")?.calls.map((call, at) => [call, at + 1]));
@@ -105,7 +105,7 @@ const callsOf = (run, named) => {
 
 // `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
 const drawnOf = (run, view = {}) => {
-  const servers = run.header.servers;
+  const servers = run.columns;
   const named = new Set(run.header.story.steps.map((step) => step.event));
   const calls = callsOf(run, named);
   const { messages, heartbeats } = view.heartbeats ? { messages: messagesOf(run, calls.nodes), heartbeats: [] } : sorted(run, named, calls.nodes);
@@ -148,7 +148,8 @@ const drawnOf = (run, view = {}) => {
     }
     if (event.isolated) {
       const now = new Set(event.isolated);
-      for (const [cut, since] of isolatedSince) if (!now.has(cut)) {
+      const { first } = groupOf(run, event.from ?? server) ?? {};
+      for (const [cut, since] of isolatedSince) if (!now.has(cut) && groupOf(run, cut)?.first === first) {
         cuts.push({ column: cut, from: since, to: event });
         isolatedSince.delete(cut);
       }

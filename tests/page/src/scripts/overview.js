@@ -24,8 +24,8 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
     const [width, tall] = [nav.clientWidth, nav.clientHeight];
     const y = (at) => (at / end) * (tall - 4) + 2;
     if (isResized) {
-      const x = (server) => ((server + 0.5) / run.header.servers) * (width - 8) + 4;
-      const columns = Array.from({ length: run.header.servers }, (_, server) => svg("path", { class: "column", d: `M${x(server)} 0V${tall}` }));
+      const x = (server) => ((server + 0.5) / run.columns) * (width - 8) + 4;
+      const columns = Array.from({ length: run.columns }, (_, server) => svg("path", { class: "column", d: `M${x(server)} 0V${tall}` }));
       const leaders = drawn.bars.filter((bar) => bar.look === "leader").map((bar) => {
         const [from, to] = [y(bar.from.at), y(bar.to?.at ?? end)];
         return svg("rect", { x: x(bar.column) - 3.5, y: from, width: 7, height: Math.max(1.5, to - from), fill: colour(bar.term) });

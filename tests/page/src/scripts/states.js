@@ -4,13 +4,15 @@ const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
   // Its height is fixed, so that the picture does not move under the pointer.
   target.classList.toggle("logs", run.events.some((event) => event.kind === "append"));
+  // The lines that a cell has beside those of Raft.
+  target.style.setProperty("--lines", (run.header.groups ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" ? Math.min(event.names.length, 8) : 0), 0));
   // What contradicts each other, and must be looked at.
   const facts = run.header.story.facts ?? [];
   const isWrong = (server, field, index) => facts.some((fact) => fact.server === server && fact.field === field && (index === undefined || fact.index === index));
 
   const logOf = (life, from, count, leader, server) => {
     const log = html("div", "log");
-    const matched = leader?.progress.find(([peer]) => peer === server)?.[2];
+    const matched = leader?.progress.find(([peer]) => peer === server - groupOf(run, server).first)?.[2];
     for (let index = from; index < from + count; index += 1) {
       const slot = html("span", index > 99 ? "far" : "", index > 0 ? `${index}` : "\u00a0");
       const entry = life.entries[index - life.base[0] - 1];
@@ -25,7 +27,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
         triangle.style.setProperty("--c", colour(leader.term));
         slot.append(triangle);
       }
-      slot.classList.toggle("meant", facts.some((fact) => fact.index === index));
+      slot.classList.toggle("meant", facts.some((fact) => fact.index === index && groupOf(run, fact.server)?.first === groupOf(run, server).first));
       log.append(slot);
     }
     return log;
@@ -38,25 +40,37 @@ const statesOf = (run, drawn, stateAt, colour) => {
     let [from, to] = [place, place];
     while (isSame(run.events[from - 1])) from -= 1;
     while (isSame(run.events[to + 1])) to += 1;
-    const { lives, down } = stateAt(to);
+    const { lives, down, values: published } = stateAt(to);
     const before = from > 0 ? stateAt(from - 1).lives : [];
     const time = html("div", "time", "at");
     time.append(html("br"), html("b", "", momentOf(run, event?.at ?? 0)));
-    const leaders = lives.filter((life) => life?.role === "leader").sort((a, b) => b.term - a.term);
-    const named = facts.filter((fact) => fact.field === "entry" && fact.index !== null).map((fact) => fact.index);
-    const end = Math.max(0, ...lives.map((life) => (life ? lastIndex(life) : 0)));
+    const named = facts.filter((fact) => fact.field === "entry" && fact.index !== null);
     const room = (width - GUTTER) / (lives.length + drawn.clients.length);
     const count = Math.max(1, Math.floor((room - 12) / 23));
-    // The last entries, or those up to the one that the story is about.
-    const final = named.length > 0 && end - Math.min(...named) >= count ? Math.min(end, Math.max(...named) + 2) : end;
-    const first = Math.max(1, final - count + 1);
+    // The leader of a group, the end of its longest log, and the first index that is shown.
+    const logsOf = (group) => {
+      const own = lives.slice(group.first, group.first + group.servers).filter(Boolean);
+      const [leader] = own.filter((life) => life.role === "leader").sort((a, b) => b.term - a.term);
+      const end = Math.max(0, ...own.map(lastIndex));
+      const indexes = named.filter((fact) => groupOf(run, fact.server)?.first === group.first).map((fact) => fact.index);
+      // The last entries, or those up to the one that the story is about.
+      const final = indexes.length > 0 && end - Math.min(...indexes) >= count ? Math.min(end, Math.max(...indexes) + 2) : end;
+      return { leader, end, first: Math.max(1, final - count + 1) };
+    };
     const cells = lives.map((life, server) => {
       const cell = html("div");
-      cell.append(html("b", "", `S${server}`));
+      const group = groupOf(run, server);
+      // The name of a group stands in a line of its own.
+      const name = html("b", "", nameOf(run, server).slice(group?.name ? group.name.length + 1 : 0));
+      if (run.header.groups) name.prepend(html("small", "", group?.name ? `${group.name}/` : ""));
+      cell.append(name);
+      cell.classList.toggle("border", server > 0 && group?.first !== groupOf(run, server - 1)?.first);
+      const pairs = published[server].map(([name, value]) => Object.assign(html("div", "values", `${name} ${value}`), { title: `${name} ${value}` }));
       if (!life) {
-        cell.append(` ${down[server] ? "down" : ""}`);
+        cell.append(` ${!group ? "a client" : down[server] ? "down" : ""}`, ...pairs);
         return cell;
       }
+      const { leader, end, first } = logsOf(group);
       const verb = { leader: "leads", candidate: "candidate", follower: "follows" }[life.role];
       const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < (life.role === "candidate" ? 150 : 125) ? `t${life.term}` : room < 165 ? `${verb} t${life.term}` : `${verb} \u00b7 term ${life.term}`);
       pill.style.setProperty("--c", colour(life.term));
@@ -78,8 +92,8 @@ const statesOf = (run, drawn, stateAt, colour) => {
       // The entries that are shown may not be its last ones.
       if (lastIndex(life) >= first + count || (lastIndex(life) < first && first > 1)) unsaved.append(html("span", "values", ` last entry ${lastIndex(life)}`));
       cell.append(pill, values);
-      if (end > 0) cell.append(logOf(life, first, count, leaders[0], server));
-      cell.append(unsaved);
+      if (end > 0) cell.append(logOf(life, first, count, leader, server));
+      cell.append(unsaved, ...pairs);
       return cell;
     });
     const clients = drawn.clients.map((client) => {

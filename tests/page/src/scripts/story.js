@@ -7,7 +7,8 @@ const storyOf = (run, choose) => {
     document.getElementById(id).textContent = text;
   };
   document.body.classList.toggle("failed", header.verdict === "fail");
-  document.body.classList.toggle("history", header.servers === 0);
+  document.body.classList.toggle("history", run.columns === 0);
+  document.body.classList.toggle("no-raft", header.groups?.every((group) => !group.is_raft) ?? false);
   document.title = header.seed ? `${header.test} seed ${header.seed}` : header.test;
   put("verdict", { fail: "FAILED", pass: "PASSED" }[header.verdict] ?? "UNKNOWN");
   put("run-name", [header.test, header.seed && `seed\u00a0${header.seed}`, header.clock ? "" : `${momentOf(run, header.end_us, 1)}\u00a0s`].filter(Boolean).join(", "));
@@ -21,7 +22,7 @@ const storyOf = (run, choose) => {
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
   // The states are on the right already, and two facts say what the first line does.
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
-  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || header.servers === 0 ? 1 : 0).filter((line) => !states.includes(line));
+  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line));
   put("details", story.lock_orders ? "" : details.join("\n"));
   put("hint", story.hint ? `${story.hint[0].toUpperCase()}${story.hint.slice(1)}` : "");
   if (story.rule) {

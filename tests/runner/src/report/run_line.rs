@@ -117,6 +117,9 @@ pub(crate) struct FindingFields {
     pub(crate) code: Option<String>,
     pub(crate) class: Option<Class>,
     pub(crate) headline: Option<String>,
+    /// The named group in which `node` and `peer` are numbered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    group: Option<String>,
     node: Option<u32>,
     peer: Option<u32>,
     term: Option<u64>,
@@ -146,6 +149,7 @@ impl FindingFields {
             code,
             class,
             headline: Some(finding.headline()),
+            group: finding.group.clone(),
             node,
             peer,
             term,

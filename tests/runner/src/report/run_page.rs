@@ -5,9 +5,10 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
+use grading::topology::GroupLayout;
 use labsim::record::Record;
 use serde::Serialize;
-use story::events::{Header, Recorded, VERSION, write_events};
+use story::events::{Header, Recorded, VERSION, topology, write_events};
 use story::{Story, labelled};
 
 use super::excerpt::Excerpt;
@@ -22,6 +23,9 @@ use crate::units::micros;
 struct RunHeader {
     #[serde(flatten)]
     header: Header,
+    /// All groups of servers, if the test has added any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    groups: Vec<GroupLayout>,
     #[serde(flatten)]
     finding: FindingFields,
     warnings: Vec<WarningLine>,
@@ -126,8 +130,10 @@ fn header(report: &Report, record: &Record) -> RunHeader {
     header.take(record, run.violation().as_ref());
     let story = report.story.clone().unwrap_or_else(|| Story::of_finding(record, header.servers, run.finding()));
     header.story = serde_json::to_value(story).expect("it has no maps");
+    let groups = topology(record, header.servers).groups;
     RunHeader {
         header,
+        groups: if groups.iter().any(|group| group.name.is_some()) { groups } else { Vec::new() },
         finding: run.finding().map(FindingFields::of).unwrap_or_default(),
         warnings: run.warnings.iter().map(WarningLine::of).collect(),
         strict: strictness::value(run.job.strictness),

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use labsim::record::{Field, Record, Value};
-use raft_interface::ServerId;
 
-use super::{ClusterState, RaftEvent, Trace, TypedEvent};
+use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent};
 
 /// Links that change within this time count as one change.
 const TOGETHER: Duration = Duration::from_micros(200);
@@ -14,7 +13,8 @@ const TOGETHER: Duration = Duration::from_micros(200);
 /// Adds `groups`, `led_to`, `answered_by` and `entry` to the events that lack them.
 pub fn complete(record: &mut Record, servers: usize) {
     let trace = Trace::new(record);
-    let fields = [groups(&trace, servers), timers(&trace), answers(&trace)].concat();
+    let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
+    let fields = [partitions, timers(&trace), answers(&trace)].concat();
     add_fields(record, fields);
 }
 
@@ -50,18 +50,13 @@ pub(crate) fn link_changes<'a>(events: &'a [TypedEvent<'a>], servers: usize) -> 
     links.chunk_by(|one, next| next.at < one.at + TOGETHER).filter_map(change).collect()
 }
 
-/// Servers as the value of a field.
-pub(crate) fn server_numbers(servers: &[ServerId]) -> Value {
-    Value::Numbers(servers.iter().map(|server| server.0.into()).collect())
-}
-
-/// Which servers reach each other, where that changes.
-fn groups(trace: &Trace<'_>, servers: usize) -> Vec<(u64, Field)> {
+/// Which servers of a group reach each other, where that changes.
+fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     let field = |change: LinkChange<'_>| {
         let now = Some(change.after.groups()).filter(|now| *now != change.before.groups())?;
-        Some((change.event.number, ("groups", Value::List(now.iter().map(|group| server_numbers(group)).collect()))))
+        Some((change.event.number, ("groups", Value::List(now.iter().map(|side| group.nodes(side).into()).collect()))))
     };
-    link_changes(&trace.events, servers).into_iter().filter_map(field).collect()
+    link_changes(&Trace::new(&group.record).events, group.servers()).into_iter().filter_map(field).collect()
 }
 
 /// The first message or change of state that each timer has led to.

@@ -52,7 +52,9 @@ pub fn words(record: &Record, event: &Event) -> String {
         RaftEvent::Apply { index, command, .. } => format!("applies `{command}` at index {index}"),
         RaftEvent::Members { index, text, .. } => format!("counts by {text} of index {index}"),
         RaftEvent::Installed { index } => format!("installs a snapshot up to index {index}"),
-        RaftEvent::Call { server, command, .. } => format!("a client offers `{command}` to {server}"),
+        RaftEvent::Call { server, command, .. } => {
+            format!("a client offers `{command}` to {}", machine(record, server))
+        }
         RaftEvent::Invoke { what, .. } => what.to_owned(),
         RaftEvent::Write { file, before, after } => format!("writes {file}: {before} -> {after} bytes"),
         RaftEvent::Sync { files } if files.is_empty() => "its disk is synced, and nothing was written".to_owned(),
@@ -61,6 +63,7 @@ pub fn words(record: &Record, event: &Event) -> String {
             let how = if event.kind == "link" { " changes".to_owned() } else { format!(": {}", event.kind) };
             format!("link from {} to {}{how}", machine(record, from), machine(record, to))
         }
+        RaftEvent::Values { changes, .. } => format!("sets {changes}"),
         RaftEvent::Kill => "the test calls `kill`".to_owned(),
         RaftEvent::Crash => "crashes".to_owned(),
         RaftEvent::Restart | RaftEvent::Pause | RaftEvent::Resume => format!("{}s", event.kind),
@@ -85,6 +88,7 @@ fn fields_in_words(event: &Event) -> String {
             None => "not taken".to_owned(),
         },
         "order" => format!("one order explains {} calls of clients, and no order more", numbers(event, "calls").len()),
+        "group" => format!("the test adds group {}", text("name")),
         "check" => text("what").to_owned(),
         "decision" => text("text").to_owned(),
         "result" => format!("is answered: {}", text("outcome")),
@@ -163,7 +167,12 @@ pub(crate) fn line(record: &Record, event: &Event) -> String {
         what += &format!(" ({section}{line})");
     }
     let (at, node, thread) = (exactly(event.at), node(record, event), short(thread(record, event), 18));
-    format!("{at:>11} {node:<4} {thread:<18} {what}")
+    format!("{at:>11} {node:<width$} {thread:<18} {what}", width = node_width(record))
+}
+
+/// The width of a column of node names.
+pub(super) fn node_width(record: &Record) -> usize {
+    record.nodes.iter().map(String::len).fold(4, usize::max)
 }
 
 /// A place in a source without its column, which is of no use. One that was read off a stack has none.

@@ -9,9 +9,12 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use grading::topology::Topology;
+use labsim::node::NodeId;
 use labsim::record::{Event, Record};
 
-use super::format::{exactly, node, thread, words};
+use super::format::{exactly, node, node_width, thread, words};
+use super::{node_of, topology};
 
 /// A format of log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,22 +35,26 @@ pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::
     let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
     let led_on: BTreeSet<u64> =
         record.events.iter().filter(leads_on).flat_map(|event| &event.causes).copied().collect();
+    let named_groups = topology(record, 0);
     for event in record.events.iter().filter(|event| event.kind != "timer" || led_on.contains(&event.number)) {
         match format {
-            LogFormat::Dslogs => write_dslogs(record, event, to)?,
+            LogFormat::Dslogs => write_dslogs(record, &named_groups, event, to)?,
             LogFormat::Short => write_short(record, event, to)?,
         }
     }
     to.flush()
 }
 
-/// As `003051 VOTE S0 votes for S2 in term 1`.
-fn write_dslogs(record: &Record, event: &Event, to: &mut dyn Write) -> io::Result<()> {
+/// As `003051 VOTE S0 votes for S2 in term 1`. The column of a server in a named group is the number of its node:
+/// `003051 VOTE N3 shard/S0 votes for S2 in term 1`.
+fn write_dslogs(record: &Record, named_groups: &Topology, event: &Event, to: &mut dyn Write) -> io::Result<()> {
     let Some(topic) = topic(event) else { return Ok(()) };
     let (node, what) = (node(record, event), words(record, event).replace('\n', " "));
     let is_server = node.strip_prefix('S').is_some_and(|id| id.parse::<u32>().is_ok());
+    let column = node_of(event).filter(|node| named_groups.locate(NodeId(*node as u32)).is_some());
     // Clients and the test itself have no column.
-    let topic = if is_server { topic } else { "TEST" };
+    let topic = if is_server || column.is_some() { topic } else { "TEST" };
+    let node = column.map_or(node.clone(), |column| format!("N{column} {node}"));
     let text = if node == "-" { what } else { format!("{node} {what}") };
     writeln!(to, "{:06} {topic} {}", event.at.as_micros() / 100, plain(&text))
 }
@@ -85,7 +92,7 @@ fn topic(event: &Event) -> Option<&'static str> {
         ("timer", _) => "TIMR",
         ("call" | "return" | "invoke" | "result", _) => "CLNT",
         ("check" | "cut" | "heal" | "link" | "crash" | "restart" | "pause" | "resume" | "boot", _) => "TEST",
-        ("note", _) => "INFO",
+        ("note" | "values", _) => "INFO",
         ("warning", _) => "WARN",
         ("violation", _) => "ERRO",
         _ => return None,
@@ -103,7 +110,7 @@ fn write_short(record: &Record, event: &Event, to: &mut dyn Write) -> io::Result
     let (number, at, node, kind) = (event.number, exactly(event.at), node(record, event), event.kind);
     let name: String = thread(record, event).chars().take(20).collect();
     let what = words(record, event).replace('\n', " ");
-    writeln!(to, "{number:>7} {at:>11} {node:<4} {kind:<10} {name:<20} {what}")
+    writeln!(to, "{number:>7} {at:>11} {node:<width$} {kind:<10} {name:<20} {what}", width = node_width(record))
 }
 
 #[cfg(test)]

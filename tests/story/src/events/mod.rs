@@ -1,13 +1,14 @@
 //! Reads a run's record, and converts it to and from files.
 //!
 //! [`grading::events`] lists the kinds of events. A reader that takes the events in order has every server's state at
-//! any moment ([`Fold`]), and can trace each change back to its cause.
+//! any moment, and can trace each change back to its cause.
 //!
 //! | file | is |
 //! |---|---|
 //! | `complete.rs` | fields that are known only when the run is over |
 //! | `typed.rs` | events into types |
-//! | `state.rs`, `fold.rs` | events into states, and the public view of those |
+//! | `groups.rs` | the groups of servers, and the events of one group |
+//! | `state.rs` | events into states |
 //! | `format.rs` | an event as a line to read |
 //! | `why.rs` | each change of one thing, and its cause |
 //! | `ndjson.rs`, `read.rs` | the whole record as lines of JSON, and back |
@@ -17,27 +18,28 @@
 //!
 //! | to | field | says |
 //! |---|---|---|
-//! | the last `cut`, `heal` or `link` of a moment | `groups` | which servers reach each other, if that has changed |
+//! | the last `cut`, `heal` or `link` of a moment | `groups` | which servers of a group reach each other, if that has changed |
 //! | `timer` | `led_to` | the number of the first message or change of state that it caused, or null |
 //! | `result` | `answered_by`, `entry` | the server that answered, and the entry that it appended for the request, or null |
 //!
 //! Boundary: reads and writes events. Judges nothing.
 
 pub(crate) mod complete;
-mod fold;
 pub(crate) mod format;
+mod groups;
 mod logs;
 mod ndjson;
 mod read;
-mod state;
+pub(crate) mod state;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod typed;
 pub(crate) mod why;
 
 pub use self::complete::complete;
-pub use self::fold::{Fold, Life};
 pub use self::format::words;
+pub(crate) use self::groups::GroupRecord;
+pub use self::groups::topology;
 pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
@@ -46,3 +48,5 @@ pub(crate) use self::state::{ClusterState, ServerState};
 pub use self::typed::node_of;
 pub(crate) use self::typed::{Body, Message, RaftEvent, Trace, TypedEvent};
 pub use self::why::{chain, why};
+#[doc(hidden)]
+pub use crate::compat::{Fold, Life};

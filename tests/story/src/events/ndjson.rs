@@ -17,11 +17,11 @@ use grading::check::{Finding, Violation};
 /// | version | has |
 /// |---|---|
 /// | 1 | all fields that the next row does not name |
-/// | 2 | `story` in the header; `term` and `vote` of a `saved` event; the same in `state`; `digest` of a command in `call` and `apply` |
+/// | 2 | `story` in the header; `term` and `vote` of a `saved` event; `saved_term` and `saved_vote` in `state`; `digest` of a command in `call` and `apply` |
 ///
 /// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, all fields of a `violation`
 /// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, and what
-/// [`complete`](super::complete()) adds.
+/// [`complete`](super::complete()) adds. Only a run with named groups has `groups` in its header, and `group` events.
 pub const VERSION: u32 = 2;
 
 /// The header of a recorded run.
@@ -33,16 +33,17 @@ pub struct Header {
     pub fingerprint: String,
     /// The test.
     pub test: &'static str,
-    /// Its part.
+    /// The test's part.
     pub part: &'static str,
-    /// Its seed, in decimal, as text: a web page reads numbers as floating-point numbers, which have fewer digits.
+    /// The seed, in decimal, as text: a web page reads numbers as floating-point numbers, which have fewer digits.
     pub seed: String,
     /// The command that runs it again.
     pub rerun: String,
     /// The text of its `.run` file, if it is not the run of the plain seed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
-    /// The number of servers: they are the first nodes.
+    /// The number of servers that the test's setup has asked for: they are the first nodes. If the test has added groups, the
+    /// first line of the file has `groups` too, with the [layout](grading::topology::GroupLayout) of each.
     pub servers: usize,
     /// The name of each thread, by its number in the events.
     pub threads: Vec<ThreadName>,
@@ -58,7 +59,7 @@ pub struct Header {
     pub kind: Option<&'static str>,
     /// The promise or rule.
     pub rule: Option<&'static str>,
-    /// The facts.
+    /// The message of the finding.
     pub message: Option<String>,
     /// The numbers of the events that are the evidence.
     pub evidence: Vec<u64>,

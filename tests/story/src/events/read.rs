@@ -16,9 +16,9 @@ use grading::check::{Finding, IDS, Kind, Violation};
 /// A recorded run from a file.
 #[derive(Debug)]
 pub struct Recorded {
-    /// Its first line, as it is.
+    /// The first line of the file, as it is.
     pub header: serde_json::Map<String, Json>,
-    /// Its events, up to the first line that is none.
+    /// The file's events, up to the first line that is none.
     pub record: Record,
     /// The line after which nothing could be read, and why.
     pub ends_at: Option<String>,
@@ -159,7 +159,7 @@ impl Recorded {
         findings(&self.record, "warning").collect()
     }
 
-    /// The promise that was broken, as far as the file says it.
+    /// The violation that ended the run, as far as the file says it.
     pub fn broken(&self) -> Option<Violation> {
         let text = |name: &str| self.header.get(name).and_then(Json::as_str);
         let kind = Kind::ALL.into_iter().find(|kind| Some(kind.name()) == text("kind"))?;

@@ -13,14 +13,14 @@ use grading::model::{Log, quorum};
 #[derive(Clone, Default, Debug)]
 pub(crate) struct ClusterState {
     /// None for a server that is down, or has published nothing since its start.
-    pub(super) servers: Vec<Option<ServerState>>,
-    pub(super) down: Vec<bool>,
+    pub(crate) servers: Vec<Option<ServerState>>,
+    pub(crate) down: Vec<bool>,
     /// The directed links that are cut, those of clients included.
-    pub(super) cut: Vec<(ServerId, ServerId)>,
+    pub(crate) cut: Vec<(ServerId, ServerId)>,
     /// The number of servers in the first configuration, if it does not have all.
-    pub(super) first_members: Option<usize>,
+    pub(crate) first_members: Option<usize>,
     /// The latest configuration in each log that has or had one.
-    pub(super) configurations: BTreeMap<ServerId, Configuration>,
+    pub(crate) configurations: BTreeMap<ServerId, Configuration>,
 }
 
 /// The state of a server since its last start.

@@ -2,7 +2,7 @@
 //!
 //! A field that an older or damaged file lacks counts as zero, or as none.
 //!
-//! `recorder.rs` writes what is read here.
+//! `grading::events` writes what is read here.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub(crate) struct TypedEvent<'a> {
     pub(crate) what: RaftEvent<'a>,
 }
 
-/// What has happened. The tables in `mod.rs` and in [`labsim::record`] explain each kind.
+/// What has happened. The tables in [`grading::events`] and in [`labsim::record`] explain each kind.
 #[derive(Debug)]
 pub(crate) enum RaftEvent<'a> {
     Boot(Box<WholeState>),
@@ -119,6 +119,11 @@ pub(crate) enum RaftEvent<'a> {
     },
     Timer {
         waited: Duration,
+    },
+    Values {
+        names: Vec<&'a str>,
+        values: Vec<&'a str>,
+        changes: &'a str,
     },
     Crash,
     Restart,
@@ -299,6 +304,9 @@ impl<'a> RaftEvent<'a> {
             "write" => Self::Write { file: text("file"), before: number("before"), after: number("after") },
             "sync" => Self::Sync { files: texts(event, "files") },
             "timer" => Self::Timer { waited: Duration::from_micros(number("waited_us")) },
+            "values" => {
+                Self::Values { names: texts(event, "names"), values: texts(event, "values"), changes: text("changes") }
+            }
             "crash" => Self::Crash,
             "restart" => Self::Restart,
             "pause" => Self::Pause,
@@ -398,7 +406,7 @@ pub(crate) fn server_id(number: u64) -> ServerId {
     ServerId(u32::try_from(number).unwrap_or(u32::MAX))
 }
 
-pub(super) fn role_of(name: &str) -> RoleName {
+pub(crate) fn role_of(name: &str) -> RoleName {
     [RoleName::Candidate, RoleName::Leader]
         .into_iter()
         .find(|role| role_name(*role) == name)

@@ -4,7 +4,7 @@ use super::*;
 
 /// All servers crash, and then all come back, or all but one. The commands that they agreed on are
 /// on their disks.
-pub(super) fn all_crash(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn all_crash(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     struct Round {
         commands: usize,
         after: u64,
@@ -15,14 +15,14 @@ pub(super) fn all_crash(dice: &mut Dice, context: &ScenarioContext) -> Scenario 
         next: usize,
         rest: u64,
     }
-    let count = dice.count(1, 2);
+    let count = rng.count(1, 2);
     let round = |_| Round {
-        commands: context.commands(dice, 1, 12),
-        after: dice.from(1, 200),
-        down: dice.from(1, 20),
-        but: dice.chance(0.6).then(|| dice.count(0, context.servers)),
-        next: context.commands(dice, 0, 5),
-        rest: dice.from(10, 150),
+        commands: context.commands(rng, 1, 12),
+        after: rng.from(1, 200),
+        down: rng.from(1, 20),
+        but: rng.chance(0.6).then(|| rng.count(0, context.servers)),
+        next: context.commands(rng, 0, 5),
+        rest: rng.from(10, 150),
     };
     let rounds: Vec<_> = (0..count).map(round).collect();
 
@@ -52,14 +52,14 @@ pub(super) fn all_crash(dice: &mut Dice, context: &ScenarioContext) -> Scenario 
 /// A command that is a thousand times as long as others is committed, and all servers crash. A
 /// server that stores lengths in too few bits, or saves only as much as fits a buffer, cannot read
 /// its disk again (Persistent).
-pub(super) fn large_command(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn large_command(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const BYTES: usize = 100_000;
 
-    let more = context.commands(dice, 0, 3);
-    let after = dice.from(20, 100);
-    let down = dice.from(1, 20);
-    let next = context.commands(dice, 1, 3);
-    let rest = dice.from(20, 100);
+    let more = context.commands(rng, 0, 3);
+    let after = rng.from(20, 100);
+    let down = rng.from(1, 20);
+    let next = context.commands(rng, 1, 3);
+    let rest = rng.from(20, 100);
 
     let text = format!(
         "a command of {BYTES} bytes, {more} more, {after} ms, all crash {down} ms, all back, {next} commands, {rest} ms"
@@ -81,13 +81,13 @@ pub(super) fn large_command(dice: &mut Dice, context: &ScenarioContext) -> Scena
 /// Entries are committed by a bare majority, and some of its servers crash just after they have
 /// acknowledged them. If they come back without the entries, the other servers are a majority that
 /// lacks committed entries (Persistent).
-pub(super) fn lost_ack(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let commands = context.commands(dice, 1, 3);
-    let after = dice.from(5, 40);
-    let next = context.commands(dice, 1, 3);
-    let next_after = dice.from(30, 150);
-    let rest = dice.from(50, 300);
-    let acknowledged = Trigger { at: Moment::AckLeft, deed: FaultAction::Crash(dice.from(1, 40)), p: 0.7, times: 4 };
+pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let commands = context.commands(rng, 1, 3);
+    let after = rng.from(5, 40);
+    let next = context.commands(rng, 1, 3);
+    let next_after = rng.from(30, 150);
+    let rest = rng.from(50, 300);
+    let acknowledged = Trigger { at: Moment::AckLeft, deed: FaultAction::Crash(rng.from(1, 40)), p: 0.7, times: 4 };
 
     let text = format!(
         "L1 keeps a bare majority, takes {commands}, after {after} ms isolated; L2 takes {next}, {next_after} ms; L1 \
@@ -114,7 +114,7 @@ pub(super) fn lost_ack(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 struct Move {
     /// The pause before it.
     after: u64,
-    /// It affects the leader; if false, any server.
+    /// The fault affects the leader; if false, any server.
     leader: bool,
     /// The server that it affects, or how the cluster is split.
     which: usize,
@@ -131,8 +131,8 @@ enum Action {
 }
 
 /// Frequent faults of any kind, on any server.
-pub(super) fn churn(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let moves = moves(dice, context);
+pub(super) fn churn(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let moves = moves(rng, context);
     let total: u64 = moves.iter().map(|one| one.after).sum();
     Scenario::new(format!("{} moves in {total} ms", moves.len()), move |director, _l1| {
         moves.iter().for_each(|one| one.play(director));
@@ -140,25 +140,25 @@ pub(super) fn churn(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
     })
 }
 
-fn moves(dice: &mut Dice, context: &ScenarioContext) -> Vec<Move> {
-    let total = dice.from(700, 1800);
+fn moves(rng: &mut Rng, context: &ScenarioContext) -> Vec<Move> {
+    let total = rng.from(700, 1800);
     let mut moves = Vec::new();
     let mut passed = 0;
     while passed < total {
-        let after = dice.from(30, 250);
+        let after = rng.from(30, 250);
         passed += after;
         let deeds = [
-            FaultAction::Crash(dice.from(1, 600)),
-            FaultAction::Hold(dice.from(50, 600)),
-            FaultAction::Isolate(dice.from(50, 700)),
+            FaultAction::Crash(rng.from(1, 600)),
+            FaultAction::Hold(rng.from(50, 600)),
+            FaultAction::Isolate(rng.from(50, 700)),
         ];
-        let action = match dice.count(0, 4) {
+        let action = match rng.count(0, 4) {
             3 => Action::Split,
             4 => Action::Heal,
             deed if context.allowed.crashes => Action::Do(deeds[deed]),
             deed => Action::Do(without_crash(deeds[deed])),
         };
-        moves.push(Move { after, leader: dice.chance(0.5), which: dice.count(0, 1 << 16), action });
+        moves.push(Move { after, leader: rng.chance(0.5), which: rng.count(0, 1 << 16), action });
     }
     moves
 }
@@ -190,7 +190,7 @@ mod tests {
     fn servers_crash_only_where_they_may() {
         let crashes = |recipe: Recipe| {
             let context = ScenarioContext { allowed: recipe.allowed, servers: 5, snapshot_every: 10 };
-            (0..50).any(|seed| format!("{:?}", moves(&mut Dice::of_run(seed), &context)).contains("Crash"))
+            (0..50).any(|seed| format!("{:?}", moves(&mut Rng::of_run(seed), &context)).contains("Crash"))
         };
         assert_eq!([RECIPE_2B, RECIPE_2C].map(crashes), [false, true]);
     }

@@ -4,11 +4,11 @@ use super::*;
 
 /// Messages are slow and several servers become candidates: votes are split, and another election
 /// follows.
-pub(super) fn contest(dice: &mut Dice, _context: &ScenarioContext) -> Scenario {
-    let slow = dice.from(0, 150);
-    let leader_only = dice.chance(0.5);
-    let apart = dice.from(350, 900);
-    let rest = dice.from(500, 1200);
+pub(super) fn contest(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
+    let slow = rng.from(0, 150);
+    let leader_only = rng.chance(0.5);
+    let apart = rng.from(350, 900);
+    let rest = rng.from(500, 1200);
 
     let isolated = if leader_only { "L1" } else { "everybody" };
     let text = format!("messages up to {slow} ms slower, {isolated} isolated {apart} ms, then {rest} ms");
@@ -30,22 +30,22 @@ pub(super) fn contest(dice: &mut Dice, _context: &ScenarioContext) -> Scenario {
 
 /// Candidates compete, and voters crash while they vote: a voter that has forgotten its vote gives
 /// another one in the same term (§5.2).
-pub(super) fn double_vote(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let contest = contest(dice, context);
-    let voter = Trigger { at: Moment::VoteLeft, deed: FaultAction::Crash(dice.from(1, 40)), p: 0.6, times: 4 };
-    let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::Crash(dice.from(1, 400)), p: 0.3, times: 3 };
+pub(super) fn double_vote(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let contest = contest(rng, context);
+    let voter = Trigger { at: Moment::VoteLeft, deed: FaultAction::Crash(rng.from(1, 40)), p: 0.6, times: 4 };
+    let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::Crash(rng.from(1, 400)), p: 0.3, times: 3 };
     Scenario { triggers: vec![voter, candidate], ..contest }
 }
 
 /// A candidate's requests for votes arrive after their term has been won.
-pub(super) fn late_request(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const ASKS_IN_MS: u64 = 550;
 
-    let which = dice.count(0, context.servers);
+    let which = rng.count(0, context.servers);
     // Of three servers, the third alone can elect no leader.
-    let isolate_leader = dice.chance(0.6) && context.servers > 3;
-    let late = dice.from(5, 220);
-    let rest = dice.from(20, 400);
+    let isolate_leader = rng.chance(0.6) && context.servers > 3;
+    let late = rng.from(5, 220);
+    let rest = rng.from(20, 400);
 
     let leader = if isolate_leader { ", L1 isolated" } else { "" };
     let text = format!("one is deaf and held{leader}; {late} ms after an election it is heard; {rest} ms");
@@ -69,12 +69,12 @@ pub(super) fn late_request(dice: &mut Dice, context: &ScenarioContext) -> Scenar
 }
 
 /// Votes are held back, and arrive when their candidate asks for votes again. The triggers cause this.
-pub(super) fn late_vote(dice: &mut Dice, _context: &ScenarioContext) -> Scenario {
+pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     const REST_MS: u64 = 100;
 
-    let voter = Trigger { at: Moment::VoteLeaves, deed: FaultAction::Hold(dice.from(300, 900)), p: 0.7, times: 4 };
+    let voter = Trigger { at: Moment::VoteLeaves, deed: FaultAction::Hold(rng.from(300, 900)), p: 0.7, times: 4 };
     let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::ReleaseAll, p: 0.5, times: 6 };
-    let apart = dice.from(700, 1600);
+    let apart = rng.from(700, 1600);
     let scenario = Scenario::new(format!("L1 isolated {apart} ms"), move |director, l1| {
         director.isolate(l1.server);
         director.pass(apart);
@@ -88,10 +88,10 @@ pub(super) fn late_vote(dice: &mut Dice, _context: &ScenarioContext) -> Scenario
 
 /// The term of a server that receives nothing rises, and reaches a candidate at the moment when it
 /// asks for votes.
-pub(super) fn bump(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let which = dice.count(0, context.servers);
-    let held = dice.from(600, 1400);
-    let rest = dice.from(350, 700);
+pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let which = rng.count(0, context.servers);
+    let held = rng.from(600, 1400);
+    let rest = rng.from(350, 700);
 
     let text = format!("one is deaf and held {held} ms, L1 left with it, {rest} ms");
     let scenario = Scenario::new(text, move |director, l1| {
@@ -111,13 +111,13 @@ pub(super) fn bump(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 }
 
 /// A server receives no messages, or its messages reach no server.
-pub(super) fn one_way(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let is_leader = dice.chance(0.7);
-    let which = dice.count(0, context.servers);
-    let is_deaf = dice.chance(0.5);
-    let ms = dice.from(400, 1200);
-    let commands = context.commands(dice, 1, 5);
-    let rest = dice.from(500, 1300);
+pub(super) fn one_way(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let is_leader = rng.chance(0.7);
+    let which = rng.count(0, context.servers);
+    let is_deaf = rng.chance(0.5);
+    let ms = rng.from(400, 1200);
+    let commands = context.commands(rng, 1, 5);
+    let rest = rng.from(500, 1300);
 
     let server = if is_leader { "L1" } else { "one" };
     let how = if is_deaf { "deaf" } else { "mute" };
@@ -137,10 +137,9 @@ pub(super) fn one_way(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 }
 
 /// Three leaders in a row are lost as soon as they have begun.
-pub(super) fn flap(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn flap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // The number of commands at the leader, a pause, how the leader is taken down, and a pause after the next election.
-    let rounds =
-        [(); 3].map(|()| (context.commands(dice, 0, 3), dice.from(0, 20), context.down(dice), dice.from(0, 120)));
+    let rounds = [(); 3].map(|()| (context.commands(rng, 0, 3), rng.from(0, 20), context.down(rng), rng.from(0, 120)));
 
     let text = (1..).zip(&rounds).map(|(number, (commands, after, down, rest))| {
         format!("L{number} takes {commands}, after {after} ms {down}, {rest} ms")

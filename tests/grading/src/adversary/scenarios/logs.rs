@@ -4,21 +4,21 @@ use super::*;
 
 /// Figure 8 of the paper. An old entry reaches a majority under a new leader that has added no entry of its own, and
 /// must not count as committed (§5.4.2).
-pub(super) fn figure_8(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // How many followers L1 can reach.
     let usual = (context.servers / 2).saturating_sub(1);
-    let peers = if dice.chance(0.75) { usual } else { dice.count(0, usual) };
-    let commands = context.commands(dice, 1, 3);
-    let after = dice.from(5, 60);
+    let peers = if rng.chance(0.75) { usual } else { rng.count(0, usual) };
+    let commands = context.commands(rng, 1, 3);
+    let after = rng.from(5, 60);
     // How L1, L2 and L3 are taken down. L2 is cut off: a crash could only lose its entry.
-    let down = [context.down(dice), Down::Isolate, context.down(dice)];
-    let next_commands = context.commands(dice, 1, 2);
-    let next_after = dice.from(1, 30);
+    let down = [context.down(rng), Down::Isolate, context.down(rng)];
+    let next_commands = context.commands(rng, 1, 2);
+    let next_after = rng.from(1, 30);
     // How long L3 leads before it accepts a command, and how long afterwards; and how long if it accepts none.
-    let command_then = dice.chance(0.5).then(|| (dice.from(0, 10), dice.from(1, 30)));
-    let lull = dice.from(120, 350);
-    let is_bare = dice.chance(0.75);
-    let rest = dice.from(30, 200);
+    let command_then = rng.chance(0.5).then(|| (rng.from(0, 10), rng.from(1, 30)));
+    let lull = rng.from(120, 350);
+    let is_bare = rng.chance(0.75);
+    let rest = rng.from(30, 200);
 
     let bare = if is_bare { "of a bare majority " } else { "" };
     let then = match command_then {
@@ -81,23 +81,23 @@ pub(super) fn figure_8(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 #[derive(Clone, Copy)]
 enum End {
     Down(Down),
-    /// It keeps half of the others.
+    /// The leader keeps half of the others.
     HalfCut,
     Left,
 }
 
 /// A leader accepts commands that it shares with no server, is deposed, and comes back to a cluster
 /// that has moved on (§5.3).
-pub(super) fn old_leader(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let cut = dice.one_of(&["isolated", "isolated", "mute", "deaf"]);
-    let alone = context.commands(dice, 1, 12);
-    let next = context.commands(dice, 0, 8);
-    let pause = dice.from(2, 150);
-    let end = dice.one_of(&[End::Down(Down::Isolate), End::Down(context.crash()), End::HalfCut, End::Left]);
-    let more = context.commands(dice, 0, 4);
-    let rest = dice.from(100, 700);
-    let last = context.commands(dice, 0, 3);
-    let last_rest = dice.from(10, 150);
+pub(super) fn old_leader(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let cut = rng.one_of(&["isolated", "isolated", "mute", "deaf"]);
+    let alone = context.commands(rng, 1, 12);
+    let next = context.commands(rng, 0, 8);
+    let pause = rng.from(2, 150);
+    let end = rng.one_of(&[End::Down(Down::Isolate), End::Down(context.crash()), End::HalfCut, End::Left]);
+    let more = context.commands(rng, 0, 4);
+    let rest = rng.from(100, 700);
+    let last = context.commands(rng, 0, 3);
+    let last_rest = rng.from(10, 150);
 
     let fate = match end {
         End::Down(down) => down.to_string(),
@@ -138,13 +138,13 @@ pub(super) fn old_leader(dice: &mut Dice, context: &ScenarioContext) -> Scenario
 }
 
 /// A follower comes back to a long log just when the leader is lost.
-pub(super) fn lag(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // The commands while it is away, and the pause after them.
-    let count = dice.count(1, 4);
-    let bursts: Vec<_> = (0..count).map(|_| (context.commands(dice, 1, 12), dice.from(0, 600))).collect();
-    let which = dice.count(0, context.servers);
-    let down = context.down(dice);
-    let rest = dice.from(400, 900);
+    let count = rng.count(1, 4);
+    let bursts: Vec<_> = (0..count).map(|_| (context.commands(rng, 1, 12), rng.from(0, 600))).collect();
+    let which = rng.count(0, context.servers);
+    let down = context.down(rng);
+    let rest = rng.from(400, 900);
 
     let burst = |(commands, pause): &(usize, u64)| format!(" {commands} commands, {pause} ms,");
     let told: String = bursts.iter().map(burst).collect();
@@ -166,21 +166,21 @@ pub(super) fn lag(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 
 /// A follower's answers to L1 arrive when L1 leads again, in a later term, and the follower's
 /// entries have been replaced (StaleReply).
-pub(super) fn stale_reply(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // Entries for which L1 waits because an answer is held back go with the next heartbeat.
     const HEARTBEAT_MS: u64 = 110;
     const COMMIT_MS: u64 = 150;
 
-    let which = dice.count(0, context.servers);
-    let is_held = dice.chance(0.5);
-    let commands = context.commands(dice, 1, 6);
-    let after = dice.from(3, 60);
-    let next = context.commands(dice, 0, 3);
-    let next_after = dice.from(10, 150);
-    let one_fresh = dice.chance(0.7);
-    let more = context.commands(dice, 2, 6);
-    let more_after = dice.from(5, 40);
-    let rest = dice.from(20, 150);
+    let which = rng.count(0, context.servers);
+    let is_held = rng.chance(0.5);
+    let commands = context.commands(rng, 1, 6);
+    let after = rng.from(3, 60);
+    let next = context.commands(rng, 0, 3);
+    let next_after = rng.from(10, 150);
+    let one_fresh = rng.chance(0.7);
+    let more = context.commands(rng, 2, 6);
+    let more_after = rng.from(5, 40);
+    let rest = rng.from(20, 150);
 
     let hold = if is_held { ", whose answers are held" } else { "" };
     let keeps = if one_fresh { "one fresh peer" } else { "its peers" };

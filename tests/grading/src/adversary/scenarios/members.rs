@@ -2,16 +2,16 @@
 
 use raft_config::Configuration;
 
-use super::{DEAF_LIMIT_MS, Dice, Director, NEXT_LIMIT_MS, Scenario, ScenarioContext};
+use super::{DEAF_LIMIT_MS, Director, NEXT_LIMIT_MS, Rng, Scenario, ScenarioContext};
 
 /// The steps of a change, as a report names them.
 const STEPS: [&str; 3] = ["CatchingUp", "Joint", "Stable"];
 
 /// At least one of the servers, in order.
-fn some_servers(dice: &mut Dice, context: &ScenarioContext) -> Vec<usize> {
+fn some_servers(rng: &mut Rng, context: &ScenarioContext) -> Vec<usize> {
     let mut servers: Vec<usize> = (0..context.servers).collect();
-    dice.shuffle(&mut servers);
-    servers.truncate(dice.one_of(&[1, 2, 3, 3, 3, 4, 5]));
+    rng.shuffle(&mut servers);
+    servers.truncate(rng.one_of(&[1, 2, 3, 3, 3, 4, 5]));
     servers.sort_unstable();
     servers
 }
@@ -27,10 +27,10 @@ fn reach(director: &mut Director<'_>, server: usize, step: usize) {
 }
 
 /// A change is interrupted at one of its steps, and the next leader is asked for another one.
-pub(super) fn interrupted_change(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let [first, group, second] = [(); 3].map(|()| some_servers(dice, context));
-    let (step, down, apart_ms) = (dice.count(0, 2), context.down(dice), dice.one_of(&[0, 20, 700]));
-    let commands = context.commands(dice, 1, context.snapshot_every + 1);
+pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let [first, group, second] = [(); 3].map(|()| some_servers(rng, context));
+    let (step, down, apart_ms) = (rng.count(0, 2), context.down(rng), rng.one_of(&[0, 20, 700]));
+    let commands = context.commands(rng, 1, context.snapshot_every + 1);
     let text = format!(
         "L1 changes to {first:?}; at {} {group:?} are cut off, {apart_ms} ms later L1 is {down}; L2 changes to {second:?}",
         STEPS[step]
@@ -58,9 +58,9 @@ pub(super) fn interrupted_change(dice: &mut Dice, context: &ScenarioContext) -> 
 /// Leaders in a row are each cut off with a change of one server that no other has. If such changes skip the joint
 /// configuration, two of them have majorities that share no server (Ongaro, "bug in single-server membership changes",
 /// 2015). Else the entries are replaced, and their servers have to forget them.
-pub(super) fn rival_changes(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let changed = [(); 3].map(|()| dice.count(0, context.servers - 1));
-    let (step, gives) = (dice.count(0, 1), dice.chance(0.7));
+pub(super) fn rival_changes(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let changed = [(); 3].map(|()| rng.count(0, context.servers - 1));
+    let (step, gives) = (rng.count(0, 1), rng.chance(0.7));
     let text = format!("three leaders in turn add or remove servers {changed:?}, and are isolated at {}", STEPS[step]);
     Scenario::new(text, move |director, mut leader| {
         director.lab.slow_links();

@@ -14,7 +14,7 @@ use labsim::time::Duration;
 
 use super::director::{DEAF_LIMIT_MS, Director, LEADER_LIMIT_MS, Leader, NEXT_LIMIT_MS};
 use super::heal::catch_up_test;
-use super::rng::Dice;
+use super::rng::Rng;
 use super::scenario::{Down, Scenario, ScenarioContext};
 use super::triggers::{FaultAction, Moment, Trigger, without_crash};
 
@@ -46,8 +46,8 @@ pub enum ScenarioKind {
 }
 
 impl ScenarioKind {
-    /// Its name in a report, and its function.
-    fn entry(self) -> (&'static str, fn(&mut Dice, &ScenarioContext) -> Scenario) {
+    /// The scenario's name in a report, and its function.
+    fn entry(self) -> (&'static str, fn(&mut Rng, &ScenarioContext) -> Scenario) {
         match self {
             Self::AllCrash => ("all crash", crashes::all_crash),
             Self::Bump => ("bump", elections::bump),
@@ -73,14 +73,14 @@ impl ScenarioKind {
         }
     }
 
-    /// Its name in a report.
+    /// The scenario's name in a report.
     pub fn name(self) -> &'static str {
         self.entry().0
     }
 
     /// Draws its numbers.
-    pub(super) fn draw(self, dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-        self.entry().1(dice, context)
+    pub(super) fn draw(self, rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+        self.entry().1(rng, context)
     }
 
     /// True if other faults would spoil it: it depends on a precise order of messages, so most of its networks are

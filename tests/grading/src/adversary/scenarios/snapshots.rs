@@ -4,35 +4,35 @@ use super::*;
 
 /// One server misses entries that the others have only in a snapshot. Then servers that have just
 /// been restarted must bring others up to date.
-pub(super) fn snapshot(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let k = context.snapshot_every;
-    let count = dice.count(1, 3);
-    let at_end = dice.chance(0.6);
+    let count = rng.count(1, 3);
+    let at_end = rng.chance(0.6);
     // The leader misses them; if false, a follower.
-    let is_leader = dice.chance(0.5);
-    let which = dice.count(0, context.servers);
+    let is_leader = rng.chance(0.5);
+    let which = rng.count(0, context.servers);
     // The messages to it are held back before it is cut off.
-    let held_before = dice.chance(0.3);
+    let held_before = rng.chance(0.3);
     // How many commands it accepts alone, if it led.
-    let alone = dice.count(1, 2 * k);
-    let down = if dice.chance(0.4) { context.crash() } else { Down::Isolate };
+    let alone = rng.count(1, 2 * k);
+    let down = if rng.chance(0.4) { context.crash() } else { Down::Isolate };
     // The numbers of commands at the others, and whether their leader changes afterwards.
-    let rounds: Vec<_> = (0..count).map(|_| (dice.count(k / 2, 2 * k), dice.chance(0.3))).collect();
+    let rounds: Vec<_> = (0..count).map(|_| (rng.count(k / 2, 2 * k), rng.chance(0.3))).collect();
     // The messages to it are held back when it comes back.
-    let held_after = dice.chance(0.3);
+    let held_after = rng.chance(0.3);
     // Pauses after its return, and after the commands that follow.
-    let pauses = [dice.from(5, 200), dice.from(5, 200)];
-    let after = dice.count(0, k);
-    let rest = dice.from(50, 300);
+    let pauses = [rng.from(5, 200), rng.from(5, 200)];
+    let after = rng.count(0, k);
+    let rest = rng.from(50, 300);
     // Which servers crash at the end, and how many commands they must replicate after that.
-    let restarted: Vec<_> = (0..context.servers).filter(|_| at_end && dice.chance(0.6)).collect();
-    let restarted_commands = dice.count(1, k);
+    let restarted: Vec<_> = (0..context.servers).filter(|_| at_end && rng.chance(0.6)).collect();
+    let restarted_commands = rng.count(1, k);
     // How much longer it stays away. If that is long, it has been a candidate without success, and
     // the leader learns its term from the answer to a snapshot.
-    let late = if dice.chance(0.4) { dice.from(600, 1300) } else { 0 };
-    let crash = dice.chance(0.5).then(|| {
+    let late = if rng.chance(0.4) { rng.from(600, 1300) } else { 0 };
+    let crash = rng.chance(0.5).then(|| {
         let moments = [Moment::SnapshotLeaves, Moment::SnapshotTold, Moment::SnapshotSaved, Moment::Writes];
-        Trigger { at: dice.one_of(&moments), deed: FaultAction::Crash(dice.from(1, 300)), p: 0.5, times: 2 }
+        Trigger { at: rng.one_of(&moments), deed: FaultAction::Crash(rng.from(1, 300)), p: 0.5, times: 2 }
     });
 
     let mut text = if held_before { "held, ".to_owned() } else { String::new() };
@@ -106,11 +106,11 @@ fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, boo
 
 /// The leader's last entry is in its snapshot, and there is no new command. A follower that missed
 /// those entries must still get them, through heartbeats and the messages that follow them.
-pub(super) fn idle(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
-    let which = dice.count(0, context.servers);
-    let missed = dice.count(1, context.snapshot_every);
+pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
+    let which = rng.count(0, context.servers);
+    let missed = rng.count(1, context.snapshot_every);
     // If it stays away for long after that, it comes back with a higher term.
-    let quiet = if dice.chance(0.5) { dice.from(120, 250) } else { dice.from(500, 900) };
+    let quiet = if rng.chance(0.5) { rng.from(120, 250) } else { rng.from(500, 900) };
 
     let text =
         format!("a follower isolated; {missed} commands, and more up to a snapshot, {quiet} ms; all back, no command");
@@ -128,20 +128,20 @@ pub(super) fn idle(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 /// follower, and it receives a snapshot of the first of them. So the request begins before the
 /// follower's snapshot and ends after it: the entries that the follower lacks must be appended
 /// (AppendEntries.4). The snapshot comes twice, and a third time when the follower has moved on.
-pub(super) fn overlap(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // Entries without an answer are sent again with the next heartbeat, together with all later ones.
     const HEARTBEAT_MS: u64 = 110;
     const LATE: f64 = 0.5;
 
     let k = context.snapshot_every;
-    let which = dice.count(0, context.servers);
-    let commands = dice.count(k + 1, 2 * k + 2);
+    let which = rng.count(0, context.servers);
+    let commands = rng.count(k + 1, 2 * k + 2);
     // The delay of the request with them, and the longest delay of later messages.
-    let slow = dice.from(110, 150);
-    let late = dice.from(50, 300);
-    let after = dice.from(10, 50);
-    let next = dice.count(1, k);
-    let rest = dice.from(100, 250);
+    let slow = rng.from(110, 150);
+    let late = rng.from(50, 300);
+    let after = rng.from(10, 50);
+    let next = rng.count(1, k);
+    let rest = rng.from(100, 250);
 
     let text = format!(
         "no answers to L1, {commands} commands, on their way to a follower for {slow} ms; the others answer, and what \
@@ -153,7 +153,13 @@ pub(super) fn overlap(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
         let follower = director.other(&[l1.server], which);
         let peers = (0..lab.count()).filter(|peer| *peer != l1.server);
         peers.clone().for_each(|peer| lab.hold_from(peer, true));
-        let is_slow = lab.keeps_fault(|| format!("the link from S{} to S{follower} is {slow} ms slower", l1.server));
+        let is_slow = lab.keeps_fault(|| {
+            format!(
+                "the link from {} to {follower} is {slow} ms slower",
+                lab.name_of(l1.server),
+                follower = lab.name_of(follower)
+            )
+        });
         let least = if is_slow { slow } else { 0 };
         lab.change_link(l1.server, follower, |link| {
             (link.duplicate, link.delay) = (1.0, ms(least)..ms(least + 20));
@@ -175,16 +181,16 @@ pub(super) fn overlap(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
 
 /// A follower with a higher term refuses L1's snapshot. Its answer arrives when L1 leads again, in
 /// a term that is as high: the answer is no evidence of the follower's log (StaleReply).
-pub(super) fn refused_snapshot(dice: &mut Dice, context: &ScenarioContext) -> Scenario {
+pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const TRIES: u32 = 3;
     const LEARN_MS: u64 = 150;
 
     let k = context.snapshot_every;
-    let which = dice.count(0, context.servers);
-    let missed = dice.count(k, 2 * k);
+    let which = rng.count(0, context.servers);
+    let missed = rng.count(k, 2 * k);
     // How much longer the follower is away, as a candidate that cannot win.
-    let away = dice.from(500, 900);
-    let rest = dice.from(20, 100);
+    let away = rng.from(500, 900);
+    let rest = rng.from(20, 100);
 
     let text = format!(
         "a follower isolated, {missed} commands, {away} ms; back, its answers to L1 held; L1 deposed, the follower \
@@ -196,7 +202,13 @@ pub(super) fn refused_snapshot(dice: &mut Dice, context: &ScenarioContext) -> Sc
         director.isolate(follower);
         director.give_slowly(l1.server, missed);
         director.pass(away);
-        if lab.keeps_fault(|| format!("the messages from S{follower} to S{} are held back", l1.server)) {
+        if lab.keeps_fault(|| {
+            format!(
+                "the messages from {follower} to {} are held back",
+                lab.name_of(l1.server),
+                follower = lab.name_of(follower)
+            )
+        }) {
             lab.change_link(follower, l1.server, |link| link.held = true);
         }
         director.bring_back(follower);

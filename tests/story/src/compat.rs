@@ -1,11 +1,37 @@
-//! The state of every server after any event, in plain numbers: a public view of `state.rs`.
+//! What only programs of earlier releases need: stories of a [`Violation`], and the state of every server after any event
+//! in plain numbers, which is a view of `events/state.rs`.
 
-use labsim::record::Event;
+use labsim::record::{Event, Record};
 use raft_interface::{EntryId, PeerProgress, ServerId};
 
-use super::state::{ClusterState, ServerState};
-use super::typed::{TypedEvent, node_of, role_name, role_of, server_id};
+use crate::Story;
+use crate::events::finding_of;
+use crate::events::format::seconds;
+use crate::events::state::{ClusterState, ServerState};
+use crate::events::typed::{TypedEvent, node_of, role_name, role_of, server_id};
+use grading::check::Violation;
 use grading::model::{Log, item_after};
+
+#[doc(hidden)]
+impl Story {
+    /// The story of a failed run.
+    #[deprecated(note = "use `Story::of`")]
+    #[allow(deprecated, reason = "its callers read those fields")]
+    pub fn tell(record: &Record, servers: usize, violation: &Violation) -> Self {
+        let story = Self::of(record, servers, Some(violation));
+        Self {
+            heading: story.headline.clone(),
+            events: story.steps.iter().map(|step| format!("{} {}", seconds(step.at), step.text)).collect(),
+            count: record.events.last().map_or(0, |event| event.number),
+            ..story
+        }
+    }
+
+    /// The story of a recorded run up to a violation, or its chapters if it has passed.
+    pub fn of(record: &Record, servers: usize, violation: Option<&Violation>) -> Self {
+        Self::of_finding(record, servers, violation.map(|violation| finding_of(record, violation)).as_ref())
+    }
+}
 
 /// The servers after the events so far.
 #[derive(Clone, PartialEq, Debug)]

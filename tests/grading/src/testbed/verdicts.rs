@@ -4,22 +4,32 @@ use std::sync::atomic::Ordering;
 
 use labsim::time::Duration;
 
-use super::Lab;
+use super::Testbed;
 use crate::check::{Code, Finding, ResourceUsage, Rule, Violation};
 use crate::watch;
 
-impl Lab {
-    /// Ends the run.
-    pub fn fail(&self, broken: Violation) -> ! {
-        self.end(Finding::from(&broken))
+impl Testbed {
+    /// Ends the run with a violation that the test has found.
+    pub fn fail(&self, violation: Violation) -> ! {
+        self.end(Finding::from(&violation))
+    }
+
+    /// Ends the run with `message` unless `holds`. For a claim that is no rule of Raft.
+    pub fn check(&self, holds: bool, message: impl FnOnce() -> String) {
+        self.require(holds, Code::ExpectationMissed, message);
+    }
+
+    /// Names the group through which the test gives a verdict.
+    fn in_scope(&self, finding: Finding) -> Finding {
+        Finding { group: finding.group.or_else(|| self.scope.clone()), ..finding }
     }
 
     /// Ends the run with a verdict of the test.
     pub(crate) fn end(&self, finding: Finding) -> ! {
-        if self.shared.artifacts.is_off_script.load(Ordering::Relaxed) {
-            self.shared.artifacts.is_excused.store(true, Ordering::Relaxed);
+        if self.artifacts().is_off_script.load(Ordering::Relaxed) {
+            self.artifacts().is_excused.store(true, Ordering::Relaxed);
             watch::end_run_quietly(
-                finding,
+                self.in_scope(finding),
                 "the test ends here: what it expects needs a fault that this run leaves out",
             );
             unreachable!("the run is over")
@@ -28,21 +38,16 @@ impl Lab {
     }
 
     /// Ends the run for a reason that holds whichever faults it had.
-    pub(super) fn end_in_any_case(&self, finding: Finding) -> ! {
-        watch::end_run(finding);
+    pub(crate) fn end_in_any_case(&self, finding: Finding) -> ! {
+        watch::end_run(self.in_scope(finding));
         unreachable!("the run is over")
     }
 
     /// Gives a warning of the test, which ends the run only if that is strict.
     pub(crate) fn report(&self, warning: Finding) {
-        if let Err(denied) = self.shared.findings.admit(warning) {
+        if let Err(denied) = self.findings().admit(self.in_scope(warning)) {
             self.end(denied);
         }
-    }
-
-    /// The servers that the test has not cut off.
-    pub(crate) fn connected(&self) -> Vec<usize> {
-        (0..self.count()).filter(|server| self.is_connected(*server)).collect()
     }
 
     /// Ends the run if it used more of something than is allowed; the report card shows the most
@@ -51,20 +56,20 @@ impl Lab {
         self.limit(Code::LimitExceeded, None, most, allowed, what);
     }
 
-    /// As [`economy`](Self::economy), for the messages that were sent since `begun`: the report lists
-    /// them.
+    /// Ends the run if more messages were sent since `begun` than are allowed: the report lists them. `what`
+    /// continues the sentence after a number.
     pub fn economy_since(&self, begun: Duration, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, Some(begun), most, allowed, what);
     }
 
-    /// As [`economy`](Self::economy), for a limit that the Go course's test does not have: more is a warning.
+    /// Warns if a run exceeds a limit that the Go course's test does not have.
     pub(crate) fn soft_limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         self.limit(Code::SoftLimitExceeded, begun, most, allowed, what);
     }
 
     fn limit(&self, code: Code, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         let spent = ResourceUsage { most, allowed, is_usual: false };
-        self.shared.artifacts.spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
+        self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         if most > allowed {
             self.report(Finding {
                 sent_since: begun,
@@ -74,7 +79,7 @@ impl Lab {
     }
 
     /// Ends the run unless `holds`. `message` is the condition that does not hold, and `rule` the
-    /// broken promise. For something that is only late, use [`fail_waiting`](Self::fail_waiting).
+    /// id of the rule that is violated. For something that is only late, a Raft group has `fail_waiting`.
     pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
         if !holds {
             let rule = Rule::from_id(rule).unwrap_or_else(|| panic!("{rule} is no id of a rule"));

@@ -1,0 +1,12 @@
+//! The `lab` command of another course, whose tests are the files of this folder. `mod.rs` runs it.
+
+mod mistakes;
+mod tickets;
+mod two_groups;
+
+use tests::suites::Registry;
+
+fn main() -> std::process::ExitCode {
+    let tests = vec![&tickets::TEST, &mistakes::UNSYNCED_TICKETS, &two_groups::TEST, &mistakes::LOST_DISK];
+    tests::cli::main_with(&Registry { parts: &[tickets::TEST.part, two_groups::TEST.part], tests })
+}

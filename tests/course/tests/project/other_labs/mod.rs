@@ -1,0 +1,106 @@
+//! A test with two Raft groups, and a test without Raft, get what a test of one group gets: watchers, a report with a
+//! story, shrinking, logs and a page.
+
+mod mistakes;
+mod tickets;
+mod two_groups;
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use tests::suites::LabTest;
+
+use super::command::own_workspace;
+use super::page::red;
+use super::root;
+
+/// The exit code and the output of the command in `main.rs`.
+fn lab(arguments: &[&str]) -> (Option<i32>, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_other-labs"));
+    let output = command.args(arguments).current_dir(own_workspace()).env_remove("CARGO_TARGET_DIR").output();
+    let output = output.expect("the command starts");
+    (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+}
+
+/// The report of a failing test under `cargo test`. The calling test is run again in another process, and fails there.
+fn report_of_cargo_test(test: &'static LabTest) -> String {
+    const FAILS: &str = "OTHER_LABS_FAIL";
+    if std::env::var_os(FAILS).is_some() {
+        tests::run::cargo_test_of(test);
+        std::process::exit(0);
+    }
+    let mut command = Command::new(std::env::current_exe().expect("this program has a file"));
+    command.args(["--exact", std::thread::current().name().expect("libtest names its threads")]);
+    let output = command
+        .env(FAILS, "1")
+        .env("LAB_SEED", "0")
+        .env_remove("CARGO_TARGET_DIR")
+        .output()
+        .expect("this program starts");
+    assert_eq!(output.status.code(), Some(101), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+fn assert_has(text: &str, parts: &[&str]) {
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    parts.iter().for_each(|part| assert!(words.contains(part), "`{part}` is missing from:\n{text}"));
+}
+
+/// Checks the report of a failing test under both runners. Returns the decisions of the shrunk run, and the header of the
+/// whole run's record. The page of that record is left for the browser.
+fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Value) {
+    assert_has(&report_of_cargo_test(test), parts);
+    let files = [".html", "-0.run"].map(|ending| root().join(format!("target/lab/{}{ending}", test.name)));
+    files.iter().for_each(|file| fs::remove_file(file).expect("`cargo test` has stored the page and the shrunk run"));
+    let (code, report) = lab(&["run", test.name, "--seeds", "1", "--jobs", "1"]);
+    assert_eq!(code, Some(exit_code), "{report}");
+    assert_has(&report, parts);
+    let [page, shrunk] = files.map(|file| fs::read_to_string(file).expect("the command has stored it"));
+    assert_has(&page, &parts[..1]);
+
+    let [record, page] = ["ndjson", "html"].map(|ending| red(&format!("{}.{ending}", test.name)).display().to_string());
+    assert_eq!(lab(&["replay", test.name, "--seed", "0", "--ndjson", &record]).0, Some(exit_code));
+    assert_eq!(lab(&["replay", &record, "--html", &page]).0, Some(exit_code));
+    let record = fs::read_to_string(record).expect("it was written");
+    (shrunk, serde_json::from_str(record.lines().next().expect("it has a header")).expect("a header is JSON"))
+}
+
+#[test]
+fn the_second_group_is_blamed_in_lost_disk_2c() {
+    let parts =
+        ["in group shard: S1 said", "shard: S1 crashes", "shard: S1 starts", "passes without: shard/S1 crashes"];
+    let (shrunk, header) = fails(&mistakes::LOST_DISK, 12, &parts);
+    assert!(shrunk.contains("shard/S1 crashes") && !shrunk.contains("controller/S1 crashes"), "{shrunk}");
+    assert!(!shrunk.contains("shard/S4 is cut off"), "{shrunk}");
+
+    let group = |name, first, servers| json!({"name": name, "first": first, "servers": servers, "is_raft": true});
+    assert_eq!(header["groups"], json!([group("controller", 0, 3), group("shard", 3, 5)]));
+    assert_eq!((&header["group"], &header["node"]), (&json!("shard"), &json!(1)));
+    assert_eq!(header["story"]["facts"][0]["server"], 4, "the node of shard/S1");
+    let table = header["story"]["servers"].to_string();
+    assert!(table.contains("shard/S4") && table.contains("cut off") && !table.contains("controller"), "{table}");
+    let log = |format| lab(&["replay", "lost_disk_2c", "--seed", "0", "--log", format]).1;
+    assert_has(&log("short"), &["controller/S1 crash", "shard/S1 restart", "shard/S0 commit", "controller/S0 commit"]);
+    assert_has(&log("dslogs"), &["CMIT N3 shard/S0 commit index"]);
+}
+
+#[test]
+fn a_watcher_of_the_tests_own_ends_unsynced_tickets_1a() {
+    let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "a request of Take", "crashes"];
+    let (shrunk, header) = fails(&mistakes::UNSYNCED_TICKETS, 10, &parts);
+    assert_eq!(shrunk.matches(" crashes").count(), 1, "{shrunk}");
+    assert_eq!(header["groups"], json!([{"name": "desk", "first": 0, "servers": 2, "is_raft": false}]));
+    assert_has(&header["story"]["servers"].to_string(), &["desk/S0 ticket ", "desk/S1 ticket "]);
+}
+
+#[test]
+fn the_correct_tests_pass_under_the_command_and_have_chapters() {
+    let (code, card) = lab(&["run", "two_groups_2c", "tickets_1a", "--seeds", "2", "--jobs", "1"]);
+    assert_eq!(code, Some(0), "{card}");
+    let page = red("two_groups_2c.html");
+    assert_eq!(lab(&["replay", "two_groups_2c", "--seed", "0", "--html", &page.to_string_lossy()]).0, Some(0));
+    let chapters =
+        ["controller: S0 crashes", "shard: A partition: S0 S1 S2 | S3 S4", "controller: A partition: S0 S2 | S1"];
+    assert_has(&fs::read_to_string(page).expect("it was written"), &chapters);
+}

@@ -1,0 +1,283 @@
+//! A group of servers that run one program, and how they start and crash.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use labrpc::Service;
+use labsim::node::Node;
+use labsim::rand::Stream;
+use labsim::time::Duration;
+use parking_lot::Mutex;
+use raft_interface::ServerId;
+
+use super::{Host, Testbed};
+use crate::check::{Code, Finding};
+use crate::events;
+use crate::topology::GroupLayout;
+
+/// The latest start of a new thread, in microseconds: drawn for each group of a run.
+///
+/// On a busy machine threads start late. If all start at once, a vote is won before the next
+/// server's timer fires, and a Raft whose timeouts are all the same looks fine.
+pub(crate) const THREAD_START_US: [u64; 5] = [0, 0, 200, 1000, 5000];
+
+/// Servers that run one program, each on a node of its own, and are numbered from 0. A group has the methods of its
+/// [`Testbed`] too; a verdict that is given through a group names that group. Clones refer to the same group.
+#[derive(Clone)]
+pub struct Group {
+    pub(super) testbed: Testbed,
+    state: Arc<GroupState>,
+}
+
+pub(crate) struct GroupState {
+    layout: GroupLayout,
+    /// Never locked during a call to a server.
+    pub(super) servers: Mutex<Vec<Server>>,
+    program: Arc<dyn Program>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Server {
+    pub(super) node: Node,
+    is_up: bool,
+    /// The test has not cut the server off. A link needs both of its ends connected.
+    pub(super) is_connected: bool,
+}
+
+/// What the servers of a group run.
+pub(crate) trait Program: Send + Sync {
+    /// Starts a server whose node is up. Returns false if the node has crashed meanwhile.
+    fn start(self: Arc<Self>, group: &Group, server: usize) -> bool;
+
+    /// Forgets a server, and calls `crash`. That does not return if the calling thread is the server's.
+    fn stop(&self, _server: usize, crash: &dyn Fn()) {
+        crash();
+    }
+
+    /// Records the figures of a run whose test has finished.
+    fn sum_up(self: Arc<Self>, _group: &Group) {}
+}
+
+/// A program that is given as the constructor of its service.
+struct Constructor(Box<dyn Fn(&Host) -> Service + Send + Sync>);
+
+impl Program for Constructor {
+    fn start(self: Arc<Self>, group: &Group, server: usize) -> bool {
+        let (host, life) = (group.host(server), group.node(server).life());
+        let Some(service) = group.construct(server, life, move || (self.0)(&host)) else { return false };
+        group.network().serve(group.node(server), service);
+        true
+    }
+}
+
+impl Testbed {
+    /// Adds a group of servers, and starts them. `constructor` runs on a server's node at each of its starts, and returns
+    /// the methods that others call. The servers are called `name/S0`, `name/S1` and so on.
+    ///
+    /// # Panics
+    ///
+    /// If there are no servers, or if the name is taken or has other characters than letters, digits, `-` and `_`.
+    pub fn group(
+        &self,
+        name: &str,
+        servers: usize,
+        constructor: impl Fn(&Host) -> Service + Send + Sync + 'static,
+    ) -> Group {
+        let choice = self.next_group_draws().below(THREAD_START_US.len() as u64);
+        let start_delay = Duration::from_micros(THREAD_START_US[choice as usize]);
+        let program = |_: &GroupLayout| Arc::new(Constructor(Box::new(constructor)));
+        let (group, _) = self.add_group(Some(name), servers, false, start_delay, program);
+        group.start_all();
+        group
+    }
+
+    /// The number that the next group gets.
+    pub(crate) fn next_group(&self) -> u64 {
+        self.state.groups.lock().len() as u64
+    }
+
+    /// The random numbers from which the settings of the next group are drawn.
+    pub(crate) fn next_group_draws(&self) -> Stream {
+        Stream::new(self.state.seed, "weather", 0, self.next_group())
+    }
+
+    /// Makes the nodes of a group, on which a thread starts up to `start_delay` late, and then the group's program.
+    pub(crate) fn add_group<P: Program + 'static>(
+        &self,
+        name: Option<&str>,
+        servers: usize,
+        is_raft: bool,
+        start_delay: Duration,
+        program: impl FnOnce(&GroupLayout) -> Arc<P>,
+    ) -> (Group, Arc<P>) {
+        if let Some(name) = name {
+            let is_word =
+                !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "-_".contains(letter));
+            assert!(is_word, "`{name}` is no name for a group: use letters, digits, `-` and `_`");
+            assert!(self.state.topology.lock().find(name).is_none(), "there is a group `{name}` already");
+            assert!(servers > 0, "group `{name}` has no servers");
+        }
+        let mut layout = GroupLayout { name: name.map(str::to_owned), is_raft, ..GroupLayout::unnamed(servers) };
+        let server = |server| {
+            let node = Node::new(layout.name_of(server_id(server)));
+            node.set_start_delay(Duration::ZERO..start_delay);
+            Server { node, is_up: false, is_connected: true }
+        };
+        let servers: Vec<Server> = (0..servers).map(server).collect();
+        layout.first = servers.first().map_or(0, |server| server.node.id().0);
+        let program = program(&layout);
+        let state = Arc::new(GroupState { layout, servers: Mutex::new(servers), program: Arc::clone(&program) as _ });
+        if state.layout.servers > 0 {
+            self.state.groups.lock().push(Arc::clone(&state));
+            let mut topology = self.state.topology.lock();
+            topology.groups.push(state.layout.clone());
+            labsim::environment::set(topology.clone());
+        }
+        events::group(&state.layout);
+        (self.group_of(state), program)
+    }
+
+    pub(crate) fn group_of(&self, state: Arc<GroupState>) -> Group {
+        Group { testbed: Self { state: Arc::clone(&self.state), scope: state.layout.name.clone() }, state }
+    }
+
+    /// Records the figures of all groups, when the test has finished.
+    pub(crate) fn sum_up_groups(&self) {
+        let groups = self.state.groups.lock().clone();
+        for state in groups {
+            Arc::clone(&state.program).sum_up(&self.group_of(state));
+        }
+    }
+}
+
+impl Deref for Group {
+    type Target = Testbed;
+
+    fn deref(&self) -> &Testbed {
+        &self.testbed
+    }
+}
+
+impl Group {
+    /// The number of the group's servers, up or down.
+    pub fn count(&self) -> usize {
+        self.state.layout.servers as usize
+    }
+
+    /// A random server of the group, each equally likely.
+    pub fn any_server(&self) -> usize {
+        usize::try_from(self.below(self.count() as u64)).expect("a few servers")
+    }
+
+    /// The name by which reports and pages know a server, such as `S0` or `shard/S0`.
+    pub fn name_of(&self, server: usize) -> String {
+        self.state.layout.name_of(server_id(server))
+    }
+
+    /// Servers of the group in a sentence.
+    pub(crate) fn listed(&self, servers: impl IntoIterator<Item = usize>) -> String {
+        let names: Vec<_> = servers.into_iter().map(|server| self.name_of(server)).collect();
+        match &names[..] {
+            [] => "no server".to_owned(),
+            [one] => one.clone(),
+            [others @ .., last] => format!("{} and {last}", others.join(", ")),
+        }
+    }
+
+    pub(crate) fn layout(&self) -> &GroupLayout {
+        &self.state.layout
+    }
+
+    pub(crate) fn state(&self) -> &Arc<GroupState> {
+        &self.state
+    }
+
+    pub(crate) fn node(&self, server: usize) -> Node {
+        self.state.servers.lock()[server].node
+    }
+
+    /// The number of requests that the group's servers have begun to handle, each server's counted from its last start.
+    pub fn requests(&self) -> u64 {
+        (0..self.count()).map(|server| self.network().requests_to(self.node(server))).sum()
+    }
+
+    /// True unless the server has crashed and has not been started since.
+    pub fn is_up(&self, server: usize) -> bool {
+        self.state.servers.lock()[server].is_up
+    }
+
+    /// Stops a server abruptly: its threads end where they are, and data that it has not synced to its disk is lost.
+    /// Does nothing if the server is down.
+    pub fn crash(&self, server: usize) {
+        if self.keeps_fault(|| format!("{} crashes", self.name_of(server))) {
+            self.stop(server);
+        }
+    }
+
+    /// Crashes a server, without a decision that shrinking could leave out.
+    pub(crate) fn stop(&self, server: usize) {
+        self.disturb();
+        let node = self.node(server);
+        self.state.servers.lock()[server].is_up = false;
+        self.testbed.state.recorded_values.lock().forget(node.id());
+        self.state.program.stop(server, &|| {
+            node.crash();
+            self.network().withdraw(node);
+        });
+    }
+
+    /// Starts a server that is down from its disk. Its links stay as they are. It may be down again when this returns: an
+    /// observer may crash it.
+    pub fn restart(&self, server: usize) {
+        if self.is_up(server) && self.lacks_a_fault() {
+            return; // Its crash was left out.
+        }
+        self.node(server).restart();
+        self.start_server(server);
+    }
+
+    /// Crashes all servers of the group, and starts them again.
+    pub fn restart_all(&self) {
+        self.crash_all();
+        self.restart_missing();
+    }
+
+    pub(crate) fn crash_all(&self) {
+        (0..self.count()).for_each(|server| self.crash(server));
+    }
+
+    /// Starts the servers that are down.
+    pub(crate) fn restart_missing(&self) {
+        (0..self.count()).filter(|server| !self.is_up(*server)).for_each(|server| self.restart(server));
+    }
+
+    /// Starts all servers for the first time.
+    pub(crate) fn start_all(&self) {
+        (0..self.count()).for_each(|server| self.start_server(server));
+    }
+
+    fn start_server(&self, server: usize) {
+        if Arc::clone(&self.state.program).start(self, server) {
+            self.state.servers.lock()[server].is_up = true;
+        }
+    }
+
+    /// Runs the constructor of a server on the server's node. None if that life of the node ends meanwhile.
+    pub(crate) fn construct<T: Send + 'static>(
+        &self,
+        server: usize,
+        life: u32,
+        constructor: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
+        let node = self.node(server);
+        let started = node.spawn("start", constructor).join();
+        node.is_in_life(life).then(|| {
+            started
+                .unwrap_or_else(|_| self.end(Finding::quoting(Code::HarnessFault, format!("S{server} did not start"))))
+        })
+    }
+}
+
+pub(crate) fn server_id(server: usize) -> ServerId {
+    ServerId(u32::try_from(server).expect("a few servers"))
+}

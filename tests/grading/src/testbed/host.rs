@@ -1,0 +1,114 @@
+//! The node of a server or of a client as its program sees it, and the clients of a testbed.
+
+use labrpc::ClientEnd;
+use labsim::channel::{self, Receiver, RecvTimeoutError};
+use labsim::node::Node;
+use labsim::time::Duration;
+
+use super::{Group, TIME_LIMIT, Testbed, WeakTestbed, server_id};
+use crate::check::{Code, Finding};
+use crate::topology::Topology;
+
+/// How often a test looks at a client that it waits for.
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The node on which a server or a client runs. A service may keep a clone, to reach groups that are added later.
+#[derive(Clone)]
+pub struct Host {
+    testbed: WeakTestbed,
+    node: Node,
+    number: usize,
+}
+
+/// A client that has been given a task.
+pub struct ClientHandle<T> {
+    pub(crate) number: u64,
+    done: Receiver<T>,
+}
+
+impl Host {
+    /// The number of a server in its group, or the number of a client.
+    pub fn number(&self) -> usize {
+        self.number
+    }
+
+    /// The simulated machine, which has the disk.
+    pub fn node(&self) -> Node {
+        self.node
+    }
+
+    /// An end for each server of the group with this name. The group of a test's setup has the empty name.
+    ///
+    /// # Panics
+    ///
+    /// If the test has not added such a group yet.
+    pub fn ends(&self, group: &str) -> Vec<ClientEnd> {
+        let Some(testbed) = self.testbed.get() else { return Vec::new() };
+        let layout = testbed.state.topology.lock().find(group).cloned();
+        let layout = layout.unwrap_or_else(|| panic!("there is no group `{group}`"));
+        let servers = (0..layout.servers as usize).filter_map(|server| Node::named(&layout.name_of(server_id(server))));
+        servers.map(|server| testbed.network().end(self.node, server)).collect()
+    }
+
+    /// Makes a client and runs its task, on a thread of its node. The result is sent before the client is dropped.
+    pub(crate) fn run<C, T: Send + 'static>(
+        self,
+        make: impl FnOnce(&Self) -> C + Send + 'static,
+        task: impl FnOnce(&mut C) -> T + Send + 'static,
+    ) -> ClientHandle<T> {
+        let ((done_tx, done), number) = (channel::bounded(1), self.number as u64);
+        self.node.spawn("client", move || {
+            let mut client = make(&self);
+            let _ = done_tx.send(task(&mut client)); // The test may not wait for it.
+        });
+        ClientHandle { number, done }
+    }
+}
+
+impl Group {
+    pub(crate) fn host(&self, server: usize) -> Host {
+        Host { testbed: self.weak(), node: self.node(server), number: server }
+    }
+}
+
+impl Testbed {
+    /// Runs `task` as a new client, on a node of its own that can reach the servers of all groups.
+    pub fn spawn_client<T: Send + 'static>(&self, task: impl FnOnce(&Host) -> T + Send + 'static) -> ClientHandle<T> {
+        self.add_client().run(Host::clone, |host| task(host))
+    }
+
+    /// Waits for the result of a client's task. Fails the run if the time limit of the test comes first.
+    pub fn join_client<T>(&self, client: ClientHandle<T>) -> T {
+        let since = labsim::elapsed();
+        loop {
+            if let Some(result) = self.poll_client(&client) {
+                return result;
+            }
+            if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
+                let name = Topology::client_name(client.number);
+                let message = format!("the run ends at {} s, and client {name} is not done", TIME_LIMIT.as_secs());
+                let finding = Finding::quoting(Code::TestFails, message).by_omission();
+                self.end(Finding { waited_since: Some(since), ..finding });
+            }
+        }
+    }
+
+    pub(crate) fn add_client(&self) -> Host {
+        let mut clients = self.state.clients.lock();
+        let number = clients.len();
+        clients.push(Node::new(Topology::client_name(number as u64)));
+        Host { testbed: self.weak(), node: clients[number], number }
+    }
+
+    /// The result of a client's task, if it comes within [`CHECK_INTERVAL`].
+    pub(crate) fn poll_client<T>(&self, client: &ClientHandle<T>) -> Option<T> {
+        match client.done.recv_timeout(CHECK_INTERVAL) {
+            Ok(result) => Some(result),
+            Err(RecvTimeoutError::Timeout) => None,
+            Err(RecvTimeoutError::Disconnected) => {
+                let message = format!("client {} has ended and returned nothing", client.number);
+                self.end(Finding::quoting(Code::HarnessFault, message))
+            }
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! The world of a test, whatever its servers run: nodes, links, crashes, clients, decisions and verdicts.
+//!
+//! A [`Testbed`] has one network, and any number of [`Group`]s of servers and of clients on it.
+//!
+//! | file | has |
+//! |---|---|
+//! | `group.rs` | a group of servers, and how they start and crash |
+//! | `links.rs` | cuts, partitions and slow links |
+//! | `host.rs` | the node of a server or of a client, as its program sees it |
+//! | `properties.rs` | watchers of a test's own |
+//! | `decisions.rs` | what shrinking may leave out of a run |
+//! | `verdicts.rs` | how a test fails a run |
+//! | `artifacts.rs` | what a run leaves to the runner |
+//!
+//! A test's random numbers come from a named stream of the seed. So a server that draws more or fewer numbers does not
+//! change what the test does to it.
+//!
+//! Boundary: knows no Raft and no particular test. `harness` puts Raft groups on it.
+
+mod artifacts;
+mod decisions;
+mod group;
+mod host;
+mod links;
+mod properties;
+mod verdicts;
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+
+use labrpc::Network;
+use labsim::node::Node;
+use labsim::rand::Stream;
+use labsim::time::Duration;
+use parking_lot::Mutex;
+
+pub use self::artifacts::RunArtifacts;
+pub(crate) use self::decisions::LANES;
+pub use self::group::Group;
+pub(crate) use self::group::{GroupState, Program, THREAD_START_US, server_id};
+pub(crate) use self::host::CHECK_INTERVAL;
+pub use self::host::{ClientHandle, Host};
+use crate::topology::Topology;
+use crate::watch::{self, FindingLog};
+
+/// The time limit of every test: virtual time, or real time on OS threads.
+pub const TIME_LIMIT: Duration = Duration::from_secs(120);
+
+/// How closely a run is watched.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum Watching {
+    /// Not at all, to measure the cost of watching.
+    Nothing,
+    /// Every step; now and then a server is started from a copy of a disk.
+    #[default]
+    Steps,
+    /// Every step; a server is started from a copy of a disk for every promise.
+    Promises,
+}
+
+/// The network, the groups of servers and the clients of one run. Clones refer to the same run, so that several threads
+/// of a test can use it.
+#[derive(Clone)]
+pub struct Testbed {
+    state: Arc<TestbedState>,
+    /// The name of the group through which the test uses the testbed: verdicts are about that group.
+    scope: Option<String>,
+}
+
+pub(crate) struct TestbedState {
+    seed: u64,
+    network: Network,
+    groups: Mutex<Vec<Arc<GroupState>>>,
+    topology: Arc<Mutex<Topology>>,
+    /// In the order in which they were made.
+    clients: Mutex<Vec<Node>>,
+    watching: Watching,
+    /// The test's verdicts hold whichever of its faults are left out.
+    is_flexible: bool,
+    decisions: Mutex<decisions::DecisionCounts>,
+    recorded_values: Arc<Mutex<properties::RecordedValues>>,
+    findings: FindingLog,
+    draws: Mutex<Stream>,
+    /// The number of streams that were handed out.
+    streams: AtomicU64,
+    /// The network loses nothing at first.
+    is_reliable: bool,
+    /// A server has crashed, or a link was changed.
+    is_disturbed: AtomicBool,
+    artifacts: RunArtifacts,
+}
+
+impl Testbed {
+    /// A testbed without nodes. Must be called in a world.
+    pub(crate) fn new(is_reliable: bool, is_flexible: bool, watching: Watching, artifacts: RunArtifacts) -> Self {
+        let (network, topology) = (Network::new(), Arc::<Mutex<Topology>>::default());
+        network.set_reliable(is_reliable);
+        *artifacts.traffic.lock() = network.traffic();
+        if watching != Watching::Nothing {
+            let topology = Arc::clone(&topology);
+            network.observe(move |message| {
+                // The watchers of a Raft group do this for the messages within that group.
+                if !topology.lock().are_raft_peers(message.caller.id(), message.server.id()) {
+                    watch::record_and_check(message, None);
+                }
+            });
+        }
+        let seed = labsim::seed().expect("a testbed is set up in a world");
+        let state = TestbedState {
+            seed,
+            network,
+            groups: Mutex::default(),
+            topology,
+            clients: Mutex::default(),
+            watching,
+            is_flexible,
+            decisions: Mutex::default(),
+            recorded_values: Arc::default(),
+            findings: FindingLog::installed_or_copying_to(&artifacts.warnings),
+            draws: Mutex::new(Stream::new(seed, "harness", 0, 0)),
+            streams: AtomicU64::new(0),
+            is_reliable,
+            is_disturbed: AtomicBool::new(false),
+            artifacts,
+        };
+        Self { state: Arc::new(state), scope: None }
+    }
+
+    /// The network that connects all servers and clients.
+    pub fn network(&self) -> &Network {
+        &self.state.network
+    }
+
+    /// A random number below `n`, each equally likely.
+    pub fn below(&self, n: u64) -> u64 {
+        self.state.draws.lock().below(n)
+    }
+
+    /// True with probability `p`.
+    pub fn chance(&self, p: f64) -> bool {
+        self.state.draws.lock().chance(p)
+    }
+
+    pub(crate) fn any_number(&self) -> u64 {
+        self.state.draws.lock().next_u64()
+    }
+
+    /// A stream of random numbers for one thread of a test: if several threads shared one, each would disturb the others.
+    pub fn stream(&self) -> Stream {
+        Stream::new(self.state.seed, "client", 0, self.state.streams.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// Lets time pass.
+    pub fn run_for(&self, duration: Duration) {
+        labsim::thread::sleep(duration);
+    }
+
+    /// Records something worth a mention that is no failure.
+    pub fn warn(&self, message: impl Into<String>) {
+        self.artifacts().warnings.lock().push(message.into());
+    }
+
+    /// Records a fault of the servers: a report shows the last of these.
+    pub fn note_fault(&self, line: impl Into<String>) {
+        self.artifacts().faults.lock().push(line.into());
+    }
+
+    pub(crate) fn artifacts(&self) -> &RunArtifacts {
+        &self.state.artifacts
+    }
+
+    pub(crate) fn findings(&self) -> &FindingLog {
+        &self.state.findings
+    }
+
+    pub(crate) fn watching(&self) -> Watching {
+        self.state.watching
+    }
+
+    /// True if the network has lost nothing from the start.
+    pub(crate) fn is_reliable(&self) -> bool {
+        self.state.is_reliable
+    }
+
+    /// True once a server has crashed, or a link was changed.
+    pub(crate) fn is_disturbed(&self) -> bool {
+        self.state.is_disturbed.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn disturb(&self) {
+        self.state.is_disturbed.store(true, Ordering::Relaxed);
+    }
+
+    /// A reference for data that the testbed itself owns.
+    pub(crate) fn weak(&self) -> WeakTestbed {
+        WeakTestbed(Arc::downgrade(&self.state))
+    }
+}
+
+/// A testbed that may no longer exist.
+#[derive(Clone)]
+pub(crate) struct WeakTestbed(Weak<TestbedState>);
+
+impl WeakTestbed {
+    /// The testbed, unless the run is over.
+    pub(crate) fn get(&self) -> Option<Testbed> {
+        Some(Testbed { state: self.0.upgrade()?, scope: None })
+    }
+}

@@ -1,0 +1,137 @@
+//! The groups of servers in a record, and the record of one group.
+//!
+//! Stories and labels are made for servers that are the first nodes of a record. The record of a named group is a copy in
+//! which that is so: its nodes are renumbered, and the events of other groups' servers are left out.
+
+use std::borrow::Cow;
+
+use grading::check::Finding;
+use grading::topology::{GroupLayout, Topology};
+use labsim::node::NodeId;
+use labsim::record::{Event, Record, Value};
+use raft_interface::ServerId;
+
+use super::typed::{is, node_of, server_id};
+
+/// The groups of a recorded run whose setup has asked for this number of servers. A group that has nodes which the record
+/// lacks, or that overlaps the group before it, is left out: only a damaged file has one.
+pub fn topology(record: &Record, servers: usize) -> Topology {
+    let mut topology = Topology::default();
+    topology.groups.extend((servers > 0).then(|| GroupLayout::unnamed(servers)));
+    for event in record.events.iter().filter(|event| event.kind == "group") {
+        let [first, count] = ["first", "servers"].map(|name| event.number_of(name).unwrap_or_default());
+        let free = topology.groups.last().map_or(0, |last| last.first + last.servers);
+        if first >= free.into() && first.saturating_add(count) <= record.nodes.len() as u64 {
+            let mut group = GroupLayout::unnamed(count as usize);
+            group.name = Some(event.text_of("name").unwrap_or_default().to_owned());
+            (group.first, group.is_raft) = (first as u32, is(event, "is_raft"));
+            topology.groups.push(group);
+        }
+    }
+    topology
+}
+
+/// The events of one group and of all clients, with the group's servers as the first nodes.
+pub(crate) struct GroupRecord<'a> {
+    pub(crate) layout: GroupLayout,
+    pub(crate) record: Cow<'a, Record>,
+}
+
+impl<'a> GroupRecord<'a> {
+    /// The record of each group. A run without servers has one, of an empty group.
+    pub(crate) fn all(record: &'a Record, servers: usize) -> Vec<Self> {
+        let topology = topology(record, servers);
+        if topology.groups.is_empty() {
+            return vec![Self::new(record, &topology, GroupLayout::unnamed(0))];
+        }
+        topology.groups.iter().map(|group| Self::new(record, &topology, group.clone())).collect()
+    }
+
+    /// The record of the group that a finding names. If it names none, the group is that of the thread at fault, or else
+    /// that of the test's setup, or else the group that has acted last.
+    pub(crate) fn of_finding(record: &'a Record, servers: usize, finding: &Finding) -> Self {
+        let topology = topology(record, servers);
+        let group_of = |event: &Event| Some(topology.locate(event.node?)?.0);
+        let mut before = record.events.iter().rev().filter(|event| event.at <= finding.at);
+        let is_by_thread = finding.node.is_none() && !finding.is_omission;
+        let end = before.clone().find(|event| is_by_thread && matches!(event.kind, "fail" | "violation" | "warning"));
+        let group = (finding.group.as_deref().and_then(|name| topology.find(name)))
+            .or_else(|| group_of(end?))
+            .or_else(|| topology.find(""))
+            .or_else(|| before.find_map(group_of))
+            .or(topology.groups.first());
+        Self::new(record, &topology, group.map_or_else(|| GroupLayout::unnamed(0), Clone::clone))
+    }
+
+    fn new(whole: &'a Record, topology: &Topology, layout: GroupLayout) -> Self {
+        if topology.groups.iter().all(|group| group.name.is_none()) {
+            return Self { layout, record: Cow::Borrowed(whole) };
+        }
+        let (first, end) = (layout.first as usize, (layout.first + layout.servers) as usize);
+        let mut nodes = whole.nodes.clone();
+        nodes.splice(first..end, []);
+        nodes.splice(..0, (0..layout.servers).map(|server| ServerId(server).to_string()));
+        // The nodes before the group move behind it.
+        let renumber = |node: u64| match node as usize {
+            node if node < first => (node + end - first) as u64,
+            node if node < end => (node - first) as u64,
+            _ => node,
+        };
+        let renumber_node = |node: Option<NodeId>| node.map(|node| NodeId(renumber(node.0.into()) as u32));
+        let is_foreign =
+            |node: u64| topology.locate(NodeId(server_id(node).0)).is_some_and(|(group, _)| *group != layout);
+        let is_own = |node: u64| layout.server(NodeId(server_id(node).0)).is_some();
+        let is_kept = |event: &&Event| match event.kind {
+            "fail" | "violation" | "warning" => true,
+            kind if has_ends(kind) => {
+                let ends = ["from", "to"].map(|end| event.number_of(end).unwrap_or_default());
+                ends.into_iter().any(is_own) || !ends.into_iter().any(is_foreign)
+            }
+            _ => !event.number_of("server").or(node_of(event)).is_some_and(is_foreign),
+        };
+        let event = |event: &Event| {
+            let mut event = Event { node: renumber_node(event.node), ..event.clone() };
+            let has_ends = has_ends(event.kind);
+            event.fields.iter_mut().for_each(|(name, value)| renumber_field(name, value, has_ends, &renumber));
+            event
+        };
+        let mut threads = whole.threads.clone();
+        threads.iter_mut().for_each(|thread| thread.node = renumber_node(thread.node));
+        let events = whole.events.iter().filter(is_kept).map(event).collect();
+        Self { record: Cow::Owned(Record { events, threads, nodes, dropped: whole.dropped }), layout }
+    }
+
+    /// The number of the group's servers.
+    pub(crate) fn servers(&self) -> usize {
+        self.layout.servers as usize
+    }
+
+    /// The node numbers that these servers have in the whole record.
+    pub(crate) fn nodes(&self, servers: &[ServerId]) -> Vec<u64> {
+        servers.iter().map(|server| self.layout.node(*server).0.into()).collect()
+    }
+
+    /// A sentence about the group's servers, for a reader who sees other groups too.
+    pub(crate) fn named(&self, sentence: &str) -> String {
+        self.layout.name.as_ref().map_or_else(|| sentence.to_owned(), |group| format!("{group}: {sentence}"))
+    }
+}
+
+/// True for the kinds of events whose fields `from` and `to` are nodes.
+fn has_ends(kind: &str) -> bool {
+    matches!(kind, "send" | "deliver" | "loss" | "duplicate" | "cut" | "heal" | "link")
+}
+
+fn renumber_field(name: &str, value: &mut Value, has_ends: bool, renumber: &impl Fn(u64) -> u64) {
+    match (name, value) {
+        ("server" | "target" | "holder_node" | "answered_by" | "node", Value::Number(node)) => *node = renumber(*node),
+        ("from" | "to", Value::Number(node)) if has_ends => *node = renumber(*node),
+        ("threads" | "cycle", Value::List(threads)) => {
+            for thread in threads {
+                let Value::Fields(fields) = thread else { continue };
+                fields.iter_mut().for_each(|(name, value)| renumber_field(name, value, false, renumber));
+            }
+        }
+        _ => {}
+    }
+}

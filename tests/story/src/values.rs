@@ -1,0 +1,35 @@
+//! A state that is not Raft's: the names and values that a watcher of the test's own has seen.
+
+use raft_interface::ServerId;
+
+use super::failed::Event;
+use super::{FailedRun, STEPS_MAX, Story};
+use crate::events::RaftEvent::{Crash, Restart, Values};
+use grading::check::Code;
+
+/// The last change of a server's values, what caused it, and the changes and the crash before it.
+pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
+    let is_of_own_watcher = failed.finding.code == Code::TestFindsViolation && failed.finding.figure.is_some();
+    if failed.group.is_raft && !is_of_own_watcher {
+        return None;
+    }
+    let changes = || failed.before.iter().rev().filter(is!(Values { .. }));
+    let last = changes().find(|event| failed.server().is_none_or(|server| event.node == Some(server)))?;
+    let is_own = |event: &Event<'_>| event.node == last.node && event.number < last.number;
+    let crashes = || failed.before.iter().rev().filter(is!(Crash));
+    let earlier = [
+        crashes().find(is_own).or_else(|| crashes().next()),
+        changes().find(is_own),
+        changes().find(|event| event.node != last.node),
+    ];
+    let steps = [failed.said(last), failed.occasion(last)].into_iter().chain(earlier.map(|event| failed.said(event?)));
+    Some(failed.story(steps.flatten().take(STEPS_MAX - 1).map(Some)))
+}
+
+/// The values of a server at the finding, as `name value, name value`. None if it has shown none since its last start.
+pub(super) fn of_server(failed: &FailedRun<'_>, server: ServerId) -> Option<String> {
+    let Values { names, values, .. } = &failed.last(server, is!(Values { .. } | Crash | Restart))?.what else {
+        return None;
+    };
+    Some(names.iter().zip(values).map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", "))
+}
