@@ -73,14 +73,5 @@ pub mod watch {
 #[doc(hidden)]
 pub use self::compat::{events, report, story};
 
-/// The crates that `student.rs` translates between.
-#[allow(
-    clippy::single_component_path_imports,
-    reason = "the file is compiled elsewhere too, where they have other names"
-)]
-mod programs {
-    pub(crate) use {grading, kvraft, raft};
-}
-
 // A student's HashMap, `rand::rng()`, and std clocks obey the seed too.
 labsim::interpose!();

@@ -11,11 +11,8 @@ use labrpc::{ClientEnd, Message, Service};
 use labsim::channel;
 use labsim::watch;
 
-use crate::programs::grading::raft_interface as known;
-use crate::programs::grading::student::{
-    Applied, Clerk, Contents, Listener, STUDENTS, Server, Start, Student, Unstarted,
-};
-use crate::programs::{kvraft, raft};
+use grading::raft_interface as known;
+use grading::student::{Applied, Clerk, Contents, Listener, STUDENTS, Server, Start, Student, Unstarted};
 
 #[linkme::distributed_slice(STUDENTS)]
 static OWN: &'static dyn Student = &Own;
