@@ -393,12 +393,13 @@ fn destructors_that_are_too_slow_are_given_up() {
         }
     }
     // A run cannot obey in a destructor; and it may have obeyed before.
-    let dies = failure(run(short_cpu_limit(1), || {
+    let config = || Config { cpu_limit: Duration::from_millis(300), ..Config::seed(1) };
+    let dies = failure(run(config(), || {
         let _slow = SlowInDrop;
         panic!("the cause");
     }));
     assert!(dies.message.contains("the cause"), "{dies}");
-    let outcome = run(short_cpu_limit(1), || {
+    let outcome = run(config(), || {
         let _slow = SlowInDrop;
         works_slowly(500_000);
     });

@@ -228,7 +228,10 @@ fn a_run_may_limit_every_wait() {
 
 #[track_caller]
 fn assert_busy(program: impl Fn() + Send + 'static) {
-    let failure = failure(beside_heartbeat(Config { rules: labsim::Rules::STRICT, ..Config::seed(1) }, program));
+    let failure = failure(beside_heartbeat(
+        Config { rules: labsim::Rules::STRICT, busy_limit: 400_000, ..Config::seed(1) },
+        program,
+    ));
     assert_eq!(failure.kind, FailureKind::BusyLoop, "{failure}");
     assert_eq!((failure.thread.as_str(), failure.node.as_deref()), ("culprit", Some("S1")), "{failure}");
     assert!(failure.message.contains(" % `culprit` of S1 at "), "{failure}");

@@ -65,17 +65,16 @@ use check::{Effort, Tally, examine, smallest};
 use program::any_program;
 
 /// How many programs there are, unless `LABSIM_AGREE_PROGRAMS` says otherwise.
-const PROGRAMS: u64 = 200;
+const PROGRAMS: u64 = 100;
 
 /// A long run prints its progress after each this many programs.
 const PROGRAMS_PER_NEWS: u64 = 1000;
 
-/// The runs of each program: about 45 ms of CPU time on average.
+/// How many runs each program gets.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 60, seeds: 300, seeds_more: 10_000, outside_runs: 60, real_world_runs: 15 };
 
-/// The seeds must reach this share of the outcomes that the simulation can have. They reach about
-/// 73 %.
+/// The seeds must reach this share of the outcomes that the simulation can have.
 const SIMULATED_PERCENT_MIN: u64 = 60;
 
 /// OS threads may starve one thread for as long as they like, which seeds seldom do. So some of

@@ -9,16 +9,16 @@ use labsim::time::Instant;
 use labsim::{Config, Preemption, Scheduler, simulate};
 
 use super::{assert_says, green, red, usual};
-
 use crate::common::MS;
 
 fn both(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
     thread::scope(|scope| drop((scope.spawn(one), scope.spawn(other))));
 }
 
-fn found_by(scheduler: Scheduler, body: fn()) -> usize {
-    let config = |seed| Config { scheduler: Some(scheduler), ..Config::lenient(seed) };
-    (0..1000).filter(|seed| simulate(config(*seed), body).result.is_err()).count()
+/// Returns the seeds below 1000 under which `body` fails. A seed runs only when the iterator reaches it.
+fn failing_seeds(scheduler: Scheduler, body: fn()) -> impl Iterator<Item = u64> {
+    let config = move |seed| Config { scheduler: Some(scheduler), ..Config::lenient(seed) };
+    (0..1000).filter(move |seed| simulate(config(*seed), body).result.is_err())
 }
 
 #[test]
@@ -40,9 +40,9 @@ fn each_scheduler_finds_a_lost_update() {
         assert_eq!(count.into_inner(), 2);
     };
     for scheduler in [Scheduler::USUAL, Scheduler::DELAYING].concat() {
-        assert!(found_by(scheduler, lost_update) > 0, "{scheduler:?}");
+        assert!(failing_seeds(scheduler, lost_update).next().is_some(), "{scheduler:?}");
     }
-    assert_eq!(found_by(Scheduler::Rate(Preemption::Never), lost_update), 0);
+    assert_eq!(failing_seeds(Scheduler::Rate(Preemption::Never), lost_update).next(), None);
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn one_step_after_thirty_of_another_thread_needs_more_than_a_coin() {
         both(|| last.store(0, SeqCst), || (1..=30).for_each(|step| last.store(step, SeqCst)));
         assert_ne!(last.into_inner(), 0);
     };
-    assert_eq!(found_by(Scheduler::Rate(Preemption::OneIn(1)), late), 0);
+    assert_eq!(failing_seeds(Scheduler::Rate(Preemption::OneIn(1)), late).next(), None);
     for scheduler in [Scheduler::Priorities(30), Scheduler::Operations, Scheduler::Walk, Scheduler::SelectiveWalk] {
-        assert!(found_by(scheduler, late) >= 10, "{scheduler:?}");
+        assert!(failing_seeds(scheduler, late).nth(9).is_some(), "{scheduler:?}");
     }
 }
 

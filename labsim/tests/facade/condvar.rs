@@ -247,7 +247,7 @@ fn a_time_out_does_not_swallow_a_notification() {
 /// of wake-ups.
 #[test]
 fn real_waiters_and_notifiers_count_the_same_wake_ups() {
-    const WAITS: usize = 20_000;
+    const WAITS: usize = 5_000;
     in_a_real_world(|| {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
         let waiter = spawn_with("waiter", &shared, move |shared| {

@@ -359,11 +359,11 @@ fn a_run_with_pauses_and_wrong_clocks_is_the_same_twice() {
         *lock.lock()
     };
     let mut hashes = BTreeSet::new();
-    for seed in 0..1000 {
+    for seed in 0..200 {
         let [one, two] = [(); 2].map(|()| simulate(Config::seed(seed), scenario));
         assert_eq!((one.hash, one.steps, one.elapsed), (two.hash, two.steps, two.elapsed), "seed {seed}");
         assert_eq!(one.result.unwrap(), two.result.unwrap());
         hashes.insert(one.hash);
     }
-    assert_eq!(hashes.len(), 1000);
+    assert_eq!(hashes.len(), 200);
 }

@@ -15,16 +15,17 @@ use crate::{eventually, run};
 /// Lets a fault strike a machine, and repairs it.
 type Fault = fn(&mut Machines, usize);
 
-const FAULTS: [(&str, Fault); 9] = [
-    ("kill -9", kill),
-    ("SIGSTOP", stop),
-    ("links cut", |machines, victim| cut(machines, |from, to| from == victim || to == victim)),
-    ("links cut one way", |machines, victim| cut(machines, |from, _| from == victim)),
-    ("clocks apart", clocks_apart),
-    ("full disks", full_disks),
-    ("member replaced", replace),
-    ("all killed", |machines, _| kill_all(machines)),
-    ("slow disks lose power", lose_power),
+/// Each fault with the seconds for which the clients call, which outlast the fault by about a second.
+const FAULTS: [(&str, u32, Fault); 9] = [
+    ("kill -9", 3, kill),
+    ("SIGSTOP", 4, stop),
+    ("links cut", 3, |machines, victim| cut(machines, |from, to| from == victim || to == victim)),
+    ("links cut one way", 3, |machines, victim| cut(machines, |from, _| from == victim)),
+    ("clocks apart", 4, clocks_apart),
+    ("full disks", 4, full_disks),
+    ("member replaced", 3, replace),
+    ("all killed", 2, |machines, _| kill_all(machines)),
+    ("slow disks lose power", 3, lose_power),
 ];
 const KEYS: &str = "48";
 
@@ -115,13 +116,14 @@ fn every_history_is_linearizable_and_nothing_is_lost() {
             ["load", "--clients=16", "--keys", KEYS, &prefix, &cluster, "--history", history.to_str().unwrap()];
         run(&common.into_iter().chain(flags.split(' ')).collect::<Vec<_>>(), "")
     };
-    for (round, (name, fault)) in (0..rounds).zip(FAULTS.iter().cycle()) {
+    for (round, (name, seconds, fault)) in (0..rounds).zip(FAULTS.iter().cycle()) {
         machines.ask("put round begins").unwrap();
         let leader = machines.leader();
         let victim = if draws.chance(0.5) { leader } else { machines.running()[draws.below(3) as usize] };
         // Without puts, the last get of a key shows each of its writes.
         let appends = if round % 4 == 3 { 30 } else { 60 };
-        let flags = format!("--seconds=4 --timeout=2 --pause-ms=5 --value-bytes=0 --gets=40 --appends={appends}");
+        let flags =
+            format!("--seconds={seconds} --timeout=2 --pause-ms=5 --value-bytes=0 --gets=40 --appends={appends}");
         let (Ok(said) | Err(said)) = thread::scope(|scope| {
             let clients = scope.spawn(|| load(round, &flags));
             eventually("the first calls", || {

@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -12,6 +13,17 @@ use crate::proxy::Proxy;
 use crate::{PROGRAM, eventually, ports, run};
 
 pub(crate) const MACHINES: usize = 4;
+
+/// The library that `machine.c` compiles to, which gives a server process its faults.
+static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
+    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
+    // Another process of tests may be using the library, so it is replaced in one step.
+    let (own, shim) = (folder.join(format!("machine-{}.so", std::process::id())), folder.join("machine.so"));
+    let mut cc = Command::new("cc");
+    assert!(cc.args(["-shared", "-fPIC", "tests/real/machine.c", "-ldl", "-o"]).arg(&own).status().unwrap().success());
+    fs::rename(own, &shim).unwrap();
+    shim
+});
 
 pub(crate) struct Machines {
     pub(crate) folder: TempDir,
@@ -33,9 +45,6 @@ impl Machines {
 
     pub(crate) fn unstarted() -> Self {
         let (folder, port) = (tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap(), ports());
-        let mut cc = Command::new("cc");
-        cc.args(["-shared", "-fPIC", "tests/real/machine.c", "-ldl", "-o"]).arg(folder.path().join("machine.so"));
-        assert!(cc.status().unwrap().success());
         let links = [(); MACHINES].map(|()| std::array::from_fn(|to| Proxy::to(port + to as u16)));
         Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() }
     }
@@ -85,7 +94,7 @@ impl Machines {
             &self.address(machine + 10),
         ]);
         serve.args(flags).arg("--dir").arg(self.path(machine, "data")).stdin(Stdio::piped());
-        serve.env("LD_PRELOAD", self.folder.path().join("machine.so")).env("MACHINE", self.path(machine, ""));
+        serve.env("LD_PRELOAD", &*SHIM).env("MACHINE", self.path(machine, ""));
         serve.env("MACHINE_RATE", self.rates[machine].to_string()).env("MACHINE_PROXIES", proxies);
         let log = File::options().append(true).create(true).open(self.path(machine, "log")).unwrap();
         let mut process = serve.stderr(log).spawn().unwrap();
