@@ -1,6 +1,6 @@
 //! A test that has waited in vain, and a run that has wasted something.
 //!
-//! Why nothing progressed is in the finding, whose notes are made by `watch/liveness.rs` for every run, recorded or not.
+//! Why nothing progressed is in the finding, whose notes are made by `watch/diagnosis.rs` for every run, recorded or not.
 //! These steps only show when it happened.
 
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! How a test ends a run in which it has waited in vain: with the watchers' diagnosis, and the threads that are blocked.
 //!
-//! `watch/liveness.rs` says what the servers did meanwhile.
+//! `watch/diagnosis.rs` says what the servers did meanwhile.
 
 use std::collections::BTreeSet;
 

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
 
-use super::liveness::Diagnosis;
+use super::diagnosis::Diagnosis;
 use super::pre_votes::{MessageKind, PreVotes};
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use raft_interface::{ServerId, Term};
 
-use super::liveness::Diagnosis;
+use super::diagnosis::Diagnosis;
 use super::server_map::ServerMap;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
 use crate::events::values::listed;

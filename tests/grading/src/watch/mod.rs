@@ -9,7 +9,7 @@
 //!
 //! | file | reports when | rules |
 //! |---|---|---|
-//! | `cluster_model.rs`, `disk_bound.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
+//! | `cluster_model.rs`, `server_model.rs`, `disk_bound.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
 //! | `dispatch.rs`, `watcher.rs` | | how each event reaches the watchers, and in which order |
 //! | `pre_votes.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
 //! | `configurations.rs` | | the configuration by which each server has to count |
@@ -39,7 +39,7 @@
 //! | `applies.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `panics.rs` | (asked when a server has panicked) | AllServers.1 |
 //! | `apply_progress.rs` | a service receives no commands | Stuck |
-//! | `liveness.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
+//! | `diagnosis.rs`, `liveness.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
 //!
 //! After a warning the run goes on (`finding_log.rs`). If several promises are broken, the report has the one that broke first; if they broke at the
 //! same moment, the one that explains the others.
@@ -60,6 +60,7 @@ mod commit_safety;
 mod committed;
 mod configurations;
 mod coverage;
+mod diagnosis;
 mod disk_bound;
 mod dispatch;
 mod election_history;
@@ -87,6 +88,7 @@ mod refusals;
 mod role_transitions;
 mod send_deadline;
 mod server_map;
+mod server_model;
 mod source_lines;
 mod step_down;
 mod terms;
@@ -104,9 +106,11 @@ use raft_interface::EntryId;
 
 pub use self::applies::{Applies, show};
 pub use self::apply_progress::ApplyProgress;
-pub use self::cluster_model::{ClusterModel, Commit, LastView, Server, ViewDiff};
+pub use self::cluster_model::{ClusterModel, Commit};
 pub use self::committed::Committed;
 pub use self::coverage::{Coverage, Goal};
+pub(crate) use self::diagnosis::Diagnosis;
+pub use self::diagnosis::Reason;
 pub use self::disk_bound::OnDisk;
 pub(crate) use self::dispatch::record_and_check;
 pub use self::dispatch::{Watchers, install};
@@ -114,8 +118,7 @@ pub use self::election_safety::ElectionSafety;
 pub use self::election_timeout::ElectionTimeout;
 pub use self::finding_log::{FindingLog, Strictness};
 pub(crate) use self::finding_log::{end_run, end_run_quietly};
-pub(crate) use self::liveness::Diagnosis;
-pub use self::liveness::{Liveness, Reason};
+pub use self::liveness::Liveness;
 pub use self::log_matching::LogMatching;
 pub use self::messages::{MessageEvent, RaftMessage};
 pub use self::one_vote_per_term::OneVotePerTerm;
@@ -124,6 +127,7 @@ pub use self::persisted::{Persisted, Promise};
 pub use self::quorum::Quorum;
 pub use self::recovery_check::RecoveryCheck;
 pub use self::send_deadline::SendDeadline;
+pub use self::server_model::{LastView, Server, ViewDiff};
 pub use self::step_down::StepDown;
 pub use self::terms::Terms;
 use crate::check::Finding;

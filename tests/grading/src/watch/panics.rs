@@ -2,7 +2,7 @@
 
 use raft_interface::ServerId;
 
-use super::cluster_model::Server;
+use super::Server;
 use crate::check::{Code, Finding};
 
 /// Parts of std's messages about an impossible index, range or difference.
