@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};
+use labsim::time::Duration;
 use labsim::{Config, FailureKind, channel, note, select, simulate, thread};
 
 use super::{MS, OnDrop, alone, at_a_crash, failure, run, run_seeds};
@@ -332,4 +333,47 @@ fn catching_in_a_loop_around_any_call_is_reported() {
         let _ = tx.send(1);
     });
     catches_for_ever(|| _ = channel::after(1000 * MS).recv());
+}
+
+/// Sends its name when it is dropped, and whether std reports a panic then.
+struct DropReporter(&'static str, std::sync::mpsc::Sender<(&'static str, bool)>);
+
+impl Drop for DropReporter {
+    fn drop(&mut self) {
+        self.1.send((self.0, std::thread::panicking())).expect("the test receives");
+    }
+}
+
+#[test]
+fn threads_that_return_from_a_crash_drop_their_values_like_threads_that_are_unwound() {
+    const LONG: Duration = Duration::from_secs(60);
+    let (dropped_tx, dropped_rx) = std::sync::mpsc::channel();
+    let outcome = simulate(Config::seed(1), move || {
+        let node = Node::new("node");
+        let spawn = |name, delay, body: fn() -> bool| {
+            let reporter = DropReporter(name, dropped_tx.clone());
+            node.spawn_after(delay, name, move || {
+                let _reporter = reporter;
+                body()
+            })
+        };
+        let threads = [
+            spawn("travels", Duration::ZERO, || labsim::links::travel_unless_killed(LONG)),
+            spawn("has travelled", Duration::ZERO, || {
+                let has_arrived = labsim::links::travel_unless_killed(Duration::from_millis(1));
+                // The crash has to unwind this thread a second time, which it would not do during a panic.
+                let _ = catch_unwind(|| thread::sleep(LONG));
+                thread::sleep(LONG);
+                has_arrived
+            }),
+            spawn("has not begun", LONG, || true),
+            spawn("travels too", Duration::ZERO, || labsim::links::travel_unless_killed(LONG)),
+        ];
+        thread::sleep(Duration::from_secs(1));
+        node.crash();
+        threads.map(|thread| thread.join().ok())
+    });
+    assert_eq!(outcome.result.unwrap(), [Some(false), None, None, Some(false)]);
+    let youngest_first = ["travels too", "has not begun", "has travelled", "travels"];
+    assert_eq!(dropped_rx.try_iter().collect::<Vec<_>>(), youngest_first.map(|name| (name, true)));
 }

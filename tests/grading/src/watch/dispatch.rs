@@ -29,10 +29,38 @@ use crate::topology::{GroupLayout, Topology};
 macro_rules! ask {
     ($watchers:expr, |$each:ident, $model:ident| $judgement:expr) => {{
         let $model = &$watchers.model;
-        for_each_watcher!($watchers, |$each| if let Err(finding) = $judgement {
-            admit($watchers.log.as_ref(), $model, finding)?;
-        });
+        let mut fatal = None;
+        'asking: {
+            for_each_watcher!($watchers, |$each| {
+                fatal = fatal_finding(|| $judgement, $watchers.log.as_ref(), $model);
+                if fatal.is_some() {
+                    break 'asking;
+                }
+            });
+        }
+        if let Some(finding) = fatal {
+            return Err(*finding);
+        }
     }};
+}
+
+/// Calls one watcher, and returns its finding if that ends the run. A finding is large, and without the box an
+/// unoptimised caller would need room on its stack for several findings of each watcher.
+#[inline]
+fn fatal_finding(
+    judge: impl FnOnce() -> Result<(), Finding>,
+    log: Option<&FindingLog>,
+    model: &ClusterModel,
+) -> Option<Box<Finding>> {
+    match judge() {
+        Ok(()) => None,
+        Err(finding) => admit_boxed(log, model, finding),
+    }
+}
+
+#[cold]
+fn admit_boxed(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Option<Box<Finding>> {
+    admit(log, model, finding).err().map(Box::new)
 }
 
 /// All watchers of one Raft group, and the knowledge that they judge by.
