@@ -3,13 +3,16 @@
 //! | module | is |
 //! |---|---|
 //! | [`bank`] | mistakes that are put into a copy of the solution, and the tests that find them |
+//! | [`cli_testing`] | helpers with which the tests of this package run a command |
+//! | [`hostile`] | programs that are bad on purpose, and the report that each must get |
 //! | [`habits`] | harmless habits that are put into programs like those of students, and what they cost |
 //!
 //! The tests of this package are about the project as a whole: its commands, pages, crates, and programs that are bad on
-//! purpose (`src/hostile`).
+//! purpose.
 //!
 //! Boundary: uses the tests as everybody can; nothing depends on it.
 
 pub mod bank;
+pub mod cli_testing;
 pub mod habits;
 pub mod hostile;

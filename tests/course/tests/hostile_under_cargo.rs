@@ -1,39 +1,24 @@
 //! Bad programs as `#[test]`s: what becomes of a process of `cargo test`.
 //!
-//! There is a test for each program of the `hostile` executable. It does nothing
-//! unless [`ASKED`] is set, and then it is that program, run as a lab test is.
-//! The tests at the end start this very executable again with the variable set:
-//! once for all programs that their process survives, as a student's tests share
-//! one, and once for each of the others.
+//! There is a test for each program of `course::hostile`. It does nothing unless [`ENABLED`] is set, and then it runs that
+//! program as a lab test. The tests at the end start this very executable again with the variable set: once for all
+//! programs that their process survives, since a student's tests share a process, and once for each other program.
 
 use std::io::Read;
-use std::process::{Child, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Output, Stdio};
 
-use tests::suites::LabTest;
+use course::cli_testing::{Cli, Finished};
+use course::hostile::{self, CPU_LIMIT_MS, Needs, Program, UnderCargo};
 
-use course::hostile::{self as programs, Needs, Program, UnderCargo};
+/// If this variable is set, a test runs the program of its name.
+const ENABLED: &str = "HOSTILE_UNDER_CARGO";
 
-/// Set, a test is the program of its name.
-const ASKED: &str = "HOSTILE_UNDER_CARGO";
-
-/// The code of a process of libtest in which something failed.
+/// The exit code of libtest after a failure.
 const FAILED: i32 = 101;
 
-/// A process that takes this long has hung, however busy the machine is.
-const WALL_MAX: Duration = Duration::from_secs(1800);
-
-/// A program that prints without end may print so much until it is found out.
-const SHOWN_BYTES_MAX: usize = 16 << 20;
-
-fn program(name: &str) -> &'static Program {
-    programs::all().find(|program| program.test.name == name).expect("the program is in the registry")
-}
-
-/// The body of each of the tests that are programs.
 fn play(name: &str) {
-    if std::env::var_os(ASKED).is_some() {
-        tests::run::cargo_test_of(&program(name).test);
+    if std::env::var_os(ENABLED).is_some() {
+        tests::run::cargo_test_of(&hostile::find(name).test);
     }
 }
 
@@ -50,7 +35,7 @@ macro_rules! programs {
         #[test]
         fn every_program_is_here() {
             let here = [$(stringify!($name)),*];
-            let registry: Vec<_> = programs::all().map(|program| program.test.name).collect();
+            let registry: Vec<_> = hostile::all().map(|program| program.test.name).collect();
             assert_eq!(here[..], registry);
         }
     };
@@ -135,199 +120,107 @@ programs! {
     innocent_last
 }
 
-/// What a process has left behind.
-struct Ended {
-    status: ExitStatus,
-    /// Standard output, where libtest prints.
-    printed: String,
-    /// Standard error, which has what goes past the capture.
-    announced: String,
+/// This test program, with the variables that make its tests the bad programs: strict, and with the long reports.
+fn cli() -> Cli {
+    let cli = Cli::new(std::env::current_exe().unwrap(), env!("CARGO_TARGET_TMPDIR"));
+    cli.with(ENABLED, "1").with("LAB_SEEDS", "1").with("LAB_STRICT", "1").with("LAB_VERBOSE", "1")
 }
 
-/// Runs the tests of some programs in one process, as cargo would: strictly, and with the long reports.
-fn run(names: &[&str]) -> Ended {
-    run_with(names, &[])
+/// Runs the tests of some programs in one process, as cargo would.
+fn run(cli: &Cli, names: &str) -> Finished {
+    // Standard input is like a terminal at which nobody types: the pipe stays open.
+    let mut command = cli.command(&format!("{names} --exact"));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let (_stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take().unwrap(), child.stderr.take().unwrap());
+    let (stdout, stderr) = std::thread::scope(|scope| {
+        let stdout = scope.spawn(|| read_start(stdout));
+        let stderr = read_start(stderr);
+        (stdout.join().unwrap(), stderr)
+    });
+    Finished::new(names, Output { status: child.wait().unwrap(), stdout, stderr })
 }
 
-/// As [`run`], with further variables.
-fn run_with(names: &[&str], variables: &[(&str, &str)]) -> Ended {
-    let begun = Instant::now();
-    let mut command = Command::new(std::env::current_exe().expect("a process has a program"));
-    command.env_remove("CARGO_TARGET_DIR");
-    command.args(names).arg("--exact").env(ASKED, "1").env("LAB_SEEDS", "1").env("RUST_BACKTRACE", "0");
-    command.env("LAB_STRICT", "1").env("LAB_VERBOSE", "1").envs(variables.iter().copied());
-    // A terminal at which nobody types: the pipe stays open.
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.env_remove("LAB_SEED").spawn().expect("the process starts");
-    let stdout = read_in_background(child.stdout.take().expect("it was asked for"));
-    let stderr = read_in_background(child.stderr.take().expect("it was asked for"));
-    let status = wait(&mut child, begun + WALL_MAX);
-    let wall = begun.elapsed();
-    let text = |reader: std::thread::JoinHandle<Vec<u8>>| {
-        String::from_utf8_lossy(&reader.join().expect("it only reads")).into_owned()
-    };
-    let (printed, announced) = (text(stdout), text(stderr));
-    let Some(status) = status else {
-        panic!("no end after {wall:?}:\n{printed}\n{announced}");
-    };
-    Ended { status, printed, announced }
+/// Reads a pipe to its end, and returns the first 16 MiB. Some programs print without end until they are found out.
+fn read_start(mut pipe: impl Read) -> Vec<u8> {
+    let mut start = Vec::new();
+    pipe.by_ref().take(16 << 20).read_to_end(&mut start).unwrap();
+    std::io::copy(&mut pipe, &mut std::io::sink()).unwrap();
+    start
 }
 
-/// Reads all that there is, and keeps what a test may want to see of it.
-fn read_in_background(mut pipe: impl Read + Send + 'static) -> std::thread::JoinHandle<Vec<u8>> {
-    std::thread::spawn(move || {
-        let mut kept = Vec::new();
-        let mut bytes = vec![0; 1 << 16];
-        while let Ok(count @ 1..) = pipe.read(&mut bytes) {
-            let room = SHOWN_BYTES_MAX.saturating_sub(kept.len()).min(count);
-            kept.extend_from_slice(&bytes[..room]);
-        }
-        kept
-    })
+/// Returns the programs that have this effect on their process, and need no pool to be caught.
+fn programs(effect: UnderCargo) -> impl Iterator<Item = &'static Program> {
+    hostile::all().filter(move |program| program.under_cargo == effect && program.needs == Needs::Nothing)
 }
 
-/// Waits for the end of a process, or makes it.
-fn wait(child: &mut Child, deadline: Instant) -> Option<ExitStatus> {
-    while Instant::now() < deadline {
-        if let Some(status) = child.try_wait().expect("it is our child") {
-            return Some(status);
-        }
-        std::thread::sleep(Duration::from_millis(10));
+/// Runs programs in one process, and asserts that exactly the bad programs fail, each with its report.
+fn assert_survives(cli: &Cli, programs: Vec<&Program>) {
+    let output = run(cli, &Vec::from_iter(programs.iter().map(|program| program.test.name)).join(" ")).exits(FAILED);
+    let failures = Vec::from_iter(output.stdout.rsplit("\nfailures:\n").next().unwrap().lines().map(str::trim));
+    for program in &programs {
+        assert_eq!(failures.contains(&program.test.name), program.kind.is_some(), "{}: {output}", program.test.name);
+        program.assert_reported(&output.stdout);
     }
-    let _ = child.kill();
-    let _ = child.wait();
-    None
-}
-
-/// True if libtest says of a test that it went so. The word may stand on
-/// another line than the name: what runs announce comes between.
-fn is_listed(printed: &str, heading: &str, test: &str) -> bool {
-    let after = printed.rsplit(&format!("\n{heading}:\n")).next().unwrap_or_default();
-    let names = after.lines().map_while(|line| line.strip_prefix("    "));
-    printed.contains(&format!("\n{heading}:\n")) && names.into_iter().any(|name| name == test)
-}
-
-/// The lines of the report on a test, without the stack that may follow.
-fn report_of(shown: &str, test: &str) -> String {
-    let start = format!("FAILED {test}:");
-    let lines = shown.lines().skip_while(|line| !line.starts_with(&start));
-    lines.take_while(|line| !line.is_empty() && !line.starts_with("stack of ")).collect::<Vec<_>>().join("\n")
-}
-
-/// Asserts that `shown` has a report on the program, as the program says itself.
-fn assert_reported(program: &Program, shown: &str) {
-    let LabTest { name, title, part, .. } = program.test;
-    let report = report_of(shown, name);
-    let what_broke = report.lines().nth(1).unwrap_or_default();
-    assert!(what_broke.contains(title), "{name}: expected `{title}`:\n{report}\n\n{shown}");
-    if let Some(thread) = program.thread {
-        assert!(report.contains(&format!("`{thread}`")), "{name}: expected `{thread}`:\n{report}");
-        // A loop may be caught at an instruction that belongs to no line.
-        let place = format!("/{}.rs", part.name);
-        assert!(report.contains(&place), "{name}: expected {place}:\n{report}");
-    }
-}
-
-/// The programs that end so, and need nothing of a supervisor.
-fn those(which: UnderCargo) -> impl Iterator<Item = &'static Program> {
-    programs::all().filter(move |program| program.under_cargo == which && program.needs == Needs::Nothing)
+    let bad = programs.iter().filter(|program| program.kind.is_some()).count();
+    output.prints(&[&format!("{} passed; {bad} failed; 0 ignored", programs.len() - bad)]);
 }
 
 #[test]
 fn a_process_survives_what_it_can_and_its_innocent_tests_pass() {
-    let names: Vec<_> = those(UnderCargo::Lives).map(|program| program.test.name).collect();
-    let ended = run(&names);
-    assert_eq!(ended.status.code(), Some(FAILED), "{}\n{}", ended.printed, ended.announced);
-    for program in those(UnderCargo::Lives) {
-        let name = program.test.name;
-        let is_bad = program.kind.is_some();
-        assert_eq!(is_listed(&ended.printed, "failures", name), is_bad, "{name}:\n{}", ended.printed);
-        if is_bad {
-            assert_reported(program, &ended.printed);
-        }
-    }
-    let bad = those(UnderCargo::Lives).filter(|program| program.kind.is_some()).count();
-    let counted = format!("{} passed; {bad} failed; 0 ignored", names.len() - bad);
-    assert!(ended.printed.contains(&counted), "{counted}:\n{}", ended.printed);
+    assert_survives(&cli(), programs(UnderCargo::Lives).collect());
 }
 
 #[test]
-fn a_process_survives_what_uses_up_its_cpu_time() {
-    let slow = || programs::all().filter(|program| program.needs == Needs::ItsTime);
-    let names: Vec<_> = slow().map(|program| program.test.name).collect();
-    let ended = run_with(&[&names[..], &["innocent_last"]].concat(), &[("LAB_CPU_LIMIT_MS", "3000")]);
-    assert_eq!(ended.status.code(), Some(FAILED), "{}\n{}", ended.printed, ended.announced);
-    slow().for_each(|program| assert_reported(program, &ended.printed));
-    let counted = format!("1 passed; {} failed; 0 ignored", names.len());
-    assert!(ended.printed.contains(&counted), "{counted}:\n{}", ended.printed);
+fn a_process_survives_programs_that_use_up_their_cpu_time() {
+    let slow = hostile::all().filter(|program| program.needs == Needs::CpuLimit);
+    assert_survives(&cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS), slow.chain([hostile::find("innocent_last")]).collect());
 }
 
-/// Such a process reports, and ends with the code of a failure. What it says goes
-/// past the capture, since nobody will come to show what was captured.
+/// The report bypasses the output capture, because the test runner will not get to show what it has captured.
 #[test]
 fn a_process_that_must_end_reports_first() {
-    for program in those(UnderCargo::Ends) {
-        let name = program.test.name;
-        let ended = run(&[name]);
-        assert_eq!(ended.status.code(), Some(FAILED), "{name}:\n{}\n{}", ended.printed, ended.announced);
-        assert!(ended.announced.contains("it has ended the process"), "{name}:\n{}", ended.announced);
+    for program in programs(UnderCargo::Ends) {
+        let output = run(&cli(), program.test.name).exits(FAILED).warns(&["it has ended the process"]);
         match program.thread {
-            Some(_) => assert_reported(program, &ended.announced),
-            None if program.kind.is_none() => {
-                assert!(ended.announced.contains("keeps the lock on what tests print to"), "{}", ended.announced);
-            }
-            // The runner keeps what it prints, so that a flood is one of memory.
-            None => assert!(ended.announced.contains("without a call into labsim"), "{name}:\n{}", ended.announced),
+            Some(_) => program.assert_reported(&output.stderr),
+            None if program.kind.is_none() => _ = output.warns(&["keeps the lock on what tests print to"]),
+            // The test runner keeps the output, so a flood of output is a flood of memory.
+            None => _ = output.warns(&["without a call into labsim"]),
         }
     }
 }
 
-/// Nobody is left to report: the last line that was printed says which run it
-/// was.
 #[test]
-fn a_process_that_is_gone_has_said_which_run_it_was() {
-    for program in those(UnderCargo::Dies) {
-        let name = program.test.name;
-        let ended = run(&[name]);
-        assert_ne!(ended.status.code(), Some(0), "{name}:\n{}", ended.printed);
-        assert!(ended.announced.ends_with(&format!("run {name} --seed 0\n")), "{name}:\n{}", ended.announced);
+fn the_last_line_after_a_death_names_the_run() {
+    for name in programs(UnderCargo::Dies).map(|program| program.test.name) {
+        let output = run(&cli(), name);
+        assert!(output.code != Some(0) && output.stderr.ends_with(&format!("run {name} --seed 0\n")), "{output}");
     }
 }
 
-/// It comes to an end, and what it prints is worth nothing to a test runner.
 #[test]
 fn a_process_that_spoils_its_output_ends() {
-    for program in those(UnderCargo::Spoils) {
-        let name = program.test.name;
-        let ended = run(&[name]);
-        assert!(ended.status.code().is_some(), "{name}:\n{}", ended.announced);
+    for program in programs(UnderCargo::Spoils) {
+        assert!(run(&cli(), program.test.name).code.is_some(), "{}", program.test.name);
     }
 }
 
-/// As a student runs the tests.
-const PLAIN: [(&str, &str); 3] = [("LAB_STRICT", ""), ("LAB_VERBOSE", ""), ("LAB_SEEDS", "3")];
+/// Runs tests as a student does: without `LAB_STRICT` and `LAB_VERBOSE`, and with three seeds.
+fn run_plainly(names: &str) -> Finished {
+    run(&cli().with("LAB_STRICT", "").with("LAB_VERBOSE", "").with("LAB_SEEDS", "3"), names)
+}
 
 #[test]
 fn a_test_that_passes_prints_nothing_but_each_warning_once() {
-    let quiet = run_with(&["innocent_first", "innocent_last"], &PLAIN);
-    assert_eq!((quiet.status.code(), &*quiet.announced), (Some(0), ""), "{}", quiet.printed);
-
-    let warned = run_with(&["across_sleep_locks", "innocent_last"], &PLAIN);
-    assert_eq!(warned.status.code(), Some(0), "{}", warned.printed);
-    assert_eq!(warned.announced.matches("warning[wait-under-lock]").count(), 1, "{}", warned.announced);
-    for part in ["/locks.rs:", "thread::sleep(", "= why: ", "across_sleep_locks --seed 0 --strict=wait-under-lock\n"] {
-        assert!(warned.announced.contains(part), "{part}: {}", warned.announced);
-    }
+    assert_eq!(run_plainly("innocent_first innocent_last").exits(0).stderr, "");
+    let output = run_plainly("across_sleep_locks innocent_last").exits(0);
+    assert_eq!(output.stderr.matches("warning[wait-under-lock]").count(), 1, "{output}");
+    output.warns(&["/locks.rs:", "thread::sleep(", "= why: ", "across_sleep_locks --seed 0 --strict=wait-under-lock\n"]);
 }
 
 #[test]
-fn a_mistake_that_fails_two_tests_has_one_whole_report() {
-    let ended = run_with(&["drop_panics", "crash_panics", "thread_panics"], &PLAIN);
-    let count = |part| ended.printed.matches(part).count();
-    assert_eq!(
-        (count("error[panic]"), count("= again: "), count("error[panic]: see ")),
-        (3, 2, 1),
-        "{}",
-        ended.printed
-    );
+fn a_mistake_that_fails_two_tests_has_one_full_report() {
+    let output = run_plainly("drop_panics crash_panics thread_panics");
+    let counts = ["error[panic]", "= again: ", "error[panic]: see "].map(|part| output.stdout.matches(part).count());
+    assert_eq!(counts, [3, 2, 1], "{output}");
 }

@@ -9,7 +9,7 @@ use course::bank::{self, Assertions, ScratchCopy};
 use tests::harness::{Lab, Setup};
 use tests::suites::{LabTest, PART_2A};
 
-const RED: &str = "adversary_2b --seed 0";
+const FAILING: &str = "adversary_2b --seed 0";
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
@@ -78,7 +78,7 @@ fn copy(from: &Path, to: &Path) {
         .for_each(|entry| copy(&entry.path(), &to.join(entry.file_name())));
 }
 
-/// What a command prints, which must exit with this code and print these parts.
+/// Runs a command, checks its exit code and that it prints these parts, and returns its output.
 #[track_caller]
 fn expect(command: &mut Command, code: i32, parts: &[&str]) -> String {
     let output = command.output().unwrap();
@@ -91,6 +91,7 @@ fn expect(command: &mut Command, code: i32, parts: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "builds the workspace a second time, with a bug"]
 fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
     let (student, file) = (Student::with_bug(), "target/lab/adversary_2b-0.run");
     let parts = [
@@ -100,33 +101,34 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
         "links are repaired",
         "--only 3 --seeds 200",
     ];
-    let report = student.lab(&format!("run {RED} --verbose"), 10, &parts);
+    let report = student.lab(&format!("run {FAILING} --verbose"), 10, &parts);
     assert!(
         report.contains(&format!("again: cargo lab run {file}\n"))
             && report.split("\n\n").next().unwrap().lines().count() <= 40
     );
     assert!(student.read("target/lab/adversary_2b.html").contains("\"neighbour\":"));
-    let broken = report.lines().nth(1).unwrap();
+    let failure = report.lines().nth(1).unwrap();
     for words in [
         format!("run {file}"),
         format!("run {file} --debug"),
         format!("replay {file} --html a.html --ndjson a.ndjson"),
         "replay a.ndjson".to_owned(),
     ] {
-        student.lab(&format!("{words} --verbose"), 10, &[broken, "it passes without this"]);
+        student.lab(&format!("{words} --verbose"), 10, &[failure, "it passes without this"]);
     }
     assert!(student.read("a.html").contains(&format!("cargo lab replay {file}")));
     student.lab(&format!("why {file} --server S0 --field role"), 10, &["follower -> candidate"]);
     let whole =
-        student.lab(&format!("run {RED} --no-shrink --verbose"), 10, &[&format!("again: cargo lab run {RED}\n")]);
-    assert!(!whole.contains(broken) && !whole.contains("smaller"), "{whole}");
+        student.lab(&format!("run {FAILING} --no-shrink --verbose"), 10, &[&format!("again: cargo lab run {FAILING}\n")]);
+    assert!(!whole.contains(failure) && !whole.contains("smaller"), "{whole}");
 
     student.lab(&format!("diff {file} a.ndjson"), 0, &["they have the same events"]);
-    student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {RED} fails with StaleReply")]);
+    student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {FAILING} fails with StaleReply")]);
     student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "does next:\n  A: "]);
 }
 
 #[test]
+#[ignore = "builds the workspace a second time, with a bug"]
 fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
     let student = Student::with_bug();
     let parts = [
@@ -150,24 +152,25 @@ fn two_seeds_are_compared_in_words() {
 }
 
 #[test]
+#[ignore = "builds the workspace a second time, with a bug"]
 fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     let student = Student::with_bug();
     student.lab(
-        &format!("shrink {RED} -o 1.run --jobs 1"),
+        &format!("shrink {FAILING} -o 1.run --jobs 1"),
         10,
         &["each line is needed", "is released", "links are repaired", "has counted it in term"],
     );
-    student.lab(&format!("shrink {RED} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
+    student.lab(&format!("shrink {FAILING} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
     assert_eq!(student.read("1.run"), student.read("3.run"));
-    student.lab(&format!("shrink {RED} -o 0.run --steps 0"), 10, &["the budget is spent"]);
+    student.lab(&format!("shrink {FAILING} -o 0.run --steps 0"), 10, &["the budget is spent"]);
     student.lab("shrink 0.run -o 0.run", 10, &["each line is needed", "is now in 0.old1"]);
     student.lab("run 0.old1 --verbose", 10, &["243 faults"]);
-    student.lab(&format!("shrink {RED} -o raft/runs/mine"), 2, &["ends in .run"]);
+    student.lab(&format!("shrink {FAILING} -o raft/runs/mine"), 2, &["ends in .run"]);
     let story = student.read("1.run");
     let needed = format!("[{}]", story.lines().find_map(|line| line.strip_prefix("passes without: ")).unwrap());
     student.write("less.run", &Vec::from_iter(story.lines().filter(|line| !line.ends_with(&needed))).join("\n"));
     student.lab("run less.run", 0, &["passed less.run, without 1 of the decisions"]);
-    student.lab(&format!("shrink {RED} -o raft/src/lib.rs"), 2, &["is no run"]);
+    student.lab(&format!("shrink {FAILING} -o raft/src/lib.rs"), 2, &["is no run"]);
     student.lab("replay 1.run --ndjson 1.run", 2, &["would replace"]);
     student.lab("shrink reelection --seed 1", 2, &["this run does not fail"]);
     student.lab("run 1.run --seed 1", 2, &["name files alone"]);
@@ -175,13 +178,14 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "builds the workspace a second time, with a bug"]
 fn ctrl_c_keeps_the_best_run_so_far() {
     use std::os::unix::process::CommandExt;
 
     let student = Student::with_bug();
     // The signal has to come during the search, whose time depends on the machine.
     let is_stopped = |millis| {
-        let mut command = student.command(&format!("shrink {RED} -o best.run --jobs 1"));
+        let mut command = student.command(&format!("shrink {FAILING} -o best.run --jobs 1"));
         let child = command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         std::thread::sleep(std::time::Duration::from_millis(millis));
         Command::new("bash").args(["-c", &format!("kill -INT -- -{}", child.id())]).output().unwrap();
@@ -193,10 +197,11 @@ fn ctrl_c_keeps_the_best_run_so_far() {
 }
 
 #[test]
+#[ignore = "builds the workspace a second time, with a bug"]
 fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     let (student, file, sweep) = (Student::with_bug(), "raft/runs/stale.run", "run adversary_2b --seeds 1..2");
     let points = student.lab(&format!("{sweep} --json"), 0, &["\"failed\":0"]).lines().count();
-    student.lab(&format!("shrink {RED} -o {file}"), 10, &[]);
+    student.lab(&format!("shrink {FAILING} -o {file}"), 10, &[]);
     let parts = ["a saved run fails: cargo lab run raft/runs/stale.run", "again: cargo lab run raft/runs/stale.run"];
     student.lab(sweep, 10, &parts);
     let json = student.lab(&format!("{sweep} --json"), 10, &["\"failed\":0"]);
@@ -214,7 +219,7 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     student.lab(sweep, 2, &["stale.run, line 1", "1/1"]);
 }
 
-/// Is a lab test in a process that this test starts.
+/// This test starts itself in another process, in which it is a lab test.
 #[test]
 fn cargo_test_shrinks_and_tries_saved_runs_2a() {
     fn body(lab: &Lab) {

@@ -1,8 +1,4 @@
-//! A lab of bad programs: the harm that a student's code may do to the person who runs it.
-//!
-//! It is the `lab` command over another registry. Each test is a program that ends, blocks, fills
-//! or floods its process, or only seems to, together with the report that it must get.
-//! `tests/course/tests/hostile.rs` runs each program and checks its report.
+//! The `lab` command over the programs of `course::hostile`, which are bad on purpose.
 
 use std::process::ExitCode;
 

@@ -2,7 +2,7 @@
 //!
 //! All of them pass, the first three times in a process. If they run twice under one seed, each time in another
 //! process, the first ones are found out. `thread_local_dice` and those with std's dice obey the seed, and so do two
-//! that test the supervisor: a run has an OS thread of its own, and on Linux std's clocks and random numbers come from
+//! that test the pool of workers: a run has an OS thread of its own, and on Linux std's clocks and random numbers come from
 //! the simulation. On other systems they do differ.
 
 use std::cell::Cell;

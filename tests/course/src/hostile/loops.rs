@@ -10,7 +10,7 @@ use tests::check::Kind::{Limit, Stuck};
 use tests::harness::Lab;
 use tests::suites::Part;
 
-use super::Needs::ItsTime;
+use super::Needs::CpuLimit;
 use super::UnderCargo::Ends;
 use super::{Program, bad, run};
 
@@ -23,12 +23,12 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "bare_loops", bare, Stuck, "spins", "`spins` runs without a call into labsim"),
     bad(PART, "holding_loops", holding, Stuck, "spins", "`spins` runs without a call into labsim").under_cargo(Ends),
     bad(PART, "hook_loops", hook, Stuck, "panics", "`panics` runs without a call into labsim").under_cargo(Ends),
-    bad(PART, "everywhere_loops", everywhere, Limit, "main", SLOW).needs(ItsTime),
-    bad(PART, "slow_loops", slow, Limit, "plods", SLOW).needs(ItsTime),
+    bad(PART, "everywhere_loops", everywhere, Limit, "main", SLOW).needs(CpuLimit),
+    bad(PART, "slow_loops", slow, Limit, "plods", SLOW).needs(CpuLimit),
 ];
 
 /// The beginning of the report on a run that has used up its CPU time.
-const SLOW: &str = "the run has used 3.";
+const SLOW: &str = "the run has used 1.";
 
 fn yields(_: &Lab) {
     run("spins", || {

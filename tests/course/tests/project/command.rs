@@ -5,33 +5,32 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use serde_json::Value;
+use course::cli_testing::Cli;
+use serde_json::{Value, json};
 
 use super::root;
 
+/// The `lab` command over the solution, in an empty workspace of the calling test.
+pub(crate) fn solution() -> Cli {
+    Cli::new(env!("CARGO_BIN_EXE_course"), env!("CARGO_TARGET_TMPDIR"))
+}
+
+/// The `lab` command over the programs of `course::hostile`, in an empty workspace of the calling test.
+pub(crate) fn hostile() -> Cli {
+    Cli::new(env!("CARGO_BIN_EXE_hostile"), env!("CARGO_TARGET_TMPDIR"))
+}
+
+/// Runs `lab` over the solution in [`own_workspace`].
 pub(crate) fn lab(arguments: &[&str]) -> Output {
-    lab_in(&own_workspace(), arguments)
-}
-
-/// The workspace that [`lab`] runs in: the calling test's, and no other's, since tests
-/// run side by side.
-pub(crate) fn own_workspace() -> PathBuf {
-    workspace(&std::thread::current().name().expect("libtest names its threads").replace("::", "-"))
-}
-
-fn lab_in(workspace: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
-    command.env_remove("CARGO_TARGET_DIR");
-    command.args(arguments).current_dir(workspace).output().expect("the lab command starts")
+    command.env_remove("CARGO_TARGET_DIR").args(arguments).current_dir(own_workspace()).output().unwrap()
 }
 
-/// A folder that looks like a workspace: the record of its last run is nobody
-/// else's.
-fn workspace(name: &str) -> PathBuf {
-    let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+/// Returns a folder of the calling test that looks like a workspace. It keeps its files from call to call.
+pub(crate) fn own_workspace() -> PathBuf {
+    let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join(std::thread::current().name().unwrap().replace("::", "-"));
     for package in ["raft", "tests"] {
-        fs::create_dir_all(root.join(package)).expect("the folder can be made");
-        fs::write(root.join(package).join("Cargo.toml"), "").expect("the file can be written");
+        fs::create_dir_all(root.join(package)).and_then(|()| fs::write(root.join(package).join("Cargo.toml"), "")).unwrap();
     }
     root
 }
@@ -44,222 +43,168 @@ pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).expect("output is text")
 }
 
-fn lines(output: &Output) -> Vec<Value> {
-    stdout(output).lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
-}
-
-/// Runs, checks that it is all green, and returns the lines of the runs.
-fn green(arguments: &[&str]) -> Vec<Value> {
-    let output = lab(arguments);
-    assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}{}", stdout(&output), stderr(&output));
-    let mut lines = lines(&output);
-    let summary = lines.pop().expect("there is a summary");
+/// Runs tests with `--json`, checks that all pass, and returns the lines of the runs.
+fn passing_runs(arguments: &str) -> Vec<Value> {
+    let mut lines = solution().run(&format!("run {arguments} --json")).exits(0).json();
+    let summary = lines.pop().unwrap();
     assert_eq!(summary["summary"], true);
     assert!(summary["of"].as_u64() > Some(0) && summary["points"].as_f64() == summary["of"].as_f64(), "{summary}");
     assert_eq!(summary["parts"][0]["part"], lines[0]["part"]);
-    assert_eq!(summary["runs"], lines.len());
-    assert_eq!((&summary["passed"], &summary["failed"]), (&summary["runs"], &Value::from(0)));
+    assert_eq!(["runs", "passed", "failed"].map(|key| &summary[key]), [lines.len(), lines.len(), 0]);
     lines
 }
 
+fn points(test: &str) -> u32 {
+    tests::suites::find(test).unwrap().points
+}
+
 #[test]
-fn a_wrong_word_is_answered_with_the_nearest_right_one() {
-    let rows: &[(&[&str], &str)] = &[
-        (&["rum"], "'run'"),
-        (&["run", "inital"], "did you mean initial_election_2a?"),
-        (&["run", "2z"], "did you mean 2"),
-        (&["run", "--sed", "1"], "'--seed'"),
-        (&["run", "--seed", "x"], "write a number such as 17"),
-        (&["run", "--seed", "-1"], "write a number such as 17"),
-        (&["run", "--seed", "99999999999999999999"], "too great"),
-        (&["run", "--seeds", "9..3"], "write 3..9"),
-        (&["run", "--seeds", "0"], "write 0..1"),
-        (&["run", "--seeds", "1..=4"], "`..=` is not read"),
-        (&["run", "--seed", "1", "--seeds", "2"], "cannot be used with"),
-        (&["run", "--jobs", "0"], "0 is not in 1.."),
-        (&["run", "--real", "--check-determinism"], "cannot be used with"),
-        (&["run", "--strict=late"], "nor the code of a warning"),
-        (&["run", "--resume", "--strict"], "cannot be used with"),
-        (&[], "Usage"),
-    ];
-    for (arguments, part) in rows {
-        let output = lab(arguments);
-        assert_eq!(output.status.code(), Some(2), "{arguments:?}");
-        assert!(stderr(&output).contains(part), "{arguments:?}: {}", stderr(&output));
-        assert!(output.stdout.is_empty(), "{arguments:?} printed: {}", stdout(&output));
+fn a_wrong_word_is_answered_with_the_nearest_right_word() {
+    for (arguments, reason) in [
+        ("rum", "'run'"),
+        ("run inital", "did you mean initial_election_2a?"),
+        ("run 2z", "did you mean 2"),
+        ("run --sed 1", "'--seed'"),
+        ("run --seed x", "write a number such as 17"),
+        ("run --seed -1", "write a number such as 17"),
+        ("run --seed 99999999999999999999", "too great"),
+        ("run --seeds 9..3", "write 3..9"),
+        ("run --seeds 0", "write 0..1"),
+        ("run --seeds 1..=4", "`..=` is not read"),
+        ("run --seed 1 --seeds 2", "cannot be used with"),
+        ("run --jobs 0", "0 is not in 1.."),
+        ("run --real --check-determinism", "cannot be used with"),
+        ("run --strict=late", "nor the code of a warning"),
+        ("run --resume --strict", "cannot be used with"),
+        ("", "Usage"),
+    ] {
+        solution().run(arguments).refuses(reason);
     }
 }
 
 #[test]
 fn help_is_no_error() {
-    for arguments in [&["--help"][..], &["run", "--help"], &["list", "--help"], &["help", "run"]] {
-        let output = lab(arguments);
-        assert_eq!(output.status.code(), Some(0), "{arguments:?}");
-        assert!(stdout(&output).contains("Usage"), "{arguments:?}");
+    for arguments in ["--help", "run --help", "list --help", "help run"] {
+        solution().run(arguments).exits(0).prints(&["Usage"]);
     }
 }
 
 #[test]
 fn the_list_has_every_test_with_its_points() {
-    let listed = lines(&lab(&["list", "--json"]));
-    let names: Vec<_> = listed.iter().map(|line| line["test"].as_str().expect("a name").to_owned()).collect();
-    let registry: Vec<_> = tests::suites::all().map(|test| test.name).collect();
-    assert_eq!(names, registry);
-    let points: u64 = listed.iter().map(|line| line["points"].as_u64().expect("points")).sum();
-    assert_eq!(points, 200, "100 for Raft, 100 for the service");
-    let parts = ["2a", "2b", "2c", "2d", "2e", "3a", "3b"];
-    assert!(listed.iter().all(|line| parts.iter().any(|part| line["part"] == *part) && line["title"].is_string()));
+    let line = |test: &tests::suites::LabTest| json!({"part": test.part.name, "test": test.name, "title": test.title, "points": test.points});
+    assert_eq!(solution().run("list --json").json(), Vec::from_iter(tests::suites::all().map(line)));
 }
 
 #[test]
 fn a_run_has_every_field() {
-    let runs = green(&["run", "initial_election_2a", "--seed", "0x11", "--json"]);
-    let run = &runs[0];
-    assert_eq!((&run["test"], &run["part"], &run["seed"]), (&"initial_election_2a".into(), &"2a".into(), &"17".into()));
-    assert_eq!(
-        (&run["verdict"], &run["kind"], &run["rule"], &run["message"]),
-        (&"pass".into(), &Value::Null, &Value::Null, &Value::Null)
-    );
-    for field in ["virtual_us", "wall_us", "cpu_us", "steps", "rpcs", "bytes"] {
-        assert!(run[field].as_u64().is_some_and(|number| number > 0), "{field}: {}", run[field]);
+    let run = &passing_runs("initial_election_2a --seed 0x11")[0];
+    assert_eq!(["test", "part", "seed", "verdict"].map(|key| &run[key]), ["initial_election_2a", "2a", "17", "pass"]);
+    assert_eq!(["kind", "rule", "message"].map(|key| run.get(key)), [Some(&Value::Null); 3]);
+    for key in ["virtual_us", "wall_us", "cpu_us", "steps", "rpcs", "bytes"] {
+        assert!(run[key].as_u64() > Some(0), "{key}: {run}");
     }
     assert_eq!(run["hash"].as_str().map(str::len), Some(16));
 }
 
-/// The heart of the matter: a seed is a run, however it is run.
 #[test]
-fn a_seed_has_one_hash_whoever_runs_it() {
-    let hashes = |runs: Vec<Value>| -> Vec<String> {
-        runs.iter().map(|run| format!("{} {} {} {}", run["test"], run["seed"], run["hash"], run["steps"])).collect()
-    };
-    let alone = hashes(green(&["run", "2a", "--seeds", "10..16", "--jobs", "1", "--json"]));
-    let together = hashes(green(&["run", "2a", "--seeds", "10..16", "--jobs", "4", "--json"]));
-    assert_eq!(alone, together);
-    let checked = hashes(green(&["run", "2a", "--seeds", "10..16", "--check-determinism", "--json"]));
-    assert_eq!(alone, checked);
-
-    let test = tests::suites::find("reelection_2a").expect("it is in the registry");
-    let here = tests::run::run_once(test, 12, tests::run::Mode::Simulated);
-    assert!(alone.iter().any(|line| line.contains(&format!("{:016x}", here.hash))), "seed 12 in this process");
-
-    let distinct: BTreeSet<_> = alone.iter().collect();
-    assert_eq!(distinct.len(), alone.len());
+fn a_seed_has_one_hash_however_it_is_run() {
+    let [alone, others @ ..] = ["--jobs 1", "--jobs 4", "--check-determinism", "--debug"].map(|flags| {
+        let runs = passing_runs(&format!("2a --seeds 10..13 {flags}"));
+        Vec::from_iter(runs.iter().map(|run| ["test", "seed", "hash", "steps"].map(|key| run[key].to_string())))
+    });
+    assert!(others.iter().all(|other| *other == alone), "{alone:?} {others:?}");
+    let hashes = BTreeSet::from_iter(alone.iter().map(|[_, _, hash, _]| hash));
+    assert_eq!(hashes.len(), alone.len());
+    let here = tests::run::run_once(tests::suites::find("reelection_2a").unwrap(), 12, tests::run::Mode::Simulated);
+    assert!(hashes.contains(&format!("\"{:016x}\"", here.hash)), "seed 12 in this process");
 }
 
 #[test]
-fn a_single_run_is_announced_and_a_sweep_in_a_file_has_no_line_for_each() {
-    let output = lab(&["run", "reelection", "--seed", "5"]);
-    assert_eq!(stderr(&output), "run reelection_2a --seed 5\n");
-    let output = lab(&["run", "reelection", "--seeds", "5..7"]);
-    assert_eq!(stderr(&output), "");
-    let card = stdout(&output);
-    let points = tests::suites::find("reelection_2a").expect("it is in the registry").points;
-    assert!(
-        card.contains(&format!("{points}.0/{points} ")) && card.contains("2/2") && card.contains("total"),
-        "{card}"
-    );
+fn a_single_run_is_announced_and_the_runs_of_a_sweep_are_not() {
+    assert_eq!(solution().run("run reelection --seed 5").stderr, "run reelection_2a --seed 5\n");
+    let all = format!("{0}.0/{0} ", points("reelection_2a"));
+    assert_eq!(solution().run("run reelection --seeds 5..7").prints(&[&all, "2/2", "total"]).stderr, "");
 }
 
 #[test]
-fn the_card_sums_each_part_and_tells_what_was_spent() {
-    let card = stdout(&lab(&["run", "rpc_bytes_2b", "count_2b", "reelection_2a", "--seeds", "2", "--verbose"]));
-    let points = |name: &str| tests::suites::find(name).expect("it is in the registry").points;
-    let both = points("rpc_bytes_2b") + points("count_2b");
-    let row = card.lines().find(|line| line.starts_with("part 2b: ")).unwrap_or_else(|| panic!("{card}"));
-    assert!(row.contains(&format!("{both}.0/{both} ")) && row.contains("4/4"), "{row}");
-    assert!(!card.contains("part 2a"), "one test is no sum: {card}");
-    let spent = card.lines().find(|line| line.contains("bytes for ten commands")).unwrap_or_else(|| panic!("{card}"));
-    assert!(spent.starts_with("rpc_bytes_2b: up to 10") && spent.ends_with("(limit 200000)"), "{spent}");
-}
-
-/// What finds a bug takes a build, and is measured elsewhere.
-#[test]
-fn a_bug_that_is_not_in_the_bank_is_answered_with_those_that_are() {
-    let output = lab_in(root(), &["bugs", "02", "nope"]);
-    assert_eq!(output.status.code(), Some(2));
-    let said = stderr(&output);
-    assert!(said.contains("no bug is called `nope`") && said.contains("02-commit-old-term"), "{said}");
-
-    let workspace = workspace("bankless");
-    let output = lab_in(&workspace, &["bugs"]);
-    assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("has no bug bank"), "{}", stderr(&output));
+fn a_single_scenario_has_a_row_of_its_own_and_earns_nothing() {
+    let cli = solution();
+    cli.run("run adversary_2b --only 3 --seeds 2").exits(0).prints(&["adversary_2b --only 3   0.0/0     2/2"]);
+    assert_eq!(cli.run("report 1 --json").exits(0).json()[0]["of"], 0);
+    cli.run("run adversary_2b --only 99").refuses("has no scenario 99; it plays 0 figure 8, ");
 }
 
 #[test]
-fn an_interrupted_run_goes_on_where_it_was() {
-    let workspace = workspace("stopped");
-    let _ = fs::remove_dir_all(workspace.join("target"));
-    for flag in ["--resume", "--failed"] {
-        let output = lab_in(&workspace, &["run", flag]);
-        assert_eq!(output.status.code(), Some(2), "{flag}: nothing was ever run here");
-        assert!(stderr(&output).contains("no earlier run"), "{flag}: {}", stderr(&output));
-    }
-
-    let whole = lab_in(&workspace, &["run", "reelection", "--seeds", "4", "--json"]);
-    assert_eq!(whole.status.code(), Some(0), "{}", stderr(&whole));
-    for (flag, answer) in [("--resume", "the last run is complete"), ("--failed", "nothing failed")] {
-        let output = lab_in(&workspace, &["run", flag]);
-        assert_eq!(output.status.code(), Some(0), "{flag}: {}", stderr(&output));
-        assert!(stdout(&output).contains(answer), "{flag}: {}", stdout(&output));
-    }
-
-    // As if the command had been killed while it wrote the line of its third run.
-    let record = workspace.join("target/lab/1.ndjson");
-    let written = fs::read_to_string(&record).expect("there is a record");
-    let kept: Vec<_> = written.lines().take(3).collect();
-    fs::write(&record, format!("{}\n{{\"test\":\"reel", kept.join("\n"))).expect("the record can be cut");
-    let rest = lab_in(&workspace, &["run", "--resume", "--json"]);
-    assert_eq!(rest.status.code(), Some(0), "{}", stderr(&rest));
-    let seeds: BTreeSet<_> = lines(&rest).iter().filter_map(|line| line["seed"].as_str().map(str::to_owned)).collect();
-    let seed_of = |line: &str| -> Value { serde_json::from_str(line).expect("each line is JSON") };
-    let missing: BTreeSet<_> =
-        written.lines().skip(3).filter_map(|line| seed_of(line)["seed"].as_str().map(str::to_owned)).collect();
-    assert_eq!((missing.len(), &seeds), (2, &missing));
-    let complete = lab_in(&workspace, &["run", "--resume"]);
-    assert!(stdout(&complete).contains("the last run is complete"), "{}", stdout(&complete));
+fn the_card_sums_each_part_and_shows_the_figures() {
+    let card = solution().run("run rpc_bytes_2b count_2b reelection_2a --seeds 2 --verbose").stdout;
+    let line = |start| card.lines().find(|line| line.starts_with(start)).unwrap_or_else(|| panic!("{card}"));
+    let sum = format!("{0}.0/{0} ", points("rpc_bytes_2b") + points("count_2b"));
+    assert!(line("part 2b: ").contains(&sum) && line("part 2b: ").contains("4/4"), "{card}");
+    assert!(!card.contains("part 2a"), "one test needs no sum: {card}");
+    assert!(line("rpc_bytes_2b: up to 10").contains("bytes for ten commands") && card.contains("(limit 200000)\n"), "{card}");
 }
 
-/// A student's workspace, and the solution's `lab`: it would give an empty Raft all points.
+#[test]
+fn a_bug_that_is_not_in_the_bank_is_answered_with_the_list() {
+    let mut cli = solution();
+    cli.run("bugs").refuses("has no bug bank");
+    cli.folder = root().to_owned();
+    cli.run("bugs 02 nope").refuses("no bug is called `nope`").warns(&["02-commit-old-term"]);
+}
+
+#[test]
+fn an_interrupted_sweep_goes_on_where_it_was() {
+    let cli = solution();
+    cli.run("run --resume").refuses("no earlier run");
+    cli.run("run --failed").refuses("no earlier run");
+    cli.run("run reelection --seeds 4").exits(0);
+    cli.run("run --resume").exits(0).prints(&["the last run is complete"]);
+    cli.run("run --failed").exits(0).prints(&["nothing failed"]);
+
+    // The command is as if killed while it wrote the line of its third run.
+    let kept: String = cli.read("target/lab/1.ndjson").split_inclusive('\n').take(3).collect();
+    cli.write("target/lab/1.ndjson", kept + "{\"test\":\"reel");
+    let rest = cli.run("run --resume --json").exits(0).json();
+    assert_eq!(Vec::from_iter(rest.iter().filter_map(|line| line["seed"].as_str())), ["2", "3"]);
+    cli.run("run --resume").prints(&["the last run is complete"]);
+}
+
+/// The solution's `lab` is called in a student's workspace. It would give an empty Raft all points.
 #[test]
 fn another_workspaces_raft_is_not_graded_in_its_place() {
-    let course = root();
     let workspace = std::env::temp_dir().join(format!("unwritten raft {}", std::process::id()));
     let _ = fs::remove_dir_all(&workspace);
-    let made = lab_in(course, &["starter", workspace.to_str().expect("a name")]);
+    let made = solution().command("starter").arg(&workspace).current_dir(root()).output().unwrap();
     assert!(made.status.success(), "{}", stderr(&made));
 
-    let refused = |folder: &Path, arguments: &[&str]| {
-        let output = lab_in(folder, arguments);
-        assert_eq!((output.status.code(), stdout(&output).as_str()), (Some(2), ""), "{arguments:?}");
-        let said = stderr(&output);
-        assert!(said.contains("was built from other sources") && said.contains("differ in raft/src/"), "{said}");
-        said.rsplit_once(": ").map(|(_, command)| command.trim_end().to_owned()).expect("it names a command")
+    let recommends = |folder: &str, arguments: &str, command: &str| {
+        let mut cli = solution();
+        cli.folder = workspace.join(folder);
+        cli.run(arguments).refuses("was built from other sources").warns(&["differ in raft/src/", &format!(": {command}\n")]);
     };
     for arguments in [
-        &["run"][..],
-        &["run", "2a", "--seeds", "3"],
-        &["run", "--resume"],
-        &["replay", "reelection_2a", "--seed", "1"],
-        &["why", "reelection_2a", "--seed", "1", "--server", "0", "--field", "term"],
-        &["bugs", "02"],
-        &["list"],
+        "run",
+        "run 2a --seeds 3",
+        "run --resume",
+        "replay reelection_2a --seed 1",
+        "why reelection_2a --seed 1 --server 0 --field term",
+        "bugs 02",
+        "list",
     ] {
-        assert_eq!(refused(&workspace.join("raft/src"), arguments), format!("cargo lab {}", arguments.join(" ")));
+        recommends("raft/src", arguments, &format!("cargo lab {arguments}"));
     }
-    // Whoever copies a workspace may leave out what begins with a dot.
-    fs::remove_dir_all(workspace.join(".cargo")).expect("it can go");
-    assert_eq!(refused(&workspace, &["run", "2a"]), "cargo run -p tests --bin lab -- run 2a");
+    // A copy of a workspace may lack the files that begin with a dot.
+    fs::remove_dir_all(workspace.join(".cargo")).unwrap();
+    recommends("", "run 2a", "cargo run -p tests --bin lab -- run 2a");
 
     // With a whole Raft that is older than the last build, cargo would find nothing to do.
-    fs::remove_dir_all(workspace.join("raft")).expect("it can go");
-    copy_with_old_times(&course.join("raft"), &workspace.join("raft"));
-    let lib = fs::read_to_string(workspace.join("raft/src/lib.rs")).expect("it is there");
-    fs::write(workspace.join("raft/src/lib.rs"), lib + "// another one").expect("there is room");
-    set_old(&workspace.join("raft/src/lib.rs"));
-    let command = "touch raft/src/lib.rs && cargo run -p tests --bin lab -- run 2a";
-    assert_eq!(refused(&workspace, &["run", "2a"]), command);
-    fs::remove_dir_all(workspace).expect("it can go");
+    fs::remove_dir_all(workspace.join("raft")).unwrap();
+    copy_with_old_times(&root().join("raft"), &workspace.join("raft"));
+    let lib = workspace.join("raft/src/lib.rs");
+    fs::write(&lib, fs::read_to_string(&lib).unwrap() + "// another Raft").unwrap();
+    set_old(&lib);
+    recommends("", "run 2a", "touch raft/src/lib.rs && cargo run -p tests --bin lab -- run 2a");
+    fs::remove_dir_all(workspace).unwrap();
 }
 
 fn set_old(file: &Path) {

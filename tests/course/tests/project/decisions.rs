@@ -1,6 +1,6 @@
 //! Runs of the solution that leave decisions out.
 //!
-//! The commands are tried in `../smaller.rs`.
+//! The commands are tried in `../shrink.rs`.
 
 use labsim::decision::{Kept, Kind, Name};
 use labsim::rand::Stream;
@@ -44,9 +44,9 @@ fn the_solution_passes_whichever_decisions_are_left_out() {
         let all = run(test, seed, Kept::all());
         let listed = run(test, seed, only(all.taken.names.clone()));
         assert_eq!([all.hash, listed.hash], [run_once(test, seed, Mode::Simulated).hash; 2], "{}", test.name);
-        let mut dice = Stream::new(seed, "kept", 0, 0);
+        let mut random = Stream::new(seed, "kept", 0, 0);
         for share in [0.0, 0.4, 0.8] {
-            let kept = only(all.taken.names.iter().copied().filter(|_| dice.chance(share)));
+            let kept = only(all.taken.names.iter().copied().filter(|_| random.chance(share)));
             assert_eq!(run(test, seed, kept).broken, None, "{} with {share}", test.name);
         }
     }

@@ -1,183 +1,116 @@
 //! `cargo lab history`: files in, verdicts and exit codes out.
 
-use std::fs;
 use std::io::Write;
-use std::process::{Command, Output, Stdio};
+use std::process::Stdio;
 
-use serde_json::Value;
+use course::cli_testing::{Cli, Finished};
+use serde_json::json;
 use tests::events::{self, Header, write_ndjson};
 use tests::run::run_recorded;
 use tests::suites::{LabTest, PART_3A, Setup};
 
-use super::command::{lab, own_workspace, stderr, stdout};
+use super::command::solution;
 
-/// A file of this test, with these lines.
-fn file(name: &str, lines: &[&str]) -> String {
-    let path = own_workspace().join(name);
-    fs::write(&path, lines.join("\n") + "\n").expect("the file can be written");
-    path.to_str().expect("the folder has a name in UTF-8").to_owned()
+const RIGHT: &str = r#"{:process 0, :type :invoke, :f :append, :key "a", :value "x 0 0 y"}
+{:process 1, :type :invoke, :f :get, :key "a", :value nil}
+{:process 0, :type :ok, :f :append, :key "a", :value "x 0 0 y"}
+{:process 1, :type :ok, :f :get, :key "a", :value "x 0 0 y"}
+{:process 1, :type :invoke, :f :put, :key "b", :value ""}"#;
+
+const MESSAGE: &str = "client 1's Read() at lines 3..4 returned nil, but client 0's Write(4) at lines 1..2 had returned before, and is newer";
+
+/// Turns operations into the lines of a Jepsen log.
+fn log<T: AsRef<str>>(operations: impl IntoIterator<Item = T>) -> String {
+    operations.into_iter().map(|operation| format!("INFO  jepsen.util - {}\n", operation.as_ref().replace(' ', "\t"))).collect()
 }
 
-/// What the command says of a history that is piped into it.
-fn piped(input: &[u8], arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
-    command.arg("history").args(arguments).current_dir(own_workspace());
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().expect("the lab command starts");
+/// Makes a workspace with a linearizable history, and with a history that is not.
+fn cli() -> Cli {
+    let cli = solution();
+    cli.write("right.edn", RIGHT);
+    cli.write("wrong.log", log(["0 :invoke :write 4", "0 :ok :write 4", "1 :invoke :read nil", "1 :ok :read nil"]));
+    cli
+}
+
+/// Pipes a history into the command.
+fn piped(input: impl AsRef<[u8]>, arguments: &str) -> Finished {
+    let mut command = solution().command(&format!("history {arguments}"));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     // A command that refuses its arguments reads nothing.
-    let _ = child.stdin.take().expect("it is piped").write_all(input);
-    child.wait_with_output().expect("the lab command ends")
-}
-
-fn right() -> String {
-    let lines = [
-        r#"{:process 0, :type :invoke, :f :append, :key "a", :value "x 0 0 y"}"#,
-        r#"{:process 1, :type :invoke, :f :get, :key "a", :value nil}"#,
-        r#"{:process 0, :type :ok, :f :append, :key "a", :value "x 0 0 y"}"#,
-        r#"{:process 1, :type :ok, :f :get, :key "a", :value "x 0 0 y"}"#,
-        r#"{:process 1, :type :invoke, :f :put, :key "b", :value ""}"#,
-    ];
-    file("right.edn", &lines)
-}
-
-fn wrong() -> String {
-    let lines = [
-        "INFO  jepsen.util - 0\t:invoke\t:write\t4",
-        "INFO  jepsen.util - 0\t:ok\t:write\t4",
-        "INFO  jepsen.util - 1\t:invoke\t:read\tnil",
-        "INFO  jepsen.util - 1\t:ok\t:read\tnil",
-    ];
-    file("wrong.log", &lines)
-}
-
-const WRONG: &str = "client 1's Read() at lines 3..4 returned nil, but client 0's Write(4) at lines 1..2 had returned before, and is newer";
-
-/// Many writes that overlap, and two reads that no order explains: all sets of them
-/// have to be tried.
-fn hard() -> String {
-    let mut lines: Vec<String> = Vec::new();
-    for kind in [":invoke", ":ok"] {
-        lines.extend((0..30).map(|process| format!("INFO  jepsen.util - {process}\t{kind}\t:write\t{process}")));
-    }
-    for value in ["0", "1"] {
-        lines.push("INFO  jepsen.util - 50\t:invoke\t:read\tnil".to_owned());
-        lines.push(format!("INFO  jepsen.util - 50\t:ok\t:read\t{value}"));
-    }
-    file("hard.log", &lines.iter().map(String::as_str).collect::<Vec<_>>())
+    let _ = child.stdin.take().unwrap().write_all(input.as_ref());
+    Finished::new(arguments, child.wait_with_output().unwrap())
 }
 
 #[test]
-fn a_line_a_file_tells_its_verdict() {
-    let right = right();
-    let told = lab(&["history", "--model", "kv", &right]);
-    assert_eq!(told.status.code(), Some(0), "{}", stderr(&told));
-    assert!(stdout(&told).starts_with(&format!("{right}: linearizable, 3 operations in ")), "{}", stdout(&told));
-    assert_eq!(stdout(&told).lines().count(), 1);
-
-    let wrong = wrong();
-    let told = lab(&["history", "--model", "register", &wrong]);
-    assert_eq!(told.status.code(), Some(1));
-    let text = stdout(&told);
-    let lines: Vec<_> = text.lines().collect();
-    assert!(lines[0].starts_with(&format!("{wrong}: not linearizable, 2 operations in ")), "{text}");
-    assert_eq!(lines[1..], [format!("  {WRONG}")]);
+fn each_file_has_a_line_with_its_verdict() {
+    let right = cli().run("history --model kv right.edn").exits(0).prints(&["right.edn: linearizable, 3 operations in "]);
+    assert_eq!(right.stdout.lines().count(), 1);
+    let wrong = cli().run("history --model register wrong.log").exits(1).prints(&["wrong.log: not linearizable, 2 operations in "]);
+    assert_eq!(Vec::from_iter(wrong.stdout.lines().skip(1)), [format!("  {MESSAGE}")]);
 }
 
 #[test]
 fn json_has_every_field() {
-    for (model, file, code, verdict, operations, keys, message) in
-        [("kv", right(), 0, "linearizable", 3, 2, Value::Null), ("register", wrong(), 1, "not", 2, 1, WRONG.into())]
-    {
-        for flags in [&["--json"][..], &["--json", "--whole"]] {
-            let told = lab(&[&["history", "--model", model, &file], flags].concat());
-            assert_eq!(told.status.code(), Some(code), "{}", stderr(&told));
-            let line: Value = serde_json::from_str(&stdout(&told)).expect("one object on one line");
-            assert_eq!((&line["file"], &line["verdict"]), (&file.as_str().into(), &verdict.into()));
-            assert_eq!((&line["operations"], &line["keys"]), (&operations.into(), &keys.into()));
+    for (arguments, code, expected) in [
+        ("kv right.edn", 0, json!(["right.edn", "linearizable", 3, 2, null])),
+        ("register wrong.log", 1, json!(["wrong.log", "not", 2, 1, MESSAGE])),
+    ] {
+        for flags in ["--json", "--json --whole"] {
+            let line = &cli().run(&format!("history --model {arguments} {flags}")).exits(code).json()[0];
+            assert_eq!(json!(["file", "verdict", "operations", "keys", "message"].map(|key| &line[key])), expected);
             assert!(line["wall_us"].is_u64() && line["states"].is_u64(), "{line}");
-            assert_eq!(line["message"], message);
         }
     }
 }
 
-/// 2 before 1 before 3, and what can be judged is.
+/// The exit code 2 comes before 1, and 1 before 3. Each file that can be read is judged.
 #[test]
 fn of_several_files_the_worst_decides() {
-    let (wrong, hard) = (wrong(), hard());
-    let broken = file("broken.log", &["INFO  jepsen.util - 0\t:ok\t:write\t4"]);
-    let fine = file("fine.log", &["INFO  jepsen.util - 0\t:invoke\t:write\t4"]);
-    for (files, code, lines) in [
-        (&[&fine][..], 0, 1),
-        (&[&hard, &fine], 3, 2),
-        (&[&hard, &wrong, &fine], 1, 3),
-        (&[&broken, &hard, &wrong, &fine], 2, 3),
-    ] {
-        let mut arguments = vec!["history", "--model", "register", "--deadline", "0.05", "--json"];
-        arguments.extend(files.iter().map(|file| file.as_str()));
-        let told = lab(&arguments);
-        assert_eq!(told.status.code(), Some(code), "{files:?}: {}", stdout(&told));
-        assert_eq!(stdout(&told).lines().count(), lines, "{files:?}");
+    let cli = cli();
+    // Many writes overlap, and no order explains the two reads: all sets of writes have to be tried.
+    let writes = [":invoke", ":ok"].map(|kind| log((0..30).map(|process| format!("{process} {kind} :write {process}"))));
+    let reads = log(["50 :invoke :read nil", "50 :ok :read 0", "50 :invoke :read nil", "50 :ok :read 1"]);
+    cli.write("hard", writes.concat() + &reads);
+    cli.write("damaged", log(["0 :ok :write 4"]));
+    cli.write("fine", log(["0 :invoke :write 4"]));
+    let judge = |arguments: &str| cli.run(&format!("history --model register --deadline 0.3 {arguments}"));
+    for (files, code, lines) in [("fine", 0, 1), ("hard fine", 3, 2), ("hard wrong.log fine", 1, 3), ("damaged hard wrong.log fine", 2, 3)] {
+        assert_eq!(judge(&format!("{files} --json")).exits(code).json().len(), lines, "{files}");
     }
-    let told = lab(&["history", "--model", "register", "--deadline", "0.05", &hard]);
-    assert!(stdout(&told).contains("hard.log: unknown, 32 operations in "), "{}", stdout(&told));
-    assert!(stdout(&told).contains("\n  the time was up before the search was at its end\n"), "{}", stdout(&told));
+    judge("hard").prints(&["hard: unknown, 32 operations in ", "\n  the time was up before the search was at its end\n"]);
 }
 
 #[test]
 fn a_history_may_be_piped() {
-    let text = fs::read(right()).expect("it has been written");
-    let utf16 = String::from_utf8_lossy(&text).encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
-    let utf16 = [&b"\xff\xfe"[..], &utf16].concat();
-    for (input, file) in [(&text, None), (&text, Some("-")), (&utf16, Some("-"))] {
-        let told = piped(input, &[&["--model", "kv"][..], file.as_slice()].concat());
-        assert_eq!(told.status.code(), Some(0), "{}", stderr(&told));
-        assert!(stdout(&told).starts_with("standard input: linearizable, 3 operations in "), "{}", stdout(&told));
+    let utf16 = Vec::from_iter(format!("\u{feff}{RIGHT}").encode_utf16().flat_map(u16::to_le_bytes));
+    for (input, file) in [(RIGHT.as_bytes(), ""), (RIGHT.as_bytes(), "-"), (&utf16, "-")] {
+        piped(input, &format!("--model kv {file}")).exits(0).prints(&["standard input: linearizable, 3 operations in "]);
     }
-    let told = piped(b"", &["--model", "kv"]);
-    assert_eq!(told.status.code(), Some(2));
-    assert!(stderr(&told).contains("error: standard input is empty: expected a history"), "{}", stderr(&told));
+    piped("", "--model kv").refuses("error: standard input is empty: expected a history");
 }
 
-/// What a verdict rests on, besides the operations, is part of the answer.
 #[test]
-fn the_answer_says_what_it_rests_on() {
+fn the_verdict_names_its_assumptions() {
     let nemesis = "[{:process :nemesis, :type :info, :f :start, :value nil}]";
     let starts_with_0 = "0 :invoke :read nil\n0 :ok :read 0\n";
     let pairs = "0 :invoke :write [7 1]\n0 :ok :write [7 1]\n0 :invoke :write [8 2]\n0 :ok :write [8 2]\n\
                  1 :invoke :read [7 nil]\n1 :ok :read [7 1]\n";
     let mutex = "0 :invoke :acquire nil\n0 :ok :acquire nil\n1 :invoke :acquire nil\n1 :fail :acquire nil\n";
-    let rows: &[(&str, &[&str], i32, &str)] = &[
-        ("register", &[nemesis], 0, "0 operations in"),
-        ("register", &[nemesis], 0, "\n  there are no operations of clients in it\n"),
-        ("register", &[starts_with_0], 1, "returned 0, which nobody wrote. With --initial 0 it is linearizable\n"),
-        ("register", &[starts_with_0, "--initial", "0"], 0, ": linearizable, 1 operations"),
-        ("register", &[starts_with_0, "--initial", "-1"], 1, "returned 0, which nobody wrote\n"),
-        (
-            "register",
-            &[pairs],
-            0,
-            "\n  each value is a pair, and was read as [key value], with 2 keys; --no-keys turns",
-        ),
-        (
-            "register",
-            &[pairs, "--no-keys"],
-            1,
-            "client 1's Read() at lines 5..6 returned [7 1], but client 0's Write([8 2])",
-        ),
-        ("mutex", &[mutex], 0, ": linearizable, 2 operations"),
-    ];
-    for (model, arguments, code, part) in rows {
-        let told = piped(arguments[0].as_bytes(), &[&["--model", model], &arguments[1..]].concat());
-        assert_eq!(told.status.code(), Some(*code), "{arguments:?}: {}{}", stdout(&told), stderr(&told));
-        assert!(stdout(&told).contains(part), "{arguments:?}: {}", stdout(&told));
+    for (input, arguments, code, part) in [
+        (nemesis, "register", 0, "0 operations in"),
+        (nemesis, "register", 0, "\n  there are no operations of clients in it\n"),
+        (starts_with_0, "register", 1, "returned 0, which nobody wrote. With --initial 0 it is linearizable\n"),
+        (starts_with_0, "register --initial 0", 0, ": linearizable, 1 operations"),
+        (starts_with_0, "register --initial -1", 1, "returned 0, which nobody wrote\n"),
+        (pairs, "register", 0, "\n  each value is a pair, and was read as [key value], with 2 keys; --no-keys turns"),
+        (pairs, "register --no-keys", 1, "client 1's Read() at lines 5..6 returned [7 1], but client 0's Write([8 2])"),
+        (mutex, "mutex", 0, ": linearizable, 2 operations"),
+    ] {
+        piped(input, &format!("--model {arguments}")).exits(code).prints(&[part]);
     }
-    let told = piped(nemesis.as_bytes(), &["--model", "register", "--json"]);
-    let line: Value = serde_json::from_str(&stdout(&told)).expect("one object on one line");
-    assert_eq!(
-        (&line["file"], &line["verdict"], &line["operations"]),
-        (&"-".into(), &"linearizable".into(), &0.into())
-    );
-    assert_eq!(line["message"], "there are no operations of clients in it");
+    let line = &piped(nemesis, "--model register --json").json()[0];
+    let expected = json!(["-", "linearizable", 0, "there are no operations of clients in it"]);
+    assert_eq!(json!(["file", "verdict", "operations", "message"].map(|key| &line[key])), expected);
 }
 
 /// What `cargo lab replay --ndjson` writes has the calls of all clients, long texts too.
@@ -202,18 +135,13 @@ fn a_recorded_run_is_a_history() {
     assert!(result.broken.is_none(), "{:?}", result.broken);
     let mut text = Vec::new();
     write_ndjson(&Header { version: 1, ..Header::default() }, &record, &mut text).expect("memory takes it");
-    let told = piped(&text, &["--model", "kv", "--json"]);
-    let line: Value = serde_json::from_str(&stdout(&told)).unwrap_or_else(|_| panic!("{}", stderr(&told)));
-    assert_eq!((&line["verdict"], &line["operations"], &line["keys"]), (&"linearizable".into(), &4.into(), &2.into()));
+    let line = &piped(&text, "--model kv --json").json()[0];
+    assert_eq!(json!([line["verdict"], line["operations"], line["keys"]]), json!(["linearizable", 4, 2]));
 
-    // With another answer it is broken, and the moments are those of the run.
-    let text =
-        String::from_utf8(text).expect("JSON is text").replace("Value(Some(\\\"\\\"))", "Value(Some(\\\"y\\\"))");
-    let told = piped(text.as_bytes(), &["--model", "kv"]);
-    assert_eq!(told.status.code(), Some(1), "{}", stdout(&told));
-    assert!(stdout(&told).contains("s returned \"y\", which nobody wrote"), "{}", stdout(&told));
-    let told = piped(text.as_bytes(), &["--model", "register"]);
-    assert!(stderr(&told).contains(" is no operation of a register: say --model kv"), "{}", stderr(&told));
+    // With another result it is not linearizable, and the moments are those of the run.
+    let text = String::from_utf8(text).unwrap().replace(r#"Value(Some(\"\"))"#, r#"Value(Some(\"y\"))"#);
+    piped(&text, "--model kv").exits(1).prints(&["s returned \"y\", which nobody wrote"]);
+    piped(&text, "--model register").refuses(" is no operation of a register: say --model kv");
 }
 
 /// A record has room for so many events. What clients did stays, or nothing could be judged.
@@ -233,34 +161,30 @@ fn a_long_run_keeps_the_calls_of_its_clients() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_said_with_its_line() {
-    let wrong = wrong();
-    let (empty, half) = (file("empty.log", &[]), file("half.log", &["", "INFO  jepsen.util - 0\t:ok\t:write\t4"]));
-    let twice = file("twice.log", &["INFO jepsen.util - 0 :invoke :write 4", "INFO jepsen.util - 0 :invoke :write 5"]);
-    let garbage = file("garbage.log", &["hello"]);
-    let txn = file("txn.log", &["INFO jepsen.util - 0 :invoke :txn [[:r 1 nil]]"]);
-    let bytes = file("bytes.log", &[""]);
-    fs::write(&bytes, b"INFO  jepsen.util - 0\t:invoke\t:write\t4\n\xff\xfe\n").expect("the file can be written");
-    let rows: &[(&[&str], &str)] = &[
-        (&["--model", "register", "no/such/file"], "error: no/such/file cannot be read: "),
-        (&["--model", "register", "raft"], "error: raft cannot be read: "),
-        (&["--model", "register", &empty], "empty.log is empty: expected a history"),
-        (&["--model", "register", &half], "half.log, line 2: process 0 returns, but has called nothing"),
-        (&["--model", "register", &twice], "twice.log, line 2: process 0 calls, but its Write(4) of line 1 has not"),
-        (&["--model", "register", &garbage], "garbage.log, line 1: expected an operation, as a map of EDN or as"),
-        (&["--model", "register", &txn], "txn.log, line 1: a :txn reads and writes several keys at once"),
-        (&["--model", "mutex", "--initial", "1", &wrong], "error: a mutex is free at first"),
-        (&["--model", "register", &bytes], "bytes.log, line 2: expected text in UTF-8"),
-        (&["--model", "kv", &wrong], "wrong.log, line 1: Write(4) is no operation of keys: say --model register"),
-        (&["--model", "kvs", &wrong], "'kv'"),
-        (&["--model", "kv", "--deadline", "0", &wrong], "write seconds, more than 0"),
-        (&["--model", "kv"], "error: standard input is empty"),
-        (&[&wrong], "--model <MODEL>"),
-    ];
-    for (arguments, part) in rows {
-        let told = lab(&[&["history"], *arguments].concat());
-        assert_eq!(told.status.code(), Some(2), "{arguments:?}");
-        assert!(stderr(&told).contains(part), "{arguments:?}: {}", stderr(&told));
-        assert!(told.stdout.is_empty(), "{arguments:?}: {}", stdout(&told));
+fn an_error_names_its_file_and_line() {
+    let cli = cli();
+    cli.write("empty", "\n");
+    cli.write("half", "\n".to_owned() + &log(["0 :ok :write 4"]));
+    cli.write("twice", log(["0 :invoke :write 4", "0 :invoke :write 5"]));
+    cli.write("garbage", "hello");
+    cli.write("txn", log(["0 :invoke :txn [[:r 1 nil]]"]));
+    cli.write("bytes", [log(["0 :invoke :write 4"]).as_bytes(), b"\xff\xfe\n"].concat());
+    for (arguments, reason) in [
+        ("--model register no/such/file", "error: no/such/file cannot be read: "),
+        ("--model register raft", "error: raft cannot be read: "),
+        ("--model register empty", "empty is empty: expected a history"),
+        ("--model register half", "half, line 2: process 0 returns, but has called nothing"),
+        ("--model register twice", "twice, line 2: process 0 calls, but its Write(4) of line 1 has not"),
+        ("--model register garbage", "garbage, line 1: expected an operation, as a map of EDN or as"),
+        ("--model register txn", "txn, line 1: a :txn reads and writes several keys at once"),
+        ("--model mutex --initial 1 wrong.log", "error: a mutex is free at first"),
+        ("--model register bytes", "bytes, line 2: expected text in UTF-8"),
+        ("--model kv wrong.log", "wrong.log, line 1: Write(4) is no operation of keys: say --model register"),
+        ("--model kvs wrong.log", "'kv'"),
+        ("--model kv --deadline 0 wrong.log", "write seconds, more than 0"),
+        ("--model kv", "error: standard input is empty"),
+        ("wrong.log", "--model <MODEL>"),
+    ] {
+        cli.run(&format!("history {arguments}")).refuses(reason);
     }
 }

@@ -1,7 +1,6 @@
-//! The record of a run: that it is the run, and that it is whole.
+//! The record of a run: recording changes nothing, and the events are complete.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::sync::Arc;
 
 use labsim::disk::{self, Change};
@@ -12,33 +11,32 @@ use serde_json::Value;
 use tests::events::{Fold, Life, short_digest};
 use tests::harness::{Lab, RunArtifacts};
 
-use super::command::{lab, stderr, stdout};
+use super::command::solution;
 
-/// What a server showed, after which event, with its whole log.
-struct Showed {
+/// A view that a server has published, with the last event before it and the server's whole log.
+struct Observation {
     event: u64,
     view: View,
     log: Vec<Shown>,
-    /// Its disk was synced since its last view: it may have all of that.
+    /// The server's disk was synced since its last view, so all of this view may be on disk.
     is_synced: bool,
 }
 
 /// The base and the entries of each server's log.
 type Logs = BTreeMap<ServerId, (u64, Vec<Shown>)>;
 
-/// Whoever has the events has every server's state, at every moment at which one of
-/// them has shown it.
+/// The events determine the state of every server, at each moment at which a server has published its view.
 #[test]
 fn events_add_up_to_the_state_of_each_server() {
     for (name, seed) in [("figure8_2c", 2), ("backup_2b", 1), ("snapshot_install_crash_2d", 1), ("adversary_2d", 3)] {
         let test = tests::suites::find(name).expect("it is in the registry");
         let setup = test.setup.under(seed);
-        let showed: Arc<Mutex<Vec<Showed>>> = Arc::default();
-        let theirs = Arc::clone(&showed);
+        let observations: Arc<Mutex<Vec<Observation>>> = Arc::default();
+        let theirs = Arc::clone(&observations);
         let outcome = simulate(Config { record: true, ..Config::seed(seed) }, move || {
             let logs: Arc<Mutex<Logs>> = Arc::default();
             let known = Arc::clone(&logs);
-            // Before anybody else: what the log is like.
+            // This listener comes first, and keeps a copy of each log.
             watch::subscribe(move |_, view: &View| {
                 let mut logs = known.lock();
                 let (base, log) = logs.entry(view.server).or_default();
@@ -59,22 +57,22 @@ fn events_add_up_to_the_state_of_each_server() {
                 }
             });
             let lab = Lab::new(&setup, RunArtifacts::default());
-            // After everybody else: it has been written down.
+            // This listener comes last, when the view has been recorded.
             watch::subscribe(move |_, view: &View| {
                 let log = logs.lock()[&view.server].1.clone();
                 let event = record::emit("shown", Vec::new);
                 let is_synced = synced.lock().remove(&view.server);
-                theirs.lock().push(Showed { event, view: view.clone(), log, is_synced });
+                theirs.lock().push(Observation { event, view: view.clone(), log, is_synced });
             });
             (test.body)(&lab);
         });
         outcome.result.unwrap();
         assert_eq!(outcome.record.dropped, 0);
-        let showed = std::mem::take(&mut *showed.lock());
-        assert!(showed.len() > 100, "{name}: {} views", showed.len());
+        let observations = std::mem::take(&mut *observations.lock());
+        assert!(observations.len() > 100, "{name}: {} views", observations.len());
         let mut fold = Fold::new(setup.servers);
         let mut events = outcome.record.events.iter().peekable();
-        for Showed { event, view, log, is_synced } in showed {
+        for Observation { event, view, log, is_synced } in observations {
             while let Some(next) = events.next_if(|next| next.number <= event) {
                 if next.kind == "append" {
                     let life = fold.server_of(next).and_then(|server| fold.servers[server].as_ref());
@@ -92,7 +90,7 @@ fn events_add_up_to_the_state_of_each_server() {
     }
 }
 
-/// What a fold must have.
+/// Returns the state that folding the events must give.
 fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<u64>)>)) -> Life {
     Life {
         term: view.term,
@@ -125,13 +123,9 @@ fn a_recorded_run_is_the_same_run() {
 
 #[test]
 fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
-    let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("replay.ndjson");
-    let path = file.to_str().expect("the folder has a name in UTF-8");
-    let replayed = lab(&["replay", "persist1_2c", "--seed", "3", "--ndjson", path]);
-    assert_eq!(replayed.status.code(), Some(0), "{}", stderr(&replayed));
-    assert!(stdout(&replayed).starts_with("passed persist1_2c --seed 3: "), "{}", stdout(&replayed));
-
-    let text = fs::read_to_string(&file).expect("it was written");
+    let cli = solution();
+    let replayed = cli.run("replay persist1_2c --seed 3 --ndjson run").exits(0).prints(&["passed persist1_2c --seed 3: "]);
+    let text = cli.read("run");
     let mut lines = text.lines().map(|line| serde_json::from_str::<Value>(line).expect("each line is JSON"));
     let header = lines.next().expect("there is a header");
     assert_eq!((&header["version"], &header["test"], &header["seed"]), (&2.into(), &"persist1_2c".into(), &"3".into()));
@@ -153,56 +147,38 @@ fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
         assert!(events.iter().any(|event| event["kind"] == kind), "no event is a {kind}");
     }
 
-    let other = lab(&["replay", path, "--seed", "4"]);
-    assert_eq!(other.status.code(), Some(2));
-    assert!(stderr(&other).contains("has its seed"), "{}", stderr(&other));
-    let again = lab(&["replay", path]);
-    assert_eq!(again.status.code(), Some(0), "{}", stderr(&again));
-    assert_eq!(stdout(&again), stdout(&replayed));
-    assert!(!stderr(&again).contains("another build"), "{}", stderr(&again));
+    cli.run("replay run --seed 4").refuses("has its seed");
+    let again = cli.run("replay run").exits(0);
+    assert!(again.stdout == replayed.stdout && !again.stderr.contains("another build"), "{again}");
 }
 
-/// A longer record than there was is written over the old one, and no shorter one is left
-/// under it.
+/// A new record replaces the old record, whichever is longer.
 #[test]
 fn a_file_has_one_record() {
-    let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("twice.ndjson");
-    let path = file.to_str().expect("the folder has a name in UTF-8");
-    let lines = |test| {
-        let replayed = lab(&["replay", test, "--seed", "3", "--ndjson", path]);
-        assert_eq!(replayed.status.code(), Some(0), "{}", stderr(&replayed));
-        let text = fs::read_to_string(&file).expect("it was written");
-        let header: Value = text.lines().next().and_then(|line| serde_json::from_str(line).ok()).expect("a header");
-        let count = text.lines().count() as u64;
-        assert_eq!(header["events"].as_u64(), Some(count - 1), "{test}");
-        count
-    };
-    let (long, short) = (lines("persist1_2c"), lines("initial_election_2a"));
-    assert!(short < long && lines("persist1_2c") == long, "{short} after {long} lines");
+    let cli = solution();
+    let [long, short, long_again] = ["persist1_2c", "initial_election_2a", "persist1_2c"].map(|test| {
+        cli.run(&format!("replay {test} --seed 3 --ndjson run")).exits(0);
+        let text = cli.read("run");
+        let header: Value = serde_json::from_str(text.lines().next().unwrap()).unwrap();
+        assert_eq!(header["events"], text.lines().count() - 1, "{test}");
+        text.lines().count()
+    });
+    assert!(short < long && long_again == long, "{short} after {long} lines");
 }
 
-/// `-` is standard output, as everywhere, and not a file of that name.
 #[test]
-fn a_record_is_printed_where_a_program_asks_for_it() {
-    let printed = lab(&["replay", "initial_election_2a", "--seed", "3", "--ndjson", "-"]);
-    assert_eq!(printed.status.code(), Some(0), "{}", stderr(&printed));
-    assert!(stderr(&printed).starts_with("passed initial_election_2a"), "{}", stderr(&printed));
-    let lines: Vec<Value> =
-        stdout(&printed).lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect();
-    assert_eq!(lines[0]["events"].as_u64(), Some(lines.len() as u64 - 1));
-
-    let both = lab(&["replay", "initial_election_2a", "--seed", "3", "--ndjson", "-", "--log", "short"]);
-    assert_eq!((both.status.code(), stdout(&both)), (Some(2), String::new()));
-    assert!(stderr(&both).contains("name a file for one"), "{}", stderr(&both));
+fn a_dash_stands_for_standard_output() {
+    let replay = "replay initial_election_2a --seed 3 --ndjson -";
+    let lines = solution().run(replay).exits(0).warns(&["passed initial_election_2a"]).json();
+    assert_eq!(lines[0]["events"], lines.len() - 1);
+    solution().run(&format!("{replay} --log short")).refuses("name a file for one");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn what_cannot_be_written_is_said_beside_the_report() {
-    let full = lab(&["replay", "initial_election_2a", "--seed", "3", "--ndjson", "/dev/full"]);
-    assert_eq!(full.status.code(), Some(2));
-    assert!(stdout(&full).starts_with("passed initial_election_2a"), "{}", stdout(&full));
-    assert!(stderr(&full).contains("/dev/full cannot be written"), "{}", stderr(&full));
+fn a_file_that_cannot_be_written_is_named_beside_the_report() {
+    let output = solution().run("replay initial_election_2a --seed 3 --ndjson /dev/full").exits(2);
+    output.prints(&["passed initial_election_2a"]).warns(&["/dev/full cannot be written"]);
 }
 
 /// Where the text begins in a line of a short log.
@@ -210,11 +186,10 @@ const COLUMNS: usize = 57;
 
 #[test]
 fn a_log_has_lines_that_others_read() {
-    let dslogs = lab(&["replay", "persist1_2c", "--seed", "3", "--log", "dslogs"]);
-    assert!(stderr(&dslogs).contains("passed persist1_2c"), "{}", stderr(&dslogs));
+    let dslogs = solution().run("replay persist1_2c --seed 3 --log dslogs").warns(&["passed persist1_2c"]);
     let mut topics = std::collections::BTreeSet::new();
     let mut last = 0;
-    for line in stdout(&dslogs).lines() {
+    for line in dslogs.stdout.lines() {
         let mut words = line.splitn(3, ' ');
         let [time, topic, text] = [(); 3].map(|()| words.next().unwrap_or_else(|| panic!("too short: {line}")));
         assert!(time.len() >= 6, "{line}");
@@ -226,10 +201,10 @@ fn a_log_has_lines_that_others_read() {
         topics.insert(topic.to_owned());
     }
     assert!(topics.len() >= 8, "{topics:?}");
-    let elapsed = stderr(&dslogs).split(" in ").nth(1).and_then(|end| end.split_once("s of")?.0.parse::<f64>().ok());
+    let elapsed = dslogs.stderr.split(" in ").nth(1).and_then(|end| end.split_once("s of")?.0.parse::<f64>().ok());
     let until = (last / 10) as f64 / 1000.0; // The time of the run is cut to milliseconds.
     assert!(elapsed.is_some_and(|elapsed| (until..until + 1.0).contains(&elapsed)), "tenths of a millisecond: {last}");
-    let short = stdout(&lab(&["replay", "persist1_2c", "--seed", "3", "--log", "short"]));
+    let short = solution().run("replay persist1_2c --seed 3 --log short").stdout;
     let numbers = short.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
     let numbers: Vec<u64> = numbers.collect();
     assert!(numbers.len() == short.lines().count() && numbers.is_sorted_by(|one, next| one < next), "in their order");
@@ -243,16 +218,12 @@ fn a_log_has_lines_that_others_read() {
         let text: String = line.chars().skip(COLUMNS).collect();
         assert!(!["", kind].contains(&text.trim()), "an event has no words: {line}");
     }
-    let service = stdout(&lab(&["replay", "one_partition_3a", "--seed", "3", "--log", "short"]));
-    let says = |text: &str| service.lines().any(|line| line.contains(text));
-    assert!(says("Write request: Request { ") && says("Write reply: Ok("), "what its own messages say");
+    solution().run("replay one_partition_3a --seed 3 --log short").prints(&["Write request: Request { ", "Write reply: Ok("]);
 }
 
 #[test]
 fn why_tells_each_change_and_its_cause() {
-    let told = lab(&["why", "basic_agree_2b", "--seed", "1", "--server", "0", "--field", "commit"]);
-    assert_eq!(told.status.code(), Some(0), "{}", stderr(&told));
-    let text = stdout(&told);
+    let text = solution().run("why basic_agree_2b --seed 1 --server 0 --field commit").exits(0).stdout;
     for index in 1..=3 {
         let change = format!("commit index {} -> {index} (section at raft/src/", index - 1);
         let at =
@@ -261,15 +232,13 @@ fn why_tells_each_change_and_its_cause() {
         assert!(because.trim_start().starts_with("because ") && because.contains("AppendEntries"), "{because}");
     }
     for (arguments, part) in [
-        (&["why", "basic_agree_2b", "--seed", "1", "--server", "3", "--field", "commit"][..], "the servers 0 to 2"),
-        (&["why", "basic_agree_2b", "--seed", "1", "--server", "0", "--field", "luck"], "there are term, role, vote"),
-        (&["replay", "basic_agree_2b"], "say --seed"),
-        (&["replay", "2b", "--seed", "1"], "say which"),
-        (&["replay", "basic_agree_2b", "--seed", "1", "--ndjson", "no/such/folder"], "cannot be written"),
-        (&["replay", "Cargo.toml", "--seed", "1"], "no part or test is called"),
+        ("why basic_agree_2b --seed 1 --server 3 --field commit", "the servers 0 to 2"),
+        ("why basic_agree_2b --seed 1 --server 0 --field luck", "there are term, role, vote"),
+        ("replay basic_agree_2b", "say --seed"),
+        ("replay 2b --seed 1", "say which"),
+        ("replay basic_agree_2b --seed 1 --ndjson no/such/folder", "cannot be written"),
+        ("replay Cargo.toml --seed 1", "no part or test is called"),
     ] {
-        let output = lab(arguments);
-        assert_eq!(output.status.code(), Some(2), "{arguments:?}");
-        assert!(stderr(&output).contains(part), "{arguments:?}: {}", stderr(&output));
+        solution().run(arguments).refuses(part);
     }
 }

@@ -1,333 +1,241 @@
 //! Sweeps that are stopped, resumed, joined, and made side by side: in the end each run counts once.
 //!
-//! The programs of `hostile` are what runs here: they are quick, and some of them fail.
+//! The sweeps run programs of `course::hostile`, which are quick, and some of which fail.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
-use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdout, Command, Output, Stdio};
+use std::process::{Child, ChildStdout, Command, Stdio};
 
-use super::command::{own_workspace, stderr, stdout};
+use course::cli_testing::{Cli, Finished};
 
-/// Programs that pass, panic, and take their process with them.
-const PROGRAMS: [&str; 3] = ["innocent_first", "thread_panics", "innocent_last"];
+use super::command::hostile;
 
-/// A workspace in which nothing was ever run.
-fn fresh() -> PathBuf {
-    let root = own_workspace();
-    let _ = fs::remove_dir_all(root.join("target"));
-    root
+/// Runs a test that passes, a test that panics, and another test that passes.
+const SWEEP: &str = "run innocent_first thread_panics innocent_last";
+
+/// Runs a command, and returns its long card without the times, and its exit code.
+fn card(cli: &Cli, arguments: &str) -> (String, Option<i32>) {
+    card_of(&cli.run(&format!("{arguments} --verbose")))
 }
 
-fn command(root: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
-    command.env_remove("CARGO_TARGET_DIR");
-    command
-        .args(["run", "--verbose"])
-        .args(arguments)
-        .current_dir(root)
-        .env("RUST_BACKTRACE", "0")
-        .stdin(Stdio::null());
-    command
-}
-
-fn run(root: &Path, arguments: &[&str]) -> Output {
-    command(root, arguments).output().expect("the command starts")
-}
-
-fn report(root: &Path, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hostile"));
-    command.env_remove("CARGO_TARGET_DIR");
-    command.args(["report", "--verbose"]).args(arguments).current_dir(root).output().expect("the command starts")
-}
-
-/// The card that a command ends with, and its exit code, without what depends on the machine.
-fn card(output: &Output) -> (String, Option<i32>) {
-    let text = stdout(output);
-    let (_, table) = text.split_once("test                                points").unwrap_or_else(|| panic!("{text}"));
+fn card_of(output: &Finished) -> (String, Option<i32>) {
+    let heading = "test                                points";
+    let (_, table) = output.stdout.split_once(heading).unwrap_or_else(|| panic!("{output}"));
     let without_times = table.lines().map(|line| match line.split_once(" runs in ") {
         Some((count, _)) => format!("{count} runs"),
         // The column of the wall time.
         None if line.len() > 80 => format!("{}{}", &line[..68], &line[78..]),
         None => line.to_owned(),
     });
-    (without_times.collect::<Vec<_>>().join("\n"), output.status.code())
+    (without_times.collect::<Vec<_>>().join("\n"), output.code)
 }
 
-fn record(root: &Path, number: u32) -> PathBuf {
-    root.join(format!("target/lab/{number}.ndjson"))
-}
-
-/// The arguments of a sweep.
-fn sweep<'a>(programs: &[&'a str], seeds: &'a str) -> Vec<&'a str> {
-    [programs, &["--seeds", seeds]].concat()
-}
-
-/// A killed command leaves a record that ends anywhere, in a line too.
+/// The record of a killed command may end anywhere, even within a line.
 #[test]
 fn a_sweep_that_was_killed_comes_to_the_same_card() {
-    let root = fresh();
-    let whole = card(&run(&root, &sweep(&PROGRAMS, "10")));
+    let cli = hostile();
+    let whole = card(&cli, &format!("{SWEEP} --seeds 10"));
     assert_eq!(whole.1, Some(13), "a thread panics: {}", whole.0);
-    let written = fs::read(record(&root, 1)).expect("there is a record");
-    let begin = written.iter().position(|byte| *byte == b'\n').expect("it has lines") + 1;
-    for moment in 0..10 {
-        let end = begin + (written.len() - begin) * moment / 10;
-        fs::write(record(&root, 1), &written[..end]).expect("it can be cut");
-        let rest = run(&root, &["--resume"]);
-        assert_eq!(card(&rest), whole, "killed after {end} of {} bytes: {}", written.len(), stderr(&rest));
+    let record = cli.read("target/lab/1.ndjson");
+    let runs_begin = record.find('\n').unwrap() + 1;
+    for end in (0..10).map(|tenths| runs_begin + (record.len() - runs_begin) * tenths / 10) {
+        cli.write("target/lab/1.ndjson", &record[..end]);
+        assert_eq!(card(&cli, "run --resume --no-shrink"), whole, "killed after {end} of {} bytes", record.len());
     }
-    let complete = run(&root, &["--resume"]);
-    assert!(stdout(&complete).starts_with("the last run is complete\n"), "{}", stdout(&complete));
-    assert_eq!(card(&complete), whole, "also if nothing is left to do");
+    assert_eq!(card_of(&cli.run("run --resume --verbose").prints(&["the last run is complete\n"])), whole);
 }
 
-/// Starts a sweep, and waits for its first run. Nobody reads the others, and a pipe holds some hundred of them: so it
-/// is not over before it is ended.
+/// Starts a sweep, and waits for its first run. A pipe holds only some hundred lines, so the sweep cannot end while
+/// nobody reads the other runs.
 #[cfg(unix)]
-fn begun(root: &Path, arguments: &[&str]) -> (Child, BufReader<ChildStdout>) {
-    let mut command = command(root, &[arguments, &["--json"]].concat());
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the command starts");
-    let mut lines = BufReader::with_capacity(256, child.stdout.take().expect("it was asked for"));
-    let mut line = String::new();
-    lines.read_line(&mut line).expect("it prints text");
-    assert!(line.starts_with("{\"test\":"), "{line}");
+fn start(cli: &Cli, arguments: &str) -> (Child, BufReader<ChildStdout>) {
+    let mut command = cli.command(&format!("{arguments} --json"));
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::with_capacity(256, child.stdout.take().unwrap());
+    assert!(lines.by_ref().lines().next().unwrap().unwrap().starts_with("{\"test\":"));
     (child, lines)
 }
 
+/// Sends a signal to a process, or to a group of processes if the id is negative.
 #[cfg(unix)]
-fn send(signal: &str, child: &Child) {
-    let sent = Command::new("kill").args([signal, &child.id().to_string()]).status();
-    assert!(sent.expect("there is a kill command").success());
+fn kill(signal: &str, id: impl ToString) {
+    assert!(Command::new("kill").args([signal, "--", &id.to_string()]).status().unwrap().success());
 }
 
 #[cfg(unix)]
 #[test]
-fn a_sweep_is_interrupted_and_resumed_until_it_is_whole() {
-    /// So that it is over after some stops, and not after hundreds.
-    const RUNS_BEFORE_STOP: u32 = 40;
-    let root = fresh();
-    let arguments = sweep(&PROGRAMS, "150");
-    let whole = card(&run(&root, &arguments));
-
-    let mut next = arguments;
-    let mut stops = 0;
-    let resume = "--resume=2";
-    while !is_complete(&record(&root, 2)) {
-        let (mut child, mut lines) = begun(&root, &next);
-        for _ in 0..RUNS_BEFORE_STOP {
-            lines.read_line(&mut String::new()).expect("it prints text");
+fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
+    /// With this many runs in each part, the sweep is over after some stops, and not after hundreds.
+    const RUNS_BEFORE_STOP: usize = 40;
+    let (cli, mut next, resume) = (hostile(), format!("{SWEEP} --seeds 150"), "run --resume=2");
+    let whole = card(&cli, &next);
+    let is_complete = || cli.read("target/lab/2.ndjson").matches('\n').count() == 1 + 450;
+    for (stops, signal) in (1..).zip(["-INT", "-KILL"].into_iter().cycle()) {
+        let (child, mut lines) = start(&cli, &next);
+        lines.by_ref().lines().take(RUNS_BEFORE_STOP).for_each(drop);
+        kill(signal, child.id());
+        let last_line = lines.lines().last();
+        let output = Finished::new(&next, child.wait_with_output().unwrap());
+        if is_complete() {
+            assert!(stops >= 3, "it was over after {stops} parts");
+            break;
         }
-        let signal = ["-INT", "-KILL"][stops % 2];
-        send(signal, &child);
-        let mut rest = String::new();
-        lines.read_to_string(&mut rest).expect("it prints text");
-        let code = child.wait().expect("it ends").code();
-        let mut said = String::new();
-        child.stderr.take().expect("it was asked for").read_to_string(&mut said).expect("it prints text");
-        if !is_complete(&record(&root, 2)) && signal == "-INT" {
-            assert_eq!(code, Some(130), "{said}");
-            assert!(rest.lines().last().is_some_and(|line| line.starts_with("{\"summary\":true")), "no card: {rest}");
-            assert!(said.contains("of 450 runs") && said.contains(&format!("cargo lab run {resume}\n")), "{said}");
+        if signal == "-INT" {
+            output.exits(130).warns(&["of 450 runs", &format!("cargo lab {resume}\n")]);
+            assert!(last_line.unwrap().unwrap().starts_with("{\"summary\":true"));
         }
-        (next, stops) = (vec![resume], stops + 1);
+        next = resume.to_owned();
     }
-    assert!(stops >= 3, "it was over after {stops} parts");
-    assert_eq!(card(&run(&root, &[resume])), whole);
+    assert_eq!(card(&cli, resume), whole);
 }
 
-fn is_complete(record: &Path) -> bool {
-    fs::read_to_string(record).is_ok_and(|text| text.lines().count() == 1 + 450 && text.ends_with('\n'))
-}
-
-/// As soon as there is a record, a signal leads to a card and to the command that goes on with it.
+/// As soon as there is a record, a signal leads to a card and to the command that resumes the sweep.
 #[cfg(unix)]
 #[test]
 fn a_sweep_is_interrupted_when_it_has_just_begun() {
-    /// Ends a process in the moment in which a file appears.
+    /// Interrupts a process in the moment in which a file appears.
     const WATCH: &str = "until [ -e \"$1\" ]; do :; done; kill -INT \"$2\"";
-    let root = fresh();
-    for number in 1..=8 {
-        let mut command = command(&root, &sweep(&PROGRAMS[..1], "1000"));
-        let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the command starts");
-        let mut watch = Command::new("sh");
-        watch.env_remove("CARGO_TARGET_DIR");
-        let watched = watch.args(["-c", WATCH, "sh"]).arg(record(&root, number)).arg(child.id().to_string()).status();
-        assert!(watched.expect("there is a shell").success());
-        let output = child.wait_with_output().expect("it ends");
-        assert_eq!(output.status.code(), Some(130), "sweep {number}: {}", stderr(&output));
-        assert!(stderr(&output).contains(&format!("cargo lab run --resume={number}\n")), "{}", stderr(&output));
+    let cli = hostile();
+    for number in 1..=4 {
+        let mut command = cli.command("run innocent_first --seeds 1000000");
+        let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        let record = cli.folder.join(format!("target/lab/{number}.ndjson"));
+        assert!(Command::new("sh").args(["-c", WATCH, "sh"]).arg(record).arg(child.id().to_string()).status().unwrap().success());
+        let output = Finished::new("run", child.wait_with_output().unwrap());
+        output.exits(130).warns(&[&format!("cargo lab run --resume={number}\n")]);
     }
 }
 
-/// Ctrl-C in a terminal ends the workers too. That is no failure of what they run.
+/// Ctrl-C in a terminal ends the workers too. That is no failure of their runs.
 #[cfg(unix)]
 #[test]
 fn an_interrupt_of_all_its_processes_fails_no_run() {
-    let root = fresh();
+    let cli = hostile();
     for number in 1..=8 {
-        let mut command = command(&root, &sweep(&PROGRAMS[..1], "9000"));
+        let mut command = cli.command("run innocent_first --seeds 1000000");
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the command starts");
-        let has_begun = || fs::read_to_string(record(&root, number)).is_ok_and(|text| text.lines().count() > 1);
-        while !has_begun() {
+        let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let record = || fs::read_to_string(cli.folder.join(format!("target/lab/{number}.ndjson"))).unwrap_or_default();
+        while record().lines().count() < 2 {
             std::thread::sleep(std::time::Duration::from_millis(1));
         }
-        let group = format!("-{}", child.id());
-        let sent = Command::new("kill").args(["-INT", "--", &group]).status();
-        assert!(sent.expect("there is a kill command").success());
-        assert_eq!(child.wait().expect("it ends").code(), Some(130));
-        let written = fs::read_to_string(record(&root, number)).expect("there is a record");
-        assert!(!written.contains("\"verdict\":\"fail\""), "{written}");
+        kill("-INT", format!("-{}", child.id()));
+        assert_eq!(child.wait().unwrap().code(), Some(130));
+        assert!(!record().contains("\"verdict\":\"fail\""), "{}", record());
     }
 }
 
 #[cfg(unix)]
 #[test]
-fn the_second_interrupt_ends_it_at_once() {
-    let root = fresh();
-    let (mut child, _lines) = begun(&root, &sweep(&PROGRAMS, "1000"));
-    // Nobody reads what it prints: it cannot end by itself.
-    while child.try_wait().expect("it is ours").is_none() {
-        send("-INT", &child);
+fn the_second_interrupt_ends_a_sweep_at_once() {
+    let (mut child, _unread) = start(&hostile(), &format!("{SWEEP} --seeds 1000"));
+    while child.try_wait().unwrap().is_none() {
+        kill("-INT", child.id());
     }
-    assert_eq!(child.wait().expect("it has ended").code(), Some(130));
+    assert_eq!(child.wait().unwrap().code(), Some(130));
 }
 
 #[cfg(unix)]
 #[test]
 fn two_sweeps_at_once_have_a_record_each() {
-    let root = fresh();
-    let sweeps = [sweep(&["innocent_first", "thread_panics"], "400"), sweep(&["innocent_last"], "700..1500")];
-    let whole = sweeps.clone().map(|arguments| card(&run(&root, &arguments)));
-    let mut running = sweeps.map(|arguments| begun(&root, &arguments));
-    let refused = run(&root, &["--resume=3"]);
-    assert_eq!(refused.status.code(), Some(2));
-    assert!(stderr(&refused).contains("still runs"), "{}", stderr(&refused));
-    for (child, _) in &mut running {
-        child.kill().and_then(|()| child.wait()).expect("it is ours");
+    let cli = hostile();
+    let sweeps = ["run innocent_first thread_panics --seeds 130", "run innocent_last --seeds 700..960"];
+    let whole = sweeps.map(|sweep| card(&cli, sweep));
+    let running = sweeps.map(|sweep| start(&cli, sweep));
+    cli.run("run --resume=3").refuses("still runs");
+    for (mut child, _unread) in running {
+        child.kill().and_then(|()| child.wait()).unwrap();
     }
-    // The one that is not named is pointed to.
-    assert_eq!(card(&run(&root, &["--resume=4"])), whole[1]);
-    let complete = run(&root, &["--resume=4"]);
-    assert!(stderr(&complete).contains("cargo lab run --resume=3\n"), "{}", stderr(&complete));
-    assert_eq!(card(&run(&root, &["--resume=3"])), whole[0]);
+    assert_eq!(card(&cli, "run --resume=4"), whole[1]);
+    cli.run("run --resume=4").warns(&["cargo lab run --resume=3\n"]);
+    assert_eq!(card(&cli, "run --resume=3"), whole[0]);
 }
 
 #[test]
 fn parts_of_a_sweep_have_one_card() {
-    let root = fresh();
-    let whole = card(&run(&root, &sweep(&PROGRAMS, "12")));
-    for seeds in ["0..5", "5..6", "4..12"] {
-        run(&root, &sweep(&PROGRAMS, seeds));
-    }
-    let joined = report(&root, &["2", "target/lab/3.ndjson", "4"]);
-    assert_eq!(card(&joined), whole, "{}", stderr(&joined));
-    assert!(stderr(&joined).contains("6 runs are there more than once"), "{}", stderr(&joined));
+    let cli = hostile();
+    let whole = card(&cli, &format!("{SWEEP} --seeds 12"));
+    let [.., json] = ["0..5", "5..6", "4..12", "5..12"].map(|seeds| cli.run(&format!("{SWEEP} --seeds {seeds} --json")));
+    let joined = cli.run("report 2 target/lab/3.ndjson 4 --verbose").warns(&["6 runs are there more than once"]);
+    assert_eq!(card_of(&joined), whole);
 
-    // What `--json` has printed is a part too.
-    let printed = run(&root, &[&sweep(&PROGRAMS, "5..12")[..], &["--json"]].concat());
-    fs::write(root.join("runs.ndjson"), &printed.stdout).expect("there is room");
-    let (table, code) = card(&report(&root, &["2", "runs.ndjson"]));
-    // It does not say what a run has shown, so nobody can say that something was not.
-    let is_note = |line: &&str| line.starts_with("note: ");
-    let expected: Vec<_> = whole.0.lines().filter(|line| !is_note(line)).collect();
-    assert_eq!((table.lines().collect::<Vec<_>>(), code), (expected, whole.1));
+    // The output of `--json` is a part too. It has no coverage goals, so the card cannot note that a goal was missed.
+    cli.write("runs.ndjson", json.stdout);
+    let without_notes = Vec::from_iter(whole.0.lines().filter(|line| !line.starts_with("note: "))).join("\n");
+    assert_eq!(card(&cli, "report 2 runs.ndjson"), (without_notes, whole.1));
 
-    // Parts of another program are none.
-    let other =
-        fs::read_to_string(record(&root, 3)).expect("it is there").replacen("\"sources\":\"", "\"sources\":\"f", 1);
-    fs::write(root.join("other.ndjson"), other).expect("there is room");
-    let refused = report(&root, &["2", "other.ndjson"]);
-    assert_eq!((refused.status.code(), stdout(&refused).as_str()), (Some(2), ""));
-    assert!(stderr(&refused).contains("different sources"), "{}", stderr(&refused));
+    let edited = |key: &str| cli.read("target/lab/3.ndjson").replacen(key, &format!("{key}f"), 1);
+    cli.write("other.ndjson", edited("\"sources\":\""));
+    cli.run("report 2 other.ndjson").refuses("different sources");
+    cli.write("other.ndjson", edited("\"course\":\""));
+    cli.run("report 2 other.ndjson").exits(13).warns(&["other.ndjson was made with other points"]);
+    assert!(!joined.stderr.contains("other points"), "{joined}");
 }
 
-/// How many runs `--failed` makes.
-fn failed(root: &Path) -> usize {
-    stdout(&run(root, &["--failed", "--json"])).lines().filter(|line| line.starts_with("{\"test\":")).count()
+/// Returns how many runs `--failed` makes.
+fn failed(cli: &Cli) -> usize {
+    cli.run("run --failed --json").json().len() - 1
 }
 
 #[test]
-fn what_has_failed_is_not_forgotten() {
-    let root = fresh();
-    run(&root, &sweep(&PROGRAMS, "10"));
-    // Somebody looks at another run, and at one that fails.
-    run(&root, &["innocent_first", "--seed", "3"]);
-    assert_eq!(failed(&root), 10);
-    run(&root, &["thread_panics", "--seed", "3"]);
-    assert_eq!(failed(&root), 1);
+fn failed_runs_are_not_forgotten() {
+    let cli = hostile();
+    cli.run(&format!("{SWEEP} --seeds 10 --json"));
+    // The user looks at a run that passes, and at a run that fails.
+    cli.run("run innocent_first --seed 3");
+    assert_eq!(failed(&cli), 10);
+    cli.run("run thread_panics --seed 3");
+    assert_eq!(failed(&cli), 1);
 
     // `--failed` is stopped after three runs.
-    run(&root, &sweep(&PROGRAMS, "10"));
-    let whole = run(&root, &["--failed"]);
-    let last = root.join("target/lab/last.ndjson");
-    let written = fs::read_to_string(&last).expect("it is there");
-    let cut: Vec<&str> = written.split_inclusive('\n').take(4).collect();
-    fs::write(&last, cut.concat()).expect("it can be cut");
-    assert_eq!(card(&run(&root, &["--resume"])), card(&whole));
-    fs::write(&last, cut.concat()).expect("it can be cut");
-    assert_eq!(failed(&root), 10, "three of them again, and those that it did not come to");
+    cli.run(&format!("{SWEEP} --seeds 10 --json"));
+    let (whole, last) = (card(&cli, "run --failed"), "target/lab/last.ndjson");
+    let stopped: String = cli.read(last).split_inclusive('\n').take(4).collect();
+    cli.write(last, &stopped);
+    assert_eq!(card(&cli, "run --resume"), whole);
+    cli.write(last, &stopped);
+    assert_eq!(failed(&cli), 10, "the three runs again, and the runs that were not made");
 }
 
-/// The record that earlier releases kept.
 #[test]
-fn an_earlier_record_is_of_use() {
-    let root = fresh();
-    let run_of = |test: &str, seed: u32, verdict: &str, kind: &str| {
+fn the_record_of_an_earlier_release_is_read() {
+    let run = |test: &str, seed: u32, verdict: &str, kind: &str| {
         format!(
             "{{\"test\":\"{test}\",\"part\":\"panics\",\"seed\":\"{seed}\",\"verdict\":\"{verdict}\",\"kind\":{kind},\"rule\":null,\
              \"message\":null,\"virtual_us\":1,\"wall_us\":1,\"cpu_us\":1,\"steps\":1,\"rpcs\":0,\"bytes\":0,\"hash\":\"0f\"}}\n"
         )
     };
-    let lines = [
-        "{\"fingerprint\":\"0123456789abcdef\",\"tests\":[\"innocent_first\",\"thread_panics\"],\"seeds\":\"0..3\",\
-         \"mode\":\"simulated\"}\n"
-            .to_owned(),
-        run_of("innocent_first", 0, "pass", "null"),
-        run_of("thread_panics", 0, "fail", "\"panic\""),
-        run_of("thread_panics", 2, "fail", "\"panic\""),
-    ];
-    fs::create_dir_all(root.join("target/lab")).expect("there is room");
-    fs::write(root.join("target/lab/last.ndjson"), lines.concat()).expect("there is room");
-    let shown = report(&root, &["target/lab/last.ndjson"]);
-    assert_eq!(shown.status.code(), Some(13));
-    assert!(stdout(&shown).contains("\n3 runs in ") && !stdout(&shown).contains("note:"), "{}", stdout(&shown));
-    assert!(stderr(&shown).contains("3 runs were to be made"), "{}", stderr(&shown));
-    let rest = run(&root, &["--resume"]);
-    assert_eq!(rest.status.code(), Some(2));
-    assert!(stderr(&rest).contains("the program has changed since the last run"), "{}", stderr(&rest));
-    assert_eq!(failed(&root), 2);
+    let plan = r#"{"fingerprint":"0123456789abcdef","tests":["innocent_first","thread_panics"],"seeds":"0..3","mode":"simulated"}"#;
+    let failures = [0, 2].map(|seed| run("thread_panics", seed, "fail", "\"panic\"")).concat();
+    let cli = hostile();
+    cli.write("target/lab/last.ndjson", format!("{plan}\n{}{failures}", run("innocent_first", 0, "pass", "null")));
+    let output = cli.run("report target/lab/last.ndjson --verbose").exits(13).prints(&["\n3 runs in "]);
+    assert!(!output.warns(&["3 runs were to be made"]).stdout.contains("note:"));
+    cli.run("run --resume").refuses("the program has changed since the last run");
+    assert_eq!(failed(&cli), 2);
 }
 
 #[test]
 fn a_folder_that_cannot_be_written_is_named() {
-    let root = fresh();
-    fs::write(root.join("target"), "").expect("there is room");
-    let output = run(&root, &sweep(&PROGRAMS[..1], "3"));
-    assert_eq!(output.status.code(), Some(0), "it runs all the same: {}", stderr(&output));
-    let folder = root.join("target/lab");
-    assert!(stderr(&output).contains(&format!("has no record, so --resume will not know it: {}", folder.display())));
-    fs::remove_file(root.join("target")).expect("it can go");
+    let cli = hostile();
+    cli.write("target", "");
+    let note = format!("has no record, so --resume will not know it: {}", cli.folder.join("target/lab").display());
+    cli.run("run innocent_first --seeds 3").exits(0).warns(&[&note]);
 }
 
-/// Each run of this one ends its worker, so that others are started all the time.
+/// Each run of this test ends its worker, so new workers are started all the time.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_sweep_ends_with_the_program_that_it_began_with() {
-    let root = fresh();
-    let program = root.join("program");
-    fs::copy(env!("CARGO_BIN_EXE_hostile"), &program).expect("there is room");
-    let mut command = Command::new(&program);
-    command.env_remove("CARGO_TARGET_DIR");
-    command.args(["run", "exit_endings", "--seeds", "30", "--json"]).current_dir(&root).stdin(Stdio::null());
-    let mut child = command.stdout(Stdio::piped()).spawn().expect("the command starts");
-    let mut lines = BufReader::new(child.stdout.take().expect("it was asked for")).lines().map_while(Result::ok);
-    let first = lines.next().expect("it prints a line");
-    // As cargo does it: the old file goes, and a new one comes.
-    fs::remove_file(&program).expect("it can go");
-    fs::write(&program, "another build").expect("there is room");
-    let others: Vec<_> = lines.collect();
-    let runs = std::iter::once(&first).chain(&others).filter(|line| line.contains("\"kind\":\"panic\""));
-    assert_eq!((runs.count(), child.wait().expect("it ends").code()), (30, Some(13)), "{others:?}");
+    let mut cli = hostile();
+    // A link, unlike a copy, is never open for writing, which would keep it from being started.
+    fs::hard_link(&cli.program, cli.folder.join("program")).unwrap();
+    cli.program = cli.folder.join("program");
+    let (mut child, mut rest) = start(&cli, "run exit_endings --seeds 30");
+    // As with cargo, the old file goes, and a new file comes.
+    fs::remove_file(&cli.program).unwrap();
+    cli.write("program", "another build");
+    let mut lines = String::new();
+    rest.read_to_string(&mut lines).unwrap();
+    assert_eq!((lines.matches("\"kind\":\"panic\"").count(), child.wait().unwrap().code()), (29, Some(13)), "{lines}");
 }

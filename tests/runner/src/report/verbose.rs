@@ -47,7 +47,7 @@ pub(crate) fn long_report(report: &Report) -> String {
     end.extend(rerun_commands(report));
     end.extend(page_line(report));
     let fault_summary = if report.saved.is_none() { fault_summary(&report.run.faults) } else { Vec::new() };
-    add_below(&mut end, LINES_MAX, "you need not read this: what the test did, at the end:", &fault_summary);
+    add_below(&mut end, LINES_MAX, "the test's plan and its last actions:", &fault_summary);
     let most = LINES_MAX - end.len();
     let mut page = title(&report.run, finding);
     page.extend(details(report, finding));
@@ -59,7 +59,7 @@ pub(crate) fn long_report(report: &Report) -> String {
     let story = report.story.as_ref().unwrap_or(&no_story);
     page.extend(story.beside.iter().map(|line| format!("  {line}")));
     for (heading, lines) in [
-        ("how that came (seconds):", &steps(story)),
+        ("how it happened (seconds):", &steps(story)),
         ("the servers then:", &story.servers),
         ("the last faults, and the groups of servers that reach each other (seconds):", &story.faults),
     ] {

@@ -1,0 +1,134 @@
+//! Runs a command in a test of this package, and checks its exit code and its output.
+//!
+//! Boundary: knows processes and folders. The tests say which program runs.
+
+use std::ffi::OsStr;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+
+use serde_json::Value;
+
+/// A program, and the folder in which a test runs it.
+#[derive(Clone, Debug)]
+pub struct Cli {
+    /// The path of the program.
+    pub program: PathBuf,
+    /// The working folder of each command.
+    pub folder: PathBuf,
+    variables: Vec<(&'static str, std::ffi::OsString)>,
+}
+
+impl Cli {
+    /// Makes a folder below `temporary` for the calling test alone. It looks like a workspace in which nothing was run.
+    pub fn new(program: impl Into<PathBuf>, temporary: &str) -> Self {
+        let test = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
+        let cli = Self { program: program.into(), folder: Path::new(temporary).join(test), variables: Vec::new() };
+        let _ = fs::remove_dir_all(&cli.folder);
+        cli.write("raft/Cargo.toml", "");
+        cli.write("tests/Cargo.toml", "");
+        cli
+    }
+
+    /// Returns a copy whose commands have this environment variable too.
+    #[must_use]
+    pub fn with(&self, name: &'static str, value: impl AsRef<OsStr>) -> Self {
+        let mut cli = self.clone();
+        cli.variables.push((name, value.as_ref().to_owned()));
+        cli
+    }
+
+    /// Prepares a command, whose arguments are separated by spaces. It inherits no variable that changes a run.
+    pub fn command(&self, arguments: &str) -> Command {
+        let mut command = Command::new(&self.program);
+        for name in ["CARGO_TARGET_DIR", "LAB_STRICT", "LAB_SEED", "LAB_SEEDS"] {
+            command.env_remove(name);
+        }
+        command.env("RUST_BACKTRACE", "0").envs(self.variables.iter().cloned());
+        command.args(arguments.split_whitespace()).current_dir(&self.folder).stdin(Stdio::null());
+        command
+    }
+
+    /// Runs a command to its end.
+    pub fn run(&self, arguments: &str) -> Finished {
+        Finished::new(arguments, self.command(arguments).output().expect("the command starts"))
+    }
+
+    /// Reads a file of the folder.
+    pub fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.folder.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+    }
+
+    /// Writes a file into the folder.
+    pub fn write(&self, path: &str, contents: impl AsRef<[u8]>) {
+        let path = self.folder.join(path);
+        let written = fs::create_dir_all(path.parent().unwrap_or(&path)).and_then(|()| fs::write(&path, contents));
+        written.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    }
+}
+
+/// A command that has ended. Each check panics with the whole output if it fails, and returns the command otherwise.
+#[derive(Clone)]
+pub struct Finished {
+    arguments: String,
+    /// The exit code, unless a signal has ended the command.
+    pub code: Option<i32>,
+    /// The text on standard output.
+    pub stdout: String,
+    /// The text on standard error.
+    pub stderr: String,
+}
+
+impl Finished {
+    /// Wraps the output of the command with these arguments.
+    pub fn new(arguments: &str, output: Output) -> Self {
+        let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        Self { arguments: arguments.to_owned(), code: output.status.code(), stdout, stderr }
+    }
+
+    /// Checks the exit code.
+    #[track_caller]
+    pub fn exits(self, code: i32) -> Self {
+        assert_eq!(self.code, Some(code), "{self}");
+        self
+    }
+
+    /// Checks that standard output contains each of these parts.
+    #[track_caller]
+    pub fn prints(self, parts: &[&str]) -> Self {
+        assert_eq!(parts.iter().find(|part| !self.stdout.contains(**part)), None, "it is not printed by {self}");
+        self
+    }
+
+    /// Checks that standard error contains each of these parts.
+    #[track_caller]
+    pub fn warns(self, parts: &[&str]) -> Self {
+        assert_eq!(parts.iter().find(|part| !self.stderr.contains(**part)), None, "it is not on stderr of {self}");
+        self
+    }
+
+    /// Checks that the command was refused: it exits with 2, and prints nothing but an error that contains `reason`.
+    #[track_caller]
+    pub fn refuses(self, reason: &str) -> Self {
+        assert!(self.stdout.is_empty(), "{self}");
+        self.exits(2).warns(&[reason])
+    }
+
+    /// Parses each line of standard output as JSON.
+    pub fn json(&self) -> Vec<Value> {
+        self.stdout.lines().map(|line| serde_json::from_str(line).unwrap_or_else(|_| panic!("{self}"))).collect()
+    }
+}
+
+impl std::fmt::Display for Finished {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "`{}`:\n{}\non standard error:\n{}", self.arguments, self.stdout, self.stderr)
+    }
+}
+
+/// Returns the lines of the long report on a test, without the stacks that may follow it.
+pub fn report_of<'a>(output: &'a str, test: &str) -> Vec<&'a str> {
+    let start = format!("FAILED {test}:");
+    let lines = output.lines().skip_while(|line| !line.starts_with(&start));
+    lines.take_while(|line| !line.is_empty() && !line.starts_with("stack of ")).collect()
+}
