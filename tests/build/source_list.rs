@@ -14,7 +14,7 @@ const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
 /// Packages without this script, each with one that uses it and lists it.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
     ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/linear", "tests/raft-interface"]),
-    ("tests/runner", &["tests/page", "tests/story"]),
+    ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
 ];
 
 fn main() {

@@ -13,7 +13,14 @@ mod observed;
 mod parts;
 mod student;
 
-pub use linear;
+pub mod linear {
+    //! Checks whether a history of clients is linearizable, and reads histories from files.
+    pub use ::linear::{
+        Breach, BreachKind, Call, Clock, Judgement, Limits, Model, Operation, Outcome, Verdict, check, missing_initial,
+        quoted,
+    };
+    pub use history_reader::{History, Malformed, decode, initial, parse, read};
+}
 
 pub mod adversary {
     //! Runs that search for a bug, with faults that are drawn from the seed.

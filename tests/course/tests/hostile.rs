@@ -54,7 +54,11 @@ fn assert_reported<'a>(programs: impl IntoIterator<Item = &'a Program>, output: 
     for program in programs {
         let name = program.test.name;
         assert!(report_of(&output.stdout, name).len() <= 40, "the report on {name} is too long: {output}");
-        assert_eq!(has_row(output, [name, "1.0/1", &format!("{seeds}/{seeds}")]), program.kind.is_none(), "{name}: {output}");
+        assert_eq!(
+            has_row(output, [name, "1.0/1", &format!("{seeds}/{seeds}")]),
+            program.kind.is_none(),
+            "{name}: {output}"
+        );
         program.assert_reported(&output.stdout);
     }
 }
@@ -270,7 +274,8 @@ fn a_test_that_only_costs_time_is_given_up() {
     assert_eq!(output.stdout.matches("FAILED ").count(), 2, "{output}");
     assert_passed(&output, "innocent_last", 40);
     let record = cli.read("target/lab/last.ndjson");
-    let counts = [&format!("\"message\":\"{TIMED_OUT}"), "\"code\":\"not-tried\""].map(|part| record.matches(part).count());
+    let counts =
+        [&format!("\"message\":\"{TIMED_OUT}"), "\"code\":\"not-tried\""].map(|part| record.matches(part).count());
     assert_eq!(counts, [6, 74], "{record}");
 }
 
@@ -284,7 +289,8 @@ fn the_output_of_a_failed_run_is_in_its_report_and_nowhere_else() {
 
 #[test]
 fn servers_that_show_no_state_get_a_note_unless_all_runs_failed() {
-    let has_note = |tests| run(&cli(), &format!("{tests} --seeds 1")).stdout.contains("note: no server shows its state");
+    let has_note =
+        |tests| run(&cli(), &format!("{tests} --seeds 1")).stdout.contains("note: no server shows its state");
     assert_eq!(["sleep_outside", "sleep_outside innocent_first"].map(has_note), [false, true]);
 }
 
@@ -294,10 +300,16 @@ fn a_mistake_that_many_tests_find_is_reported_once() {
     let tests = ["drop_panics", "crash_panics", "spawn_outside", "sleep_outside"];
     let output = run(&cli(), &format!("{} --seeds 1 --jobs 1", tests.join(" ")));
     let reports = tests.map(|test| report_of(&output.stdout, test).join("\n"));
-    assert_eq!(reports.each_ref().map(|report| report.contains("the same mistake")), [false, true, false, false], "{output}");
+    assert_eq!(
+        reports.each_ref().map(|report| report.contains("the same mistake")),
+        [false, true, false, false],
+        "{output}"
+    );
     let [first, second, ..] = reports;
     assert!(first.contains("no notes") && !second.contains("no notes"), "{output}");
-    for part in ["panicked: in a destructor", "as in drop_panics, above", "again: cargo lab run crash_panics --seed 0 --strict"] {
+    for part in
+        ["panicked: in a destructor", "as in drop_panics, above", "again: cargo lab run crash_panics --seed 0 --strict"]
+    {
         assert!(second.contains(part), "{part}: {second}");
     }
 }
@@ -323,10 +335,11 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
 #[test]
 fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
     // The first line has the wall time. Only the report of a recorded rerun has a page.
-    let [alone, in_sweep, replayed] = ["run _ --seed 1", "run _ --seeds 1..3 --jobs 1", "replay _ --seed 1"].map(|words| {
-        let output = cli().run(&(words.replace('_', "across_call_locks") + " --verbose"));
-        report_of(&output.stdout, "across_call_locks")[1..].join("\n")
-    });
+    let [alone, in_sweep, replayed] =
+        ["run _ --seed 1", "run _ --seeds 1..3 --jobs 1", "replay _ --seed 1"].map(|words| {
+            let output = cli().run(&(words.replace('_', "across_call_locks") + " --verbose"));
+            report_of(&output.stdout, "across_call_locks")[1..].join("\n")
+        });
     assert!(alone.contains("  see it: target/lab/across_call_locks.html"), "{alone}");
     assert_eq!([in_sweep, replayed], [alone.as_str(); 2]);
 }
@@ -410,7 +423,11 @@ fn workers_die_with_their_pool() {
             after_name.next().filter(|state| *state != "Z")?; // A zombie uses no processor.
             Some((pid, after_name.next()?.parse().ok()?))
         };
-        fs::read_dir("/proc").unwrap().flatten().filter_map(|entry| read(entry.file_name().to_str()?.parse().ok()?)).collect()
+        fs::read_dir("/proc")
+            .unwrap()
+            .flatten()
+            .filter_map(|entry| read(entry.file_name().to_str()?.parse().ok()?))
+            .collect()
     }
 
     /// Waits for a condition, for at most half an hour.

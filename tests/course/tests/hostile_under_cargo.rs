@@ -173,7 +173,10 @@ fn a_process_survives_what_it_can_and_its_innocent_tests_pass() {
 #[test]
 fn a_process_survives_programs_that_use_up_their_cpu_time() {
     let slow = hostile::all().filter(|program| program.needs == Needs::CpuLimit);
-    assert_survives(&cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS), slow.chain([hostile::find("innocent_last")]).collect());
+    assert_survives(
+        &cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS),
+        slow.chain([hostile::find("innocent_last")]).collect(),
+    );
 }
 
 /// The report bypasses the output capture, because the test runner will not get to show what it has captured.
@@ -215,7 +218,12 @@ fn a_test_that_passes_prints_nothing_but_each_warning_once() {
     assert_eq!(run_plainly("innocent_first innocent_last").exits(0).stderr, "");
     let output = run_plainly("across_sleep_locks innocent_last").exits(0);
     assert_eq!(output.stderr.matches("warning[wait-under-lock]").count(), 1, "{output}");
-    output.warns(&["/locks.rs:", "thread::sleep(", "= why: ", "across_sleep_locks --seed 0 --strict=wait-under-lock\n"]);
+    output.warns(&[
+        "/locks.rs:",
+        "thread::sleep(",
+        "= why: ",
+        "across_sleep_locks --seed 0 --strict=wait-under-lock\n",
+    ]);
 }
 
 #[test]

@@ -118,8 +118,11 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
     }
     assert!(student.read("a.html").contains(&format!("cargo lab replay {file}")));
     student.lab(&format!("why {file} --server S0 --field role"), 10, &["follower -> candidate"]);
-    let whole =
-        student.lab(&format!("run {FAILING} --no-shrink --verbose"), 10, &[&format!("again: cargo lab run {FAILING}\n")]);
+    let whole = student.lab(
+        &format!("run {FAILING} --no-shrink --verbose"),
+        10,
+        &[&format!("again: cargo lab run {FAILING}\n")],
+    );
     assert!(!whole.contains(failure) && !whole.contains("smaller"), "{whole}");
 
     student.lab(&format!("diff {file} a.ndjson"), 0, &["they have the same events"]);

@@ -19,7 +19,7 @@ pub enum Model {
 }
 
 impl Model {
-    /// Whether its objects have such a call.
+    /// True if the objects of this model have such a call.
     pub fn has(self, call: &Call) -> bool {
         self == call.model()
     }
@@ -29,18 +29,18 @@ impl Model {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[allow(missing_docs, reason = "the names of the fields say it")]
 pub enum Call {
-    /// The text of a key.
+    /// Reads the text of a key.
     Get { key: Arc<str> },
-    /// A new text for a key.
+    /// Replaces the text of a key.
     Put { key: Arc<str>, value: Arc<str> },
-    /// More text at the end of a key's text.
+    /// Adds text to the end of a key's text.
     Append { key: Arc<str>, value: Arc<str> },
-    /// The value of the register.
+    /// Reads the value of the register.
     Read,
     /// A new value for the register. Values are compared as texts, and a register starts as `nil`.
     /// A value from a file is written as in EDN, with a text in quotes.
     Write(Arc<str>),
-    /// A new value for the register, if it has the one that is expected.
+    /// Replaces the value of the register, if it has the expected value.
     CompareAndSet { expected: Arc<str>, new: Arc<str> },
     /// Locks the mutex, which must be free.
     Acquire,
@@ -67,12 +67,12 @@ impl Call {
         }
     }
 
-    /// Whether it changes nothing.
+    /// True if the call changes nothing.
     pub fn is_read(&self) -> bool {
         matches!(self.plain(), Self::Get { .. } | Self::Read)
     }
 
-    /// The text that it writes, if its description ([`Display`](fmt::Display)) shows only the ends.
+    /// Returns the text that the call writes, if it is so long that [`Display`](fmt::Display) shows only its ends.
     pub fn long_text(&self) -> Option<&str> {
         match self {
             Self::Put { value, .. } | Self::Append { value, .. } => ends(value).map(|_| &**value),
@@ -90,7 +90,7 @@ impl Call {
     }
 }
 
-/// In a student's notation, with long texts cut in the middle.
+/// Formats the call as a student would write it, with long texts cut in the middle.
 impl fmt::Display for Call {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -98,9 +98,11 @@ impl fmt::Display for Call {
             Self::Put { key, value } => write!(f, "Put({key:?}, {})", quoted(value)),
             Self::Append { key, value } => write!(f, "Append({key:?}, {})", quoted(value)),
             Self::Read | Self::Acquire | Self::Release => write!(f, "{self:?}()"),
-            Self::Write(value) => write!(f, "Write({})", shown(value)),
-            Self::CompareAndSet { expected, new } => write!(f, "CompareAndSet({}, {})", shown(expected), shown(new)),
-            Self::At { key, call } => write!(f, "{call} of key {}", shown(key)),
+            Self::Write(value) => write!(f, "Write({})", abbreviated(value)),
+            Self::CompareAndSet { expected, new } => {
+                write!(f, "CompareAndSet({}, {})", abbreviated(expected), abbreviated(new))
+            }
+            Self::At { key, call } => write!(f, "{call} of key {}", abbreviated(key)),
         }
     }
 }
@@ -112,10 +114,10 @@ pub enum Outcome {
     Value(Option<Arc<str>>),
     /// A write of any sort has been carried out.
     Done,
-    /// It surely changed nothing. This is no information about the value: a compare-and-set may
-    /// also fail because no server could be reached.
+    /// The call surely changed nothing. This is no information about the value: a compare-and-set may also fail because
+    /// no server could be reached.
     Failed,
-    /// No answer. It may take effect at any time after its call, or never.
+    /// The client got no reply. The call may take effect at any time after it began, or never.
     Unknown,
 }
 
@@ -127,17 +129,17 @@ pub struct Operation {
     pub client: u64,
     /// The call.
     pub call: Call,
-    /// When it called, in nanoseconds since the start of the run.
+    /// When the client made the call, in nanoseconds since the start of the run.
     pub called_at: u64,
     /// The outcome, as far as the client knows it.
     pub outcome: Outcome,
-    /// When it returned, in nanoseconds since the start of the run. Ignored if the outcome is
+    /// When the call returned, in nanoseconds since the start of the run. It is ignored if the outcome is
     /// [`Outcome::Unknown`].
     pub returned_at: u64,
 }
 
 impl Operation {
-    /// Whether it surely came before `other`: it had returned when the other began.
+    /// True if this operation surely came before `other`: it had returned when `other` began.
     ///
     /// If both moments are equal, only calls of the same client have an order, which is not checked
     /// here.
@@ -145,17 +147,18 @@ impl Operation {
         self.end() < other.called_at
     }
 
-    /// The moment by which its effect, if any, has surely happened. Never, if the outcome is unknown.
+    /// Returns the moment by which the operation's effect has surely happened. If the outcome is unknown, that is
+    /// never.
     pub(super) fn end(&self) -> u64 {
         if self.is_over() { self.returned_at } else { u64::MAX }
     }
 
-    /// Whether its effect, if any, has happened by its return.
+    /// True if the operation's effect, if it has any, has happened by its return.
     pub(super) fn is_over(&self) -> bool {
         self.outcome != Outcome::Unknown
     }
 
-    /// Whether it can be left out: it surely did nothing, and gives no information about the value.
+    /// True if the operation can be left out: it surely did nothing, and gives no information about the value.
     pub(super) fn is_uninformative(&self) -> bool {
         match self.outcome {
             Outcome::Unknown => self.call.is_read(),
@@ -202,8 +205,8 @@ pub fn quoted(text: &str) -> String {
     }
 }
 
-/// A value as it is, but cut like a text, and without control characters of a terminal.
-pub(super) fn shown(value: &str) -> String {
+/// Formats a value without quotes. A long value is cut in the middle, and control characters are escaped.
+pub fn abbreviated(value: &str) -> String {
     let text = match ends(value) {
         None => value.to_owned(),
         Some((head, tail, count)) => format!("{head}..{tail} ({count} characters)"),

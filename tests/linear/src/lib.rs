@@ -16,7 +16,7 @@
 //!   factorial orders; with it, 2^10 sets at most.
 //! - It goes key by key ([Horn and Kroening](https://arxiv.org/abs/1504.00204), 2015, call it
 //!   P-compositionality; porcupine made it popular): keys do not affect each other.
-//! - An operation that contradicts earlier ones by itself (`contradict.rs`) needs no search.
+//! - An operation that contradicts earlier ones by itself (`contradiction.rs`) needs no search.
 //! - It leaves out an operation that has the same effect as another one (`search.rs`). In a history
 //!   of gets and of appends with different texts, that is nearly all operations.
 //! - A state (`model.rs`) is a number, however long the text is.
@@ -32,7 +32,8 @@
 //! operations that could be placed up to there, and describes two operations that contradict each
 //! other.
 //!
-//! `read` reads histories from files, in all common forms.
+//! The crate `history-reader` reads histories from files. It is apart from this crate because no lab test needs it, so
+//! it need not be optimised as much.
 //!
 //! Left out: models other than registers, mutexes and texts by key; and operations that read one
 //! key and write another.
@@ -44,21 +45,20 @@
 //! Boundary: pure, and std only. Knows no raft, no simulator, and nothing else of `tests`. Reads
 //! the clock only for a deadline.
 
-mod contradict;
+mod checker;
+mod contradiction;
 mod explain;
+mod explain_get;
 mod history;
-mod initial;
-mod judge;
+mod initial_value;
 mod memo;
 mod model;
 mod plan;
-mod read;
 mod search;
 #[cfg(test)]
 mod tests;
-mod texts;
 
-pub use history::{Call, Clock, Model, Operation, Outcome, quoted};
-pub use initial::missing_initial;
-pub use judge::{Breach, BreachKind, Judgement, Limits, Verdict, check};
-pub use read::{History, Malformed, decode, initial, parse, read};
+pub use checker::{Breach, BreachKind, Judgement, Limits, Verdict, check};
+pub use history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
+pub use initial_value::missing_initial;
+pub use model::may_end_in;

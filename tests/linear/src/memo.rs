@@ -7,7 +7,7 @@
 //! follow that was not tried before. So the third part is compared as a set with its subsets, and
 //! is not in the hash. The rest is compared word by word: a hash alone decides nothing.
 
-/// No entry.
+/// The index that stands for no entry.
 const NONE: u32 = u32::MAX;
 
 /// Words before an entry's own: its hash, the next entry of its bucket, its lengths.
@@ -28,12 +28,12 @@ pub(super) struct Memo {
 
 /// The memo's answer about a configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Seen {
-    /// It is new, and known from now on.
+pub(super) enum Lookup {
+    /// The configuration is new, and is known from now on.
     New,
-    /// Nothing new can follow from it.
-    Before,
-    /// It may be new, but there is no room for it.
+    /// A known configuration covers this configuration.
+    Known,
+    /// The configuration may be new, but the memo has no room for it.
     Full,
 }
 
@@ -44,7 +44,7 @@ impl Memo {
 
     /// Looks a configuration up, and adds it if it is new. `must` has to be the same as in an earlier
     /// entry; `may` has to contain that entry's. Zeros at its end do not count.
-    pub(super) fn visit(&mut self, hash: u64, must: &[u64], may: &[u64]) -> Seen {
+    pub(super) fn visit(&mut self, hash: u64, must: &[u64], may: &[u64]) -> Lookup {
         let mut at = self.buckets[self.bucket(hash)];
         while at != NONE {
             let entry = &self.words[at as usize..];
@@ -54,13 +54,13 @@ impl Memo {
                 && entry[HEADER..HEADER + must_length] == *must
                 && is_subset(&entry[HEADER + must_length..HEADER + must_length + may_length], may)
             {
-                return Seen::Before;
+                return Lookup::Known;
             }
             at = next(entry);
         }
         let may = &may[..may.iter().rposition(|word| *word != 0).map_or(0, |last| last + 1)];
         if !self.make_room(HEADER + must.len() + may.len()) {
-            return Seen::Full;
+            return Lookup::Full;
         }
         let bucket = self.bucket(hash);
         let at = u32::try_from(self.words.len()).expect("there was room");
@@ -70,15 +70,15 @@ impl Memo {
         self.words.extend_from_slice(may);
         self.buckets[bucket] = at;
         self.entries += 1;
-        Seen::New
+        Lookup::New
     }
 
-    /// The number of configurations in it.
+    /// Returns the number of configurations in the memo.
     pub(super) fn entries(&self) -> usize {
         self.entries
     }
 
-    /// Its size in memory.
+    /// Returns the size of the memo in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.words.capacity() * size_of::<u64>() + self.buckets.capacity() * size_of::<u32>()
     }
@@ -145,24 +145,25 @@ mod tests {
     #[test]
     fn a_configuration_covers_those_with_more_optional_operations() {
         let mut memo = Memo::new(1 << 20);
-        assert_eq!(memo.visit(7, &[1, 2], &[0b0110, 0]), Seen::New);
-        assert_eq!(memo.visit(7, &[1, 2], &[0b0110, 0]), Seen::Before);
-        assert_eq!(memo.visit(7, &[1, 2], &[0b1110, 1]), Seen::Before);
-        assert_eq!(memo.visit(7, &[1, 2], &[0b0100, 1]), Seen::New);
-        assert_eq!(memo.visit(7, &[1, 3], &[0b0110, 0]), Seen::New);
-        assert_eq!(memo.visit(7, &[1], &[0b0110, 0]), Seen::New);
-        assert_eq!(memo.visit(8, &[1, 2], &[0b0110, 0]), Seen::New);
+        assert_eq!(memo.visit(7, &[1, 2], &[0b0110, 0]), Lookup::New);
+        assert_eq!(memo.visit(7, &[1, 2], &[0b0110, 0]), Lookup::Known);
+        assert_eq!(memo.visit(7, &[1, 2], &[0b1110, 1]), Lookup::Known);
+        assert_eq!(memo.visit(7, &[1, 2], &[0b0100, 1]), Lookup::New);
+        assert_eq!(memo.visit(7, &[1, 3], &[0b0110, 0]), Lookup::New);
+        assert_eq!(memo.visit(7, &[1], &[0b0110, 0]), Lookup::New);
+        assert_eq!(memo.visit(8, &[1, 2], &[0b0110, 0]), Lookup::New);
         assert_eq!(memo.entries(), 5);
     }
 
     #[test]
     fn a_memo_keeps_its_limit_and_all_entries() {
         let mut memo = Memo::new(100_000);
-        let count = (0..).find(|&number| memo.visit(number % 50, &[number], &[]) == Seen::Full).expect("it gets full");
+        let count =
+            (0..).find(|&number| memo.visit(number % 50, &[number], &[]) == Lookup::Full).expect("it gets full");
         assert!(memo.bytes() <= 100_000 && memo.bytes() > 90_000, "{} bytes", memo.bytes());
         assert!(count > 2_500, "{count}");
         for number in 0..count {
-            assert_eq!(memo.visit(number % 50, &[number], &[]), Seen::Before, "{number}");
+            assert_eq!(memo.visit(number % 50, &[number], &[]), Lookup::Known, "{number}");
         }
     }
 }

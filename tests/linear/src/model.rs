@@ -22,12 +22,12 @@ use super::history::{Call, Model, Operation, Outcome};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Object<'a> {
     pub(super) model: Model,
-    /// The initial value of each of them, if it differs from the model's.
+    /// The initial value of each object, if it differs from the model's.
     pub(super) initial: Option<&'a str>,
 }
 
 impl<'a> Object<'a> {
-    /// The initial value of each of them: a value, or a text.
+    /// Returns the initial value or text of each object.
     pub(super) fn initial(self) -> &'a str {
         self.initial.unwrap_or(match self.model {
             Model::Register => NIL,
@@ -47,7 +47,7 @@ pub(super) const NIL: &str = "nil";
 const FREE: &str = "free";
 const HELD: &str = "held";
 
-/// No text yet.
+/// The state of a key whose text is empty.
 const EMPTY: State = 0;
 
 /// A text that begins none of the texts that were read. No read matches it, and no append leads to
@@ -88,7 +88,7 @@ pub(super) fn step(operation: &Operation) -> (Option<&str>, Option<&str>) {
 }
 
 /// Whether a call may have such an outcome: a read returns a value, and no other call does.
-pub(super) fn may_end_in(call: &Call, outcome: &Outcome) -> bool {
+pub fn may_end_in(call: &Call, outcome: &Outcome) -> bool {
     !matches!((outcome, call.is_read()), (Outcome::Value(_), false) | (Outcome::Done, true))
 }
 
@@ -101,7 +101,7 @@ struct Prefix {
 }
 
 /// The states of one history, numbered in the order in which they occur.
-pub(super) struct Machine {
+pub(super) struct StateMachine {
     model: Model,
     /// The initial state of each object.
     pub(super) initial: State,
@@ -117,7 +117,7 @@ pub(super) struct Machine {
     appended: Table<(State, u32), State>,
 }
 
-impl Machine {
+impl StateMachine {
     pub(super) fn new<'a>(object: Object<'_>, operations: impl Iterator<Item = &'a Operation>) -> Self {
         let model = object.model;
         let mut texts: Vec<Arc<str>> = Vec::new();
@@ -254,7 +254,7 @@ impl Machine {
 /// A table that is the same in each run: its order does not depend on chance or addresses.
 pub(super) type Table<K, V> = HashMap<K, V, BuildHasherDefault<Mixer>>;
 
-/// A cheap hash of a few words. It need not resist attacks: an attacker could only harm himself.
+/// A cheap hash of a few words. Its keys come from the user's own history, so it need not resist attacks.
 #[derive(Default)]
 pub(super) struct Mixer(u64);
 

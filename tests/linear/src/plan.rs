@@ -1,11 +1,9 @@
 //! The input of a search: the operations of some events, as numbers.
-//!
-//! The search itself is in `search`.
 
 use super::history::Operation;
-use super::model::{Effect, Machine, Object, State, Table};
+use super::model::{Effect, Object, State, StateMachine, Table};
 
-/// No operation.
+/// The number that stands for no operation.
 pub(super) const NONE: u32 = u32::MAX;
 
 /// The return of an operation that never returns.
@@ -45,7 +43,7 @@ pub(super) fn events(history: &[Operation], indexes: &[usize]) -> Vec<Event> {
 pub(super) struct Op {
     pub(super) key: u32,
     pub(super) effect: Effect,
-    /// Its call and return, as positions among the events.
+    /// The operation's call and return, as positions among the events.
     pub(super) call: u32,
     pub(super) returned: u32,
     /// The client's previous operation, if it returned in the very moment of this call: then time
@@ -55,62 +53,62 @@ pub(super) struct Op {
     pub(super) leads: bool,
     /// Whether another operation that returned has the same effect.
     pub(super) has_twins: bool,
-    /// Its line among the optional ones, if it need not be placed.
+    /// The operation's queue among the optional operations, if it need not be placed.
     pub(super) class: u32,
-    /// Its [`Line`], and its number there. [`NONE`] if it is in no line.
-    pub(super) line: u32,
+    /// The operation's [`OpQueue`], and its position there. Both are [`NONE`] if it is in no queue.
+    pub(super) queue: u32,
     pub(super) rank: u32,
-    /// Its index in the history.
+    /// The operation's index in the history.
     pub(super) index: usize,
 }
 
 /// Operations in some order. Only the first that is not placed matters.
 #[derive(Clone, Default)]
-pub(super) struct Line {
+pub(super) struct OpQueue {
     pub(super) ops: Vec<u32>,
     next: usize,
 }
 
-impl Line {
-    /// The first that is not placed.
+impl OpQueue {
+    /// Returns the first operation that is not placed.
     pub(super) fn first(&self) -> Option<u32> {
         self.rest().first().copied()
     }
 
-    /// The first that is not placed, and those after it.
+    /// Returns the first operation that is not placed, and all operations after it.
     pub(super) fn rest(&self) -> &[u32] {
         &self.ops[self.next..]
     }
 
-    /// One of them was placed.
+    /// Moves on after an operation of this queue was placed.
     pub(super) fn advance(&mut self, is_placed: impl Fn(u32) -> bool) {
         while self.first().is_some_and(&is_placed) {
             self.next += 1;
         }
     }
 
-    /// The one of this rank was put back.
+    /// Moves back after the operation of this rank was put back.
     pub(super) fn retreat(&mut self, rank: u32) {
         self.next = self.next.min(rank as usize);
     }
 }
 
-/// For a key and a text, numbers of lines.
+/// The numbers of some queues, for each pair of a key and a text.
 pub(super) type Origins = Table<(u32, State), Vec<u32>>;
 
 /// All data that a search needs.
 pub(super) struct Plan {
-    pub(super) machine: Machine,
+    pub(super) machine: StateMachine,
     /// The operations that returned, by their calls; then the optional ones, by their effects.
     pub(super) ops: Vec<Op>,
     pub(super) returned_count: u32,
     /// Operations with the same effect that need not be placed, in the order of their calls.
-    pub(super) optional: Vec<Line>,
+    pub(super) optional: Vec<OpQueue>,
     pub(super) key_count: usize,
     /// First the reads of each key, by their returns. Then, for keys with texts, the operations
     /// that set a key to one state, by their calls.
-    pub(super) lines: Vec<Line>,
-    /// For the text of a read, the lines of the set operations that it may have grown from.
+    pub(super) queues: Vec<OpQueue>,
+    /// For the text of a read, the queues of the set operations that it may have grown from.
     pub(super) origins: Origins,
     /// The returned operation to which the event at a position belongs. [`NONE`] for other events.
     pub(super) owner: Vec<u32>,
@@ -122,7 +120,7 @@ impl Plan {
     /// If the model has no such call, or a call has no such outcome.
     pub(super) fn new(object: Object<'_>, history: &[Operation], events: &[Event]) -> Self {
         let returned = events.iter().filter(|event| event.is_return);
-        let mut machine = Machine::new(object, returned.map(|event| &history[event.index]));
+        let mut machine = StateMachine::new(object, returned.map(|event| &history[event.index]));
         let mut returns: Table<usize, u32> = Table::default();
         returns.extend((0..).zip(events).filter(|(_, event)| event.is_return).map(|(at, event)| (event.index, at)));
         let mut keys: Table<Option<&str>, u32> = Table::default();
@@ -149,7 +147,7 @@ impl Plan {
                 leads: false,
                 has_twins: false,
                 class: NONE,
-                line: NONE,
+                queue: NONE,
                 rank: NONE,
                 index: event.index,
             };
@@ -169,8 +167,8 @@ impl Plan {
         let optional = add_optional(&mut ops, open);
         mark_twins(&mut ops);
         let key_count = keys.len();
-        let (lines, origins) = lines(&machine, &mut ops, key_count);
-        Self { machine, ops, returned_count, optional, key_count, lines, origins, owner }
+        let (queues, origins) = queues(&machine, &mut ops, key_count);
+        Self { machine, ops, returned_count, optional, key_count, queues, origins, owner }
     }
 }
 
@@ -179,14 +177,14 @@ fn count(length: usize) -> u32 {
 }
 
 /// Adds the operations that never returned, with equal ones next to each other.
-fn add_optional(ops: &mut Vec<Op>, mut open: Vec<Op>) -> Vec<Line> {
+fn add_optional(ops: &mut Vec<Op>, mut open: Vec<Op>) -> Vec<OpQueue> {
     let mut classes: Table<(u32, Effect), u32> = Table::default();
     for op in &mut open {
         let next = count(classes.len());
         op.class = *classes.entry((op.key, op.effect)).or_insert(next);
     }
     open.sort_by_key(|op| op.class);
-    let mut optional = vec![Line::default(); classes.len()];
+    let mut optional = vec![OpQueue::default(); classes.len()];
     for op in open {
         optional[op.class as usize].ops.push(count(ops.len()));
         ops.push(op);
@@ -205,45 +203,45 @@ fn mark_twins(ops: &mut [Op]) {
     }
 }
 
-/// The lines of the operations, and the set operations that may matter to each read.
-fn lines(machine: &Machine, ops: &mut [Op], key_count: usize) -> (Vec<Line>, Origins) {
-    let mut lines: Vec<Line> = vec![Line::default(); key_count];
+/// The queues of the operations, and the set operations that may matter to each read.
+fn queues(machine: &StateMachine, ops: &mut [Op], key_count: usize) -> (Vec<OpQueue>, Origins) {
+    let mut queues: Vec<OpQueue> = vec![OpQueue::default(); key_count];
     let mut numbers: Table<(u32, State), u32> = Table::default();
     let mut texts: Vec<(u32, u32, State)> = Vec::new();
     for number in 0..count(ops.len()) {
         let Op { key, effect, .. } = ops[number as usize];
-        let line = match effect {
+        let queue = match effect {
             Effect::Expect(text) => {
                 texts.extend(machine.range(text).map(|range| (key, range.start, text)));
                 key
             }
             Effect::Set(to) if machine.range(to).is_some() => {
-                let next = count(lines.len());
-                let line = *numbers.entry((key, to)).or_insert(next);
-                if line == next {
-                    lines.push(Line::default());
+                let next = count(queues.len());
+                let queue = *numbers.entry((key, to)).or_insert(next);
+                if queue == next {
+                    queues.push(OpQueue::default());
                 }
-                line
+                queue
             }
             _ => continue,
         };
-        ops[number as usize].line = line;
-        lines[line as usize].ops.push(number);
+        ops[number as usize].queue = queue;
+        queues[queue as usize].ops.push(number);
     }
-    for (number, line) in lines.iter_mut().enumerate() {
+    for (number, queue) in queues.iter_mut().enumerate() {
         if number < key_count {
-            line.ops.sort_unstable_by_key(|op| ops[*op as usize].returned);
+            queue.ops.sort_unstable_by_key(|op| ops[*op as usize].returned);
         } else {
-            line.ops.sort_unstable_by_key(|op| ops[*op as usize].call);
+            queue.ops.sort_unstable_by_key(|op| ops[*op as usize].call);
         }
-        (0..).zip(&line.ops).for_each(|(rank, op)| ops[*op as usize].rank = rank);
+        (0..).zip(&queue.ops).for_each(|(rank, op)| ops[*op as usize].rank = rank);
     }
 
     texts.sort_unstable();
     texts.dedup();
     let mut origins = Origins::default();
-    for (number, line) in (0..).zip(&lines).skip(key_count) {
-        let Op { key, effect: Effect::Set(from), .. } = ops[line.ops[0] as usize] else { continue };
+    for (number, queue) in (0..).zip(&queues).skip(key_count) {
+        let Op { key, effect: Effect::Set(from), .. } = ops[queue.ops[0] as usize] else { continue };
         let Some(range) = machine.range(from) else { continue };
         let start = texts.partition_point(|(other, low, _)| (*other, *low) < (key, range.start));
         let near = texts[start..].iter().take_while(|(other, low, _)| *other == key && *low < range.end);
@@ -251,5 +249,5 @@ fn lines(machine: &Machine, ops: &mut [Op], key_count: usize) -> (Vec<Line>, Ori
             origins.entry((key, *text)).or_default().push(number);
         }
     }
-    (lines, origins)
+    (queues, origins)
 }

@@ -26,7 +26,7 @@
 use std::time::Instant;
 
 use super::history::{Model, Operation};
-use super::memo::{Memo, Seen};
+use super::memo::{Lookup, Memo};
 use super::model::{Effect, NOWHERE, Object, State, mix};
 use super::plan::{Event, NONE, Op, Plan};
 
@@ -43,22 +43,22 @@ pub(super) struct Budget {
 
 /// How a search ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Ended {
-    /// With an order of the history's operations, by their indexes.
+pub(super) enum SearchEnd {
+    /// The search found this order, which lists indexes into the history.
     Found(Vec<usize>),
-    /// There is none.
+    /// No order exists.
     Exhausted,
-    /// Its steps were used up.
+    /// The search has used up its steps.
     Steps,
-    /// Its memo was full.
+    /// The memo is full.
     Memory,
-    /// Its time was up.
+    /// The deadline has passed.
     Deadline,
 }
 
 /// The resources that a search has used.
 #[derive(Clone, Copy, Default, Debug)]
-pub(super) struct Used {
+pub(super) struct Usage {
     pub(super) steps: u64,
     pub(super) states: u64,
     pub(super) bytes: usize,
@@ -68,10 +68,15 @@ pub(super) struct Used {
 }
 
 /// Looks for an order of the operations in these events.
-pub(super) fn search(object: Object<'_>, history: &[Operation], events: &[Event], budget: &Budget) -> (Ended, Used) {
+pub(super) fn search(
+    object: Object<'_>,
+    history: &[Operation],
+    events: &[Event],
+    budget: &Budget,
+) -> (SearchEnd, Usage) {
     let mut search = Search::new(object, history, events, budget);
     let ended = search.run();
-    let used = Used {
+    let used = Usage {
         steps: search.steps,
         states: search.memo.entries() as u64 + 1,
         bytes: search.memo.bytes(),
@@ -80,7 +85,7 @@ pub(super) fn search(object: Object<'_>, history: &[Operation], events: &[Event]
     (ended, used)
 }
 
-/// Where the search continues after backtracking: behind the event that was tried last, or with this line of optional
+/// Where the search continues after backtracking: behind the event that was tried last, or with this queue of optional
 /// operations.
 #[derive(Clone, Copy)]
 enum Cursor {
@@ -141,7 +146,7 @@ impl Search {
         }
     }
 
-    fn run(&mut self) -> Ended {
+    fn run(&mut self) -> SearchEnd {
         // For each choice on the way here: how many operations were placed before it, and where to find the next one
         // to try instead.
         let mut choices: Vec<(usize, Cursor)> = Vec::new();
@@ -151,20 +156,20 @@ impl Search {
         loop {
             if self.must_count == self.plan.returned_count {
                 let index = |&(op, _): &(u32, State)| self.plan.ops[op as usize].index;
-                return Ended::Found(self.placed.iter().map(index).collect());
+                return SearchEnd::Found(self.placed.iter().map(index).collect());
             }
             if self.steps >= self.budget.steps {
-                return Ended::Steps;
+                return SearchEnd::Steps;
             }
             if self.steps >= next_check {
                 next_check = self.steps + STEPS_PER_CHECK;
                 if self.budget.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-                    return Ended::Deadline;
+                    return SearchEnd::Deadline;
                 }
             }
             let Some((op, to)) = self.next_move(&mut cursor) else {
                 self.reached = self.reached.max(self.first_return());
-                let Some((placed, next)) = choices.pop() else { return Ended::Exhausted };
+                let Some((placed, next)) = choices.pop() else { return SearchEnd::Exhausted };
                 self.put_back(placed);
                 cursor = next;
                 continue;
@@ -174,13 +179,13 @@ impl Search {
             self.place_reads();
             if !self.is_doomed(self.plan.ops[op as usize].key) {
                 match self.visit() {
-                    Seen::New => {
+                    Lookup::New => {
                         choices.push((before, cursor));
                         cursor = Cursor::Returned(self.end());
                         continue;
                     }
-                    Seen::Before => {}
-                    Seen::Full => return Ended::Memory,
+                    Lookup::Known => {}
+                    Lookup::Full => return SearchEnd::Memory,
                 }
             }
             self.put_back(before);
@@ -312,20 +317,20 @@ impl Search {
 
     /// Whether some read can no longer be right, whatever is placed before it.
     fn is_doomed(&self, key: u32) -> bool {
-        let Some(read) = self.plan.lines[key as usize].first() else { return false };
+        let Some(read) = self.plan.queues[key as usize].first() else { return false };
         let Op { effect: Effect::Expect(text), returned, .. } = self.plan.ops[read as usize] else { return false };
         if !self.has_texts || self.plan.machine.may_grow(self.states[key as usize], text) {
             return false;
         }
-        let may_come = |line: &u32| {
-            let set = self.plan.lines[*line as usize].first();
+        let may_come = |queue: &u32| {
+            let set = self.plan.queues[*queue as usize].first();
             set.is_some_and(|set| self.plan.ops[set as usize].call < returned)
         };
-        !self.plan.origins.get(&(key, text)).is_some_and(|lines| lines.iter().any(may_come))
+        !self.plan.origins.get(&(key, text)).is_some_and(|queues| queues.iter().any(may_come))
     }
 
     /// Looks the present configuration up in the memo.
-    fn visit(&mut self) -> Seen {
+    fn visit(&mut self) -> Lookup {
         self.scratch.clear();
         // All operations before the list's first are placed, so only the words from there on
         // differ, up to the last that is not zero.
@@ -362,7 +367,7 @@ impl Search {
 
     fn place(&mut self, op: u32, to: State) {
         self.steps += 1;
-        let Op { key, class, call, returned, line, .. } = self.plan.ops[op as usize];
+        let Op { key, class, call, returned, queue, .. } = self.plan.ops[op as usize];
         if class == NONE {
             self.lift(call);
             self.lift(returned);
@@ -375,8 +380,8 @@ impl Search {
         if let Some(equal) = self.plan.optional.get_mut(class as usize) {
             equal.advance(is_placed);
         }
-        if let Some(line) = self.plan.lines.get_mut(line as usize) {
-            line.advance(is_placed);
+        if let Some(queue) = self.plan.queues.get_mut(queue as usize) {
+            queue.advance(is_placed);
         }
     }
 
@@ -384,7 +389,7 @@ impl Search {
     fn put_back(&mut self, count: usize) {
         while self.placed.len() > count {
             let (op, from) = self.placed.pop().expect("it is longer");
-            let Op { key, class, call, returned, line, rank, .. } = self.plan.ops[op as usize];
+            let Op { key, class, call, returned, queue, rank, .. } = self.plan.ops[op as usize];
             if class == NONE {
                 self.unlift(returned);
                 self.unlift(call);
@@ -395,8 +400,8 @@ impl Search {
             }
             self.flip(op);
             self.enter(key, from);
-            if let Some(line) = self.plan.lines.get_mut(line as usize) {
-                line.retreat(rank);
+            if let Some(queue) = self.plan.queues.get_mut(queue as usize) {
+                queue.retreat(rank);
             }
         }
     }

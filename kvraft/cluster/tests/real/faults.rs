@@ -138,7 +138,7 @@ fn every_history_is_linearizable_and_nothing_is_lost() {
     kill_all(&mut machines);
     for round in 0..rounds {
         load(round, &format!("--gets=100 --calls={KEYS} --timeout=60")).unwrap();
-        let calls = linear::parse(&std::fs::read_to_string(history(round)).unwrap()).unwrap();
+        let calls = history_reader::parse(&std::fs::read_to_string(history(round)).unwrap()).unwrap();
         let verdict = linear::check(Model::KeyValue, &calls, &Limits::default()).verdict;
         assert!(matches!(verdict, Verdict::Linearizable), "cargo lab history --model kv {}", history(round).display());
     }

@@ -17,12 +17,13 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("kvraft", &["labsim", "labrpc", "raft-config", "raft"]),
     ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
     ("tests/linear", &[]),
+    ("tests/history-reader", &["linear"]),
     ("tests/raft-interface", &["labsim"]),
     ("tests/grading", &["labsim", "labrpc", "linear", "raft-config", "raft-interface"]),
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
-    ("tests/runner", &["labsim", "linear", "grading", "story", "page"]),
-    ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "grading", "story", "runner"]),
+    ("tests/runner", &["labsim", "linear", "history-reader", "grading", "story", "page"]),
+    ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "history-reader", "grading", "story", "runner"]),
     ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "grading", "story", "runner", "tests"]),
 ];
 

@@ -24,8 +24,10 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 #[test]
 fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
-    // The tests of these two build a few small packages again, which no crate of ours depends on.
-    for (name, _) in CRATES.iter().filter(|(name, _)| !["tests/linear", "kvraft/cluster"].contains(name)) {
+    // The tests of these crates build a few small packages again, which no crate of ours depends on.
+    for (name, _) in
+        CRATES.iter().filter(|(name, _)| !["tests/linear", "tests/history-reader", "kvraft/cluster"].contains(name))
+    {
         let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.

@@ -30,7 +30,9 @@ pub(crate) fn lab(arguments: &[&str]) -> Output {
 pub(crate) fn own_workspace() -> PathBuf {
     let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join(std::thread::current().name().unwrap().replace("::", "-"));
     for package in ["raft", "tests"] {
-        fs::create_dir_all(root.join(package)).and_then(|()| fs::write(root.join(package).join("Cargo.toml"), "")).unwrap();
+        fs::create_dir_all(root.join(package))
+            .and_then(|()| fs::write(root.join(package).join("Cargo.toml"), ""))
+            .unwrap();
     }
     root
 }
@@ -141,7 +143,10 @@ fn the_card_sums_each_part_and_shows_the_figures() {
     let sum = format!("{0}.0/{0} ", points("rpc_bytes_2b") + points("count_2b"));
     assert!(line("part 2b: ").contains(&sum) && line("part 2b: ").contains("4/4"), "{card}");
     assert!(!card.contains("part 2a"), "one test needs no sum: {card}");
-    assert!(line("rpc_bytes_2b: up to 10").contains("bytes for ten commands") && card.contains("(limit 200000)\n"), "{card}");
+    assert!(
+        line("rpc_bytes_2b: up to 10").contains("bytes for ten commands") && card.contains("(limit 200000)\n"),
+        "{card}"
+    );
 }
 
 #[test]
@@ -180,7 +185,9 @@ fn another_workspaces_raft_is_not_graded_in_its_place() {
     let recommends = |folder: &str, arguments: &str, command: &str| {
         let mut cli = solution();
         cli.folder = workspace.join(folder);
-        cli.run(arguments).refuses("was built from other sources").warns(&["differ in raft/src/", &format!(": {command}\n")]);
+        cli.run(arguments)
+            .refuses("was built from other sources")
+            .warns(&["differ in raft/src/", &format!(": {command}\n")]);
     };
     for arguments in [
         "run",

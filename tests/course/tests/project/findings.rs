@@ -95,7 +95,11 @@ fn the_handout_and_the_weights_decide_the_points() {
 #[test]
 fn a_failure_comes_last_with_its_warnings_as_possible_causes() {
     let cli = workspace(3);
-    let text = cli.run(&format!("run lost_wake_up_locks {WARNED} --seeds 2")).exits(16).prints(&["possible cause: warning[missed-notification]"]).stdout;
+    let text = cli
+        .run(&format!("run lost_wake_up_locks {WARNED} --seeds 2"))
+        .exits(16)
+        .prints(&["possible cause: warning[missed-notification]"])
+        .stdout;
     assert!(text.rfind("\nwarning[") < text.find("\nerror[time-limit]"), "{text}");
     cli.run(last_command(&text)).exits(16).prints(&["error[time-limit]"]);
 }

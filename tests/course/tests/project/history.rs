@@ -21,7 +21,10 @@ const MESSAGE: &str = "client 1's Read() at lines 3..4 returned nil, but client 
 
 /// Turns operations into the lines of a Jepsen log.
 fn log<T: AsRef<str>>(operations: impl IntoIterator<Item = T>) -> String {
-    operations.into_iter().map(|operation| format!("INFO  jepsen.util - {}\n", operation.as_ref().replace(' ', "\t"))).collect()
+    operations
+        .into_iter()
+        .map(|operation| format!("INFO  jepsen.util - {}\n", operation.as_ref().replace(' ', "\t")))
+        .collect()
 }
 
 /// Makes a workspace with a linearizable history, and with a history that is not.
@@ -43,9 +46,13 @@ fn piped(input: impl AsRef<[u8]>, arguments: &str) -> Finished {
 
 #[test]
 fn each_file_has_a_line_with_its_verdict() {
-    let right = cli().run("history --model kv right.edn").exits(0).prints(&["right.edn: linearizable, 3 operations in "]);
+    let right =
+        cli().run("history --model kv right.edn").exits(0).prints(&["right.edn: linearizable, 3 operations in "]);
     assert_eq!(right.stdout.lines().count(), 1);
-    let wrong = cli().run("history --model register wrong.log").exits(1).prints(&["wrong.log: not linearizable, 2 operations in "]);
+    let wrong = cli()
+        .run("history --model register wrong.log")
+        .exits(1)
+        .prints(&["wrong.log: not linearizable, 2 operations in "]);
     assert_eq!(Vec::from_iter(wrong.stdout.lines().skip(1)), [format!("  {MESSAGE}")]);
 }
 
@@ -68,23 +75,29 @@ fn json_has_every_field() {
 fn of_several_files_the_worst_decides() {
     let cli = cli();
     // Many writes overlap, and no order explains the two reads: all sets of writes have to be tried.
-    let writes = [":invoke", ":ok"].map(|kind| log((0..30).map(|process| format!("{process} {kind} :write {process}"))));
+    let writes =
+        [":invoke", ":ok"].map(|kind| log((0..30).map(|process| format!("{process} {kind} :write {process}"))));
     let reads = log(["50 :invoke :read nil", "50 :ok :read 0", "50 :invoke :read nil", "50 :ok :read 1"]);
     cli.write("hard", writes.concat() + &reads);
     cli.write("damaged", log(["0 :ok :write 4"]));
     cli.write("fine", log(["0 :invoke :write 4"]));
     let judge = |arguments: &str| cli.run(&format!("history --model register --deadline 0.3 {arguments}"));
-    for (files, code, lines) in [("fine", 0, 1), ("hard fine", 3, 2), ("hard wrong.log fine", 1, 3), ("damaged hard wrong.log fine", 2, 3)] {
+    for (files, code, lines) in
+        [("fine", 0, 1), ("hard fine", 3, 2), ("hard wrong.log fine", 1, 3), ("damaged hard wrong.log fine", 2, 3)]
+    {
         assert_eq!(judge(&format!("{files} --json")).exits(code).json().len(), lines, "{files}");
     }
-    judge("hard").prints(&["hard: unknown, 32 operations in ", "\n  the time was up before the search was at its end\n"]);
+    judge("hard")
+        .prints(&["hard: unknown, 32 operations in ", "\n  the time was up before the search was at its end\n"]);
 }
 
 #[test]
 fn a_history_may_be_piped() {
     let utf16 = Vec::from_iter(format!("\u{feff}{RIGHT}").encode_utf16().flat_map(u16::to_le_bytes));
     for (input, file) in [(RIGHT.as_bytes(), ""), (RIGHT.as_bytes(), "-"), (&utf16, "-")] {
-        piped(input, &format!("--model kv {file}")).exits(0).prints(&["standard input: linearizable, 3 operations in "]);
+        piped(input, &format!("--model kv {file}"))
+            .exits(0)
+            .prints(&["standard input: linearizable, 3 operations in "]);
     }
     piped("", "--model kv").refuses("error: standard input is empty: expected a history");
 }

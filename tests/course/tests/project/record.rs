@@ -124,7 +124,8 @@ fn a_recorded_run_is_the_same_run() {
 #[test]
 fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
     let cli = solution();
-    let replayed = cli.run("replay persist1_2c --seed 3 --ndjson run").exits(0).prints(&["passed persist1_2c --seed 3: "]);
+    let replayed =
+        cli.run("replay persist1_2c --seed 3 --ndjson run").exits(0).prints(&["passed persist1_2c --seed 3: "]);
     let text = cli.read("run");
     let mut lines = text.lines().map(|line| serde_json::from_str::<Value>(line).expect("each line is JSON"));
     let header = lines.next().expect("there is a header");
@@ -218,7 +219,9 @@ fn a_log_has_lines_that_others_read() {
         let text: String = line.chars().skip(COLUMNS).collect();
         assert!(!["", kind].contains(&text.trim()), "an event has no words: {line}");
     }
-    solution().run("replay one_partition_3a --seed 3 --log short").prints(&["Write request: Request { ", "Write reply: Ok("]);
+    solution()
+        .run("replay one_partition_3a --seed 3 --log short")
+        .prints(&["Write request: Request { ", "Write reply: Ok("]);
 }
 
 #[test]

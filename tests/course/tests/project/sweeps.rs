@@ -100,7 +100,15 @@ fn a_sweep_is_interrupted_when_it_has_just_begun() {
         let mut command = cli.command("run innocent_first --seeds 1000000");
         let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let record = cli.folder.join(format!("target/lab/{number}.ndjson"));
-        assert!(Command::new("sh").args(["-c", WATCH, "sh"]).arg(record).arg(child.id().to_string()).status().unwrap().success());
+        assert!(
+            Command::new("sh")
+                .args(["-c", WATCH, "sh"])
+                .arg(record)
+                .arg(child.id().to_string())
+                .status()
+                .unwrap()
+                .success()
+        );
         let output = Finished::new("run", child.wait_with_output().unwrap());
         output.exits(130).warns(&[&format!("cargo lab run --resume={number}\n")]);
     }
@@ -155,7 +163,8 @@ fn two_sweeps_at_once_have_a_record_each() {
 fn parts_of_a_sweep_have_one_card() {
     let cli = hostile();
     let whole = card(&cli, &format!("{SWEEP} --seeds 12"));
-    let [.., json] = ["0..5", "5..6", "4..12", "5..12"].map(|seeds| cli.run(&format!("{SWEEP} --seeds {seeds} --json")));
+    let [.., json] =
+        ["0..5", "5..6", "4..12", "5..12"].map(|seeds| cli.run(&format!("{SWEEP} --seeds {seeds} --json")));
     let joined = cli.run("report 2 target/lab/3.ndjson 4 --verbose").warns(&["6 runs are there more than once"]);
     assert_eq!(card_of(&joined), whole);
 

@@ -1,10 +1,6 @@
-//! The checker is tested against a slow one, and with histories written by hand.
-//!
-//! Boundary: tests.
+//! Tests of the checker: against a search of all orders, with histories written by hand, and at its limits.
 
-mod brute;
-mod files;
+mod brute_force;
+mod examples;
 mod limits;
 mod random;
-mod stories;
-mod wrong_files;

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use super::brute;
+use super::brute_force;
 use crate::{Breach, Call, Limits, Model, Operation, Outcome, Verdict, check};
 
 /// How many histories of each model to try, unless the environment sets a number.
@@ -142,21 +142,25 @@ fn assert_proven(history: &[Operation], breach: &Breach, initial: &str) {
     let bad = breach.first_bad;
     let part: Vec<Operation> = of_key.iter().map(|index| history[*index].clone()).collect();
     let bad_in_part = of_key.iter().position(|index| *index == bad).expect("it is of the key");
-    assert!(brute::is_linearizable(&brute::cut(&part, bad_in_part, false), initial), "broken before {bad}");
-    assert!(!brute::is_linearizable(&brute::cut(&part, bad_in_part, true), initial), "not yet broken with {bad}");
+    assert!(brute_force::is_linearizable(&brute_force::cut(&part, bad_in_part, false), initial), "broken before {bad}");
+    assert!(
+        !brute_force::is_linearizable(&brute_force::cut(&part, bad_in_part, true), initial),
+        "not yet broken with {bad}"
+    );
 
     let mut store = BTreeMap::new();
     let mut placed: Vec<usize> = Vec::new();
     let has_returned = |index: usize| (history[index].returned_at, index) < (history[bad].returned_at, bad);
     for &index in &breach.prefix {
-        let is_late = placed.iter().any(|&before| has_returned(index) && brute::is_before(history, index, before));
+        let is_late =
+            placed.iter().any(|&before| has_returned(index) && brute_force::is_before(history, index, before));
         assert!(!is_late, "{index} comes too late");
         let has_returned = has_returned(index);
         if has_returned {
-            assert!(brute::is_right(&history[index], &mut store, initial), "{index} is wrong in the prefix");
+            assert!(brute_force::is_right(&history[index], &mut store, initial), "{index} is wrong in the prefix");
         } else {
             let pending = Operation { outcome: Outcome::Unknown, ..history[index].clone() };
-            assert!(brute::is_right(&pending, &mut store, initial));
+            assert!(brute_force::is_right(&pending, &mut store, initial));
         }
         placed.push(index);
     }
@@ -180,7 +184,7 @@ fn agrees(model: Model, initial: [&'static str; 2]) {
         &(plan(model), prop::sample::select(initial.to_vec())),
         |(plan, initial)| {
             let history = carried_out(&plan, initial);
-            let expected = brute::is_linearizable(&history, initial);
+            let expected = brute_force::is_linearizable(&history, initial);
             prop_assert!(expected || plan.iter().any(|planned| planned.forged.is_some()), "the plan is wrong");
             for whole in [false, true] {
                 let judgement =

@@ -1,6 +1,6 @@
-//! `lab history`: is a history in a file linearizable?
+//! `lab history`: checks whether the history in a file is linearizable.
 //!
-//! Histories are read and judged in `linear`.
+//! `history-reader` reads the file, and `linear` judges the history.
 
 mod input;
 
@@ -104,7 +104,7 @@ impl History {
         if self.files.len() > 1 && (self.html.is_some() || self.open) {
             return Err("a page shows one history: name one file".to_owned());
         }
-        let initial = self.initial.as_ref().map(|word| linear::initial(self.model, word)).transpose()?;
+        let initial = self.initial.as_ref().map(|word| history_reader::initial(self.model, word)).transpose()?;
         let judge = |file: &PathBuf| {
             self.judge(file, initial.clone()).unwrap_or_else(|message| {
                 eprintln!("error: {}{message}", input::name(file));
@@ -171,9 +171,9 @@ impl History {
         Ok(code)
     }
 
-    fn read(&self, bytes: Vec<u8>) -> Result<linear::History, String> {
-        let text = linear::decode(bytes);
-        let history = text.and_then(|text| linear::read(&text, !self.no_keys));
+    fn read(&self, bytes: Vec<u8>) -> Result<history_reader::History, String> {
+        let text = history_reader::decode(bytes);
+        let history = text.and_then(|text| history_reader::read(&text, !self.no_keys));
         let history = history.map_err(|malformed| match malformed.line {
             0 => format!(" {malformed}"),
             _ => format!(", {malformed}"),

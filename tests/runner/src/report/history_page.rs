@@ -3,8 +3,9 @@
 use std::io::{self, Write};
 use std::time::Duration;
 
+use history_reader::History;
 use labsim::record::{Event, Record};
-use linear::{Call, Clock, History, Operation, Outcome, Verdict};
+use linear::{Call, Clock, Operation, Outcome, Verdict};
 use serde_json::json;
 use story::{Story, stepped};
 
@@ -121,7 +122,7 @@ mod tests {
                     {:process 1, :type :invoke, :f :write, :value \"</script>\"}\n\
                     {:process 1, :type :ok, :f :write, :value \"</script>\"}\n\
                     {:process 2, :type :invoke, :f :read, :value nil}\n{:process 2, :type :ok, :f :read, :value 1}\n";
-        let history = linear::read(text, true).expect("it is a history");
+        let history = history_reader::read(text, true).expect("it is a history");
         let judgement =
             linear::check(Model::Register, &history.operations, &Limits { clock: history.clock, ..Limits::default() });
         let mut page = Vec::new();

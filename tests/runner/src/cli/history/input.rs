@@ -1,6 +1,4 @@
-//! The bytes of a history: those of a file, or standard input.
-//!
-//! What they say, `linear` knows.
+//! Reads the bytes of a history from a file, or from standard input.
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
@@ -22,7 +20,7 @@ pub(super) fn is_piped() -> bool {
     !io::stdin().is_terminal()
 }
 
-/// All bytes of an input. An error begins where its name ends.
+/// Reads all bytes of an input. The text of an error continues the line after the input's name.
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
     let cannot = |error: io::Error| format!(" cannot be read: {error}");
     let (input, length): (Box<dyn Read>, u64) = if path == Path::new(STANDARD) {

@@ -1,4 +1,4 @@
-//! From single calls and returns, as files have them, to the operations of clients.
+//! Pairs the single calls and returns of a file into the operations of clients.
 //!
 //! There may be one object, or one for each key. Keys are in `:key`, or in the value: then each
 //! value is a pair `[key value]`, and that of a compare-and-set is `[key [old new]]`, as Jepsen
@@ -7,12 +7,12 @@
 //! the file is read again.
 
 use std::borrow::Cow;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::value::Value;
 use super::{History, expected};
-use crate::history::{Call, Clock, Operation, Outcome};
-use crate::model::Table;
+use linear::{Call, Clock, Operation, Outcome};
 
 /// The role of an event in its operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,9 +50,9 @@ pub(super) struct Event<'a> {
 enum Keys {
     /// There is one object.
     None,
-    /// In `:key`.
+    /// The key is the value of `:key`.
     Field,
-    /// In the value.
+    /// The key is the first half of the value.
     Pairs,
 }
 
@@ -64,15 +64,15 @@ pub(super) struct Operations {
     /// Whether each value may be a pair with a key. If one of them is not, none is: then this becomes false, and the
     /// history has to be read again.
     pub(super) may_pair: bool,
-    /// Known from the first call on.
+    /// Where the keys are. This is known from the first call on.
     keys: Option<Keys>,
     history: Vec<Operation>,
     /// The open operation of each client.
-    open: Table<u64, usize>,
+    open: HashMap<u64, usize>,
     /// The line of each event. Until the end, moments are positions in this list, from 1 on.
     lines: Vec<u64>,
     /// The one copy of each key, for all of its operations.
-    shared_keys: Table<Arc<str>, Arc<str>>,
+    shared_keys: HashMap<Arc<str>, Arc<str>>,
 }
 
 impl Operations {
@@ -155,7 +155,7 @@ impl Operations {
 
     fn mismatch(&self, index: usize, what: &str) -> String {
         let Operation { client, call, called_at, .. } = &self.history[index];
-        let (line, what) = (self.line(*called_at), super::shown(what));
+        let (line, what) = (self.line(*called_at), super::abbreviated(what));
         format!("process {client} returns {what}, but what it called in line {line} is {call}")
     }
 

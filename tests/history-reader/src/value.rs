@@ -13,7 +13,7 @@ use std::fmt::{self, Write as _};
 pub(super) enum Value<'a> {
     Nil,
     Text(Cow<'a, str>),
-    /// Without its colon.
+    /// A keyword, without its colon.
     Keyword(Cow<'a, str>),
     /// A boolean, number, character or symbol, as [`number`] and the reader write it.
     Atom(Cow<'a, str>),

@@ -1,4 +1,4 @@
-//! Lines of Jepsen's logs, and of its `history.txt`.
+//! Reads the lines of Jepsen's logs, and of its `history.txt`.
 //!
 //! An operation is written the same way in all of them: process, type, function and value, with tabs between, and an
 //! error if there was one. The logger's text before it has changed over the years:
@@ -9,8 +9,6 @@
 //! INFO [2026-02-21 09:05:03,420] jepsen worker 4 - jepsen.util 4 :invoke :cas [0 3]
 //! 2026-02-21 09:05:03,420{GMT} INFO [jepsen worker 4] jepsen.util: 4 :invoke :cas [0 3]
 //! ```
-//!
-//! `operations` combines several.
 
 use super::edn::{Notation, Reader};
 use super::operations::{Event, Kind};
@@ -19,7 +17,7 @@ use super::{client, unknown_kind};
 
 /// An operation on a line, divided into its parts.
 pub(super) struct Line<'a> {
-    /// The logger's text before it.
+    /// The logger's text before the operation.
     before: &'a str,
     process: &'a str,
     kind: &'a str,
@@ -28,7 +26,7 @@ pub(super) struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    /// Whether a logger has written it.
+    /// True if a logger has written the line.
     pub(super) fn is_logged(&self) -> bool {
         !self.before.trim().is_empty()
     }
@@ -46,7 +44,7 @@ impl<'a> Line<'a> {
         self.kind != ":invoke" && (!is_read || !reader.rest().trim().is_empty())
     }
 
-    /// Its event. None if it is not by a client.
+    /// Returns the line's event. None if the operation is not a client's.
     pub(super) fn event(&self) -> Result<Option<Event<'a>>, String> {
         if self.process == ":nemesis" {
             return Ok(None);

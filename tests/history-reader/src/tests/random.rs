@@ -1,16 +1,14 @@
 //! Random values and histories: in any notation, the reader returns the original.
-//!
-//! Single forms and messages are in `linear::tests`.
 
 use std::borrow::Cow;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use super::edn::{Notation, Reader};
-use super::value::Value;
-use super::{decode, read};
-use crate::{Call, Operation, Outcome};
+use crate::edn::{Notation, Reader};
+use crate::value::Value;
+use crate::{decode, read};
+use linear::{Call, Operation, Outcome};
 
 /// Tries many cases, the same ones each time.
 fn each<S: Strategy>(strategy: S, test: impl Fn(S::Value) -> Result<(), TestCaseError>) {
@@ -329,7 +327,7 @@ fn a_key_is_stored_once() {
 #[test]
 fn integers_have_other_notations() {
     for (word, value) in [("010", "8"), ("-0x1F", "-31"), ("00", "0"), ("010.5", "10.5"), ("0e1", "0.0"), ("+7", "7")] {
-        assert_eq!(super::value::number(word).as_deref(), Some(value), "{word}");
+        assert_eq!(crate::value::number(word).as_deref(), Some(value), "{word}");
     }
-    assert_eq!((super::value::number("089"), super::value::number("0+5")), (None, None));
+    assert_eq!((crate::value::number("089"), crate::value::number("0+5")), (None, None));
 }

@@ -1,8 +1,10 @@
-//! Files: each common form, and the messages about wrong ones.
+//! An example of each form in which histories are written.
 
 use std::sync::Arc;
 
-use crate::{Call, Clock, History, Model, Operation, Outcome, initial, parse, read};
+use linear::{Call, Clock, Model, Operation, Outcome};
+
+use crate::{History, initial, parse, read};
 
 fn operation(client: u64, call: Call, called_at: u64, outcome: Outcome, returned_at: u64) -> Operation {
     Operation { client, call, called_at, outcome, returned_at }

@@ -10,7 +10,7 @@
 use std::borrow::Cow;
 
 use super::value::{Value, number};
-use crate::history::quoted;
+use linear::quoted;
 
 /// How many collections, tags and discarded forms may be open at a time. Clojure's own
 /// traces have fewer than ten.
@@ -297,7 +297,7 @@ fn unescaped(raw: &str) -> Result<String, String> {
             '"' | '\\' | '/' | '\'' => escape,
             'u' => {
                 let (char, after) = unicode(rest).ok_or_else(|| {
-                    format!("expected four digits of a character after \\u, and found {}", super::shown(rest))
+                    format!("expected four digits of a character after \\u, and found {}", super::abbreviated(rest))
                 })?;
                 rest = after;
                 char

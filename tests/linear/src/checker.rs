@@ -1,4 +1,4 @@
-//! The judge: one search for each part of a history, and a verdict from their results.
+//! The checker: runs one search for each part of a history, and derives a verdict from their results.
 //!
 //! Keys do not affect each other, so a history is linearizable if each key's part of it is (Herlihy
 //! and Wing call this locality). One hard key should not hide a breach in an easy one: each part
@@ -7,20 +7,18 @@
 //! A broken part has a first bad return: the history can be linearized up to that return, but not with it. A history
 //! that is broken stays broken, so bisection finds that return, starting from the point that the search reached. The
 //! return depends on the history alone, not on the course of the search.
-//!
-//! The wording is in `explain`.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use super::contradict::first_contradiction;
+use super::contradiction::first_contradiction;
 use super::explain::explain;
 use super::history::{Clock, Model, Operation};
 use super::model::{Object, Table};
 use super::plan::{Event, events};
-use super::search::{Budget, Ended, Used, search};
+use super::search::{Budget, SearchEnd, Usage, search};
 
 /// Steps of the short search: for each event of a part, and in addition.
 const SHORT_STEPS_PER_EVENT: u64 = 64;
@@ -71,12 +69,12 @@ impl Default for Limits {
 /// The result of judging a history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Judgement {
-    /// Whether it is linearizable.
+    /// Whether the history is linearizable.
     pub verdict: Verdict,
     /// How many states the searches visited, over all parts. With several threads and a broken
     /// part, the number depends on timing.
     pub states: u64,
-    /// How many operations they placed.
+    /// How many operations the searches placed.
     pub steps: u64,
     /// How many keys the history has; a register counts as one.
     pub keys: usize,
@@ -87,9 +85,9 @@ pub struct Judgement {
 /// Whether a history is linearizable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// There is an order that explains it.
+    /// An order of the operations explains the history.
     Linearizable,
-    /// There is no such order.
+    /// No order of the operations explains the history.
     Broken(Breach),
     /// The limits did not suffice to decide. Names the limit.
     Unknown(String),
@@ -118,19 +116,19 @@ pub struct Breach {
 /// in this list is reported.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum BreachKind {
-    /// It returned a value that no client ever wrote.
+    /// The operation returned a value that no client ever wrote.
     FromNowhere,
     /// An effect appears twice: one append was executed more than once.
     Twice,
-    /// It returned a value whose write had not begun.
+    /// The operation returned a value whose write had not begun.
     FromTheFuture,
-    /// It lacks a write although it has a later one.
+    /// The result lacks a write, although it has a later write.
     Lost,
-    /// It misses a write that had returned, or been read, before it began.
+    /// The result misses a write that had returned, or been read, before the operation began.
     Stale,
-    /// It has effects in another order than that in which they happened or were read.
+    /// The result has effects in another order than the order in which they happened or were read.
     Order,
-    /// No pair of operations proves it; only all of them together do.
+    /// No pair of operations proves the breach; only all operations together do.
     Other,
 }
 
@@ -153,7 +151,7 @@ pub fn check(model: Model, history: &[Operation], limits: &Limits) -> Judgement 
         Some((part, at)) => Verdict::Broken(checker.breach(&part[..=at], at)),
         None => checker.verdict(),
     };
-    let Used { steps, states, bytes, .. } = checker.used();
+    let Usage { steps, states, bytes, .. } = checker.used();
     Judgement { verdict, states, steps, keys: by_key.len(), memo_bytes: bytes }
 }
 
@@ -180,7 +178,7 @@ struct Checker<'a> {
     parts: &'a [Vec<Event>],
     threads: usize,
     /// The resources that all searches so far have used.
-    total: Mutex<Used>,
+    total: Mutex<Usage>,
 }
 
 impl Checker<'_> {
@@ -195,8 +193,8 @@ impl Checker<'_> {
             (open, why) = (Vec::new(), None);
             for (part, end, reached) in ends {
                 match end {
-                    Ended::Found(_) => {}
-                    Ended::Exhausted => return Verdict::Broken(self.breach(&self.parts[part], reached)),
+                    SearchEnd::Found(_) => {}
+                    SearchEnd::Exhausted => return Verdict::Broken(self.breach(&self.parts[part], reached)),
                     end => {
                         why.get_or_insert(end);
                         open.push(part);
@@ -208,8 +206,8 @@ impl Checker<'_> {
             }
         }
         Verdict::Unknown(match why {
-            Some(Ended::Deadline) => "the time was up before the search was at its end".to_owned(),
-            Some(Ended::Memory) => {
+            Some(SearchEnd::Deadline) => "the time was up before the search was at its end".to_owned(),
+            Some(SearchEnd::Memory) => {
                 format!("the search had no room left in its {} bytes of memory", self.limits.memory)
             }
             _ => format!("{} steps did not suffice for the search", self.limits.steps.unwrap_or(u64::MAX)),
@@ -217,7 +215,7 @@ impl Checker<'_> {
     }
 
     /// Searches all of these parts, or all before the first that is broken.
-    fn round(&self, open: &[usize], is_short: bool) -> Vec<(usize, Ended, usize)> {
+    fn round(&self, open: &[usize], is_short: bool) -> Vec<(usize, SearchEnd, usize)> {
         let next = AtomicUsize::new(0);
         let first_broken = AtomicUsize::new(usize::MAX);
         let work = || {
@@ -230,7 +228,7 @@ impl Checker<'_> {
                 let steps =
                     if is_short { SHORT_STEPS_MIN + SHORT_STEPS_PER_EVENT * events.len() as u64 } else { u64::MAX };
                 let (end, reached) = self.search(events, steps);
-                if end == Ended::Exhausted {
+                if end == SearchEnd::Exhausted {
                     first_broken.fetch_min(part, Ordering::Relaxed);
                 }
                 ends.push((part, end, reached));
@@ -249,12 +247,12 @@ impl Checker<'_> {
         })
     }
 
-    fn used(&self) -> Used {
+    fn used(&self) -> Usage {
         *self.total.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Searches these events. Returns also the position that the search has reached.
-    fn search(&self, events: &[Event], steps: u64) -> (Ended, usize) {
+    fn search(&self, events: &[Event], steps: u64) -> (SearchEnd, usize) {
         let left = self.limits.steps.unwrap_or(u64::MAX).saturating_sub(self.used().steps);
         let bytes = self.limits.memory / self.threads;
         let budget = Budget { steps: steps.min(left), bytes, deadline: self.limits.deadline };
@@ -280,16 +278,16 @@ impl Checker<'_> {
         while good < bad {
             let middle = (good + stride - 1).min((good + bad) / 2);
             match self.search(&events[..=returns[middle]], u64::MAX).0 {
-                Ended::Found(order) => (good, prefix, stride) = (middle + 1, order, 2 * stride),
-                Ended::Exhausted => (bad, stride) = (middle, events.len()),
+                SearchEnd::Found(order) => (good, prefix, stride) = (middle + 1, order, 2 * stride),
+                SearchEnd::Exhausted => (bad, stride) = (middle, events.len()),
                 _ => break, // This return is bad, though perhaps not the first bad one.
             }
         }
         let at = returns[bad];
         match self.search(&events[..at], u64::MAX) {
-            (Ended::Found(order), _) => prefix = order,
+            (SearchEnd::Found(order), _) => prefix = order,
             // An operation that contradicts earlier ones by itself need not be the first bad one.
-            (Ended::Exhausted, reached) if is_contradiction => return self.breach(&events[..at], reached),
+            (SearchEnd::Exhausted, reached) if is_contradiction => return self.breach(&events[..at], reached),
             _ => {}
         }
         explain(self.object, self.history, prefix, events[at].index, self.limits.clock)

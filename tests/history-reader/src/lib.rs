@@ -1,4 +1,4 @@
-//! Histories in files, in the common forms.
+//! Reads histories of clients from files, in the common forms, for the checker in `linear`.
 //!
 //! | form | is |
 //! |---|---|
@@ -16,9 +16,9 @@
 
 mod edn;
 mod encoding;
-mod logs;
+mod jepsen_log;
 mod operations;
-mod recorded;
+mod recorded_run;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -31,12 +31,12 @@ use self::edn::{Notation, Reader};
 pub use self::encoding::decode;
 use self::operations::{Event, Kind, Operations};
 use self::value::Value;
-use super::history::{Clock, Model, Operation, quoted, shown};
+use linear::{Clock, Model, Operation, abbreviated, quoted};
 
 /// A file that is no history, or has an error.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Malformed {
-    /// Counted from 1. 0 if the error is about the whole file.
+    /// The line of the error, counted from 1. It is 0 if the error is about the whole file.
     pub line: u64,
     /// The error, and what was expected.
     pub message: String,
@@ -57,12 +57,12 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// The contents of a file.
+/// A history as it was read from a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct History {
-    /// In the order of their calls.
+    /// The operations, in the order of their calls.
     pub operations: Vec<Operation>,
-    /// The unit of their moments.
+    /// The unit of the operations' moments.
     pub clock: Clock,
     /// Whether each value is a pair, and was read as `[key value]`.
     pub by_pairs: bool,
@@ -74,10 +74,10 @@ pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     if text.trim().is_empty() {
         return Err(Malformed::file("is empty: expected a history"));
     }
-    if let Some(history) = recorded::read(text) {
+    if let Some(history) = recorded_run::read(text) {
         return history;
     }
-    let log = logs::from_json(text);
+    let log = jepsen_log::from_json(text);
     let text = log.as_deref().unwrap_or(text);
     let mut operations = Operations::new(may_pair);
     let mut done = events(text, &mut operations);
@@ -91,8 +91,8 @@ pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     }
 }
 
-/// As [`read`], with a key in each value if all are pairs, but returns the operations only. An
-/// empty text has none.
+/// Reads the operations of a history. If each value is a pair, it is a key and its value. An empty text has no
+/// operations.
 pub fn parse(text: &str) -> Result<Vec<Operation>, Malformed> {
     if text.trim().is_empty() { Ok(Vec::new()) } else { read(text, true).map(|history| history.operations) }
 }
@@ -127,7 +127,7 @@ fn is_boolean(word: &str) -> bool {
 fn notation(text: &str) -> Option<Notation> {
     let first = Reader::new(text, Notation::Edn).peek()?;
     // A log may begin with a bracket too.
-    if !"{[(#".contains(first) || text.lines().take(LINES_TRIED).any(|line| logs::operation(line).is_some()) {
+    if !"{[(#".contains(first) || text.lines().take(LINES_TRIED).any(|line| jepsen_log::operation(line).is_some()) {
         return None;
     }
     let inside = text.trim_start_matches(|char: char| char == '[' || char.is_whitespace());
@@ -231,7 +231,7 @@ fn unknown_kind(word: &dyn fmt::Display) -> String {
 }
 
 fn expected(what: &str, found: &dyn fmt::Display) -> String {
-    format!("expected {what}, and found {}", shown(&found.to_string()))
+    format!("expected {what}, and found {}", abbreviated(&found.to_string()))
 }
 
 /// Reads lines, each of which may have an operation.
@@ -242,7 +242,7 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
     let mut logged = HashSet::new();
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
         operations.line = number;
-        let found = logs::operation(line);
+        let found = jepsen_log::operation(line);
         let operation = found.as_ref().filter(|found| is_log.is_none_or(|is_log| is_log == found.is_logged()));
         let Some(operation) = operation else {
             // A test may print its operations again at the end, without a logger.

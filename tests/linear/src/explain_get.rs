@@ -1,4 +1,4 @@
-//! The errors in a text that a get returned.
+//! Explains what is wrong with the text that a get returned.
 //!
 //! A text consists of the last put, or nothing, followed by the pieces that were appended. It is
 //! divided into these, longest first. If each piece was written only once, as by the labs' clients,
@@ -8,9 +8,9 @@
 
 use std::cmp::Reverse;
 
-use super::explain::{Case, Finding};
+use super::checker::BreachKind;
+use super::explain::{Evidence, Explanation};
 use super::history::{Call, Outcome, quoted};
-use super::judge::BreachKind;
 use super::model::Table;
 
 /// A write, as it occurs in a text.
@@ -32,10 +32,10 @@ struct Writes<'a> {
 }
 
 impl<'a> Writes<'a> {
-    fn of(case: &Case<'a>) -> Self {
+    fn of(evidence: &Evidence<'a>) -> Self {
         let mut writes = Self::default();
-        for &index in &case.indexes {
-            if let Some(piece) = piece(case, index) {
+        for &index in &evidence.indexes {
+            if let Some(piece) = piece(evidence, index) {
                 writes.writers.entry(piece).or_default().push(index);
             }
         }
@@ -53,7 +53,7 @@ impl<'a> Writes<'a> {
         self.writers.get(&piece).map_or(&[], Vec::as_slice)
     }
 
-    /// The operation that wrote it, if there is only one.
+    /// Returns the operation that wrote a piece, if there is only one such operation.
     fn writer(&self, piece: Piece<'_>) -> Option<usize> {
         match self.writers(piece) {
             [writer] => Some(*writer),
@@ -76,7 +76,7 @@ impl<'a> Writes<'a> {
     }
 
     /// Divides a text into pieces, or returns how many of its bytes can be divided.
-    fn divide(&self, text: &'a str) -> Result<Read<'a>, usize> {
+    fn divide(&self, text: &'a str) -> Result<ParsedText<'a>, usize> {
         let mut is_reached = vec![false; text.len() + 1];
         self.starts(text).for_each(|start| is_reached[start] = true);
         for at in 0..text.len() {
@@ -100,7 +100,7 @@ impl<'a> Writes<'a> {
         let all = self.starts(text).filter(is_other).fold(0_u8, |sum, start| sum.saturating_add(ways[start]));
 
         let mut at = self.starts(text).find(|start| ways[*start] > 0).unwrap_or(0);
-        let mut read = Read { text, pieces: Vec::new(), places: Table::default(), is_only_way: all == 1 };
+        let mut read = ParsedText { text, pieces: Vec::new(), places: Table::default(), is_only_way: all == 1 };
         if at > 0 {
             read.add(Piece { text: &text[..at], is_put: true });
         }
@@ -113,16 +113,16 @@ impl<'a> Writes<'a> {
 }
 
 /// A text that was returned, divided into pieces.
-struct Read<'a> {
+struct ParsedText<'a> {
     text: &'a str,
     pieces: Vec<Piece<'a>>,
     /// The positions of each piece among the pieces.
     places: Table<Piece<'a>, Vec<usize>>,
-    /// Whether it can be divided in no other way: a conclusion from one way may be wrong for another.
+    /// The text can be divided in only one way. Otherwise a conclusion from one way may be wrong for another.
     is_only_way: bool,
 }
 
-impl<'a> Read<'a> {
+impl<'a> ParsedText<'a> {
     fn add(&mut self, piece: Piece<'a>) {
         self.places.entry(piece).or_default().push(self.pieces.len());
         self.pieces.push(piece);
@@ -143,15 +143,15 @@ impl<'a> Read<'a> {
     }
 }
 
-fn returned<'a>(case: &Case<'a>, index: usize) -> Option<&'a str> {
-    match (&case.history[index].call, &case.history[index].outcome) {
+fn returned<'a>(evidence: &Evidence<'a>, index: usize) -> Option<&'a str> {
+    match (&evidence.history[index].call, &evidence.history[index].outcome) {
         (Call::Get { .. }, Outcome::Value(text)) => Some(text.as_deref().unwrap_or_default()),
         _ => None,
     }
 }
 
-fn piece<'a>(case: &Case<'a>, index: usize) -> Option<Piece<'a>> {
-    match &case.history[index].call {
+fn piece<'a>(evidence: &Evidence<'a>, index: usize) -> Option<Piece<'a>> {
+    match &evidence.history[index].call {
         Call::Put { value, .. } => Some(Piece { text: value, is_put: true }),
         Call::Append { value, .. } => Some(Piece { text: value, is_put: false }),
         _ => None,
@@ -159,31 +159,31 @@ fn piece<'a>(case: &Case<'a>, index: usize) -> Option<Piece<'a>> {
 }
 
 /// Looks for the usual contradictions, each a proof.
-pub(super) fn explain(case: &Case<'_>) -> Option<Finding> {
-    if !case.object.initial().is_empty() {
+pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
+    if !evidence.object.initial().is_empty() {
         return None; // The text may begin with the initial value, which no client wrote.
     }
-    let text = returned(case, case.bad)?;
-    let writes = Writes::of(case);
+    let text = returned(evidence, evidence.bad)?;
+    let writes = Writes::of(evidence);
     let shown = format!("returned {}", quoted(text));
     let read = match writes.divide(text) {
         Ok(read) => read,
         Err(0) => return Some((BreachKind::FromNowhere, None, format!("{shown}, which nobody wrote"))),
         Err(known) => {
-            let says = format!("{shown}, of which nobody wrote {}", quoted(&text[known..]));
-            return Some((BreachKind::FromNowhere, None, says));
+            let sentence = format!("{shown}, of which nobody wrote {}", quoted(&text[known..]));
+            return Some((BreachKind::FromNowhere, None, sentence));
         }
     };
     if !read.is_only_way {
         return None;
     }
-    let checks = [twice, from_the_future, missing, overwritten, reordered, contradicts_another_read];
-    let (kind, other, says) = checks.iter().find_map(|check| check(case, &writes, &read))?;
-    Some((kind, other, format!("{shown}, {says}")))
+    let checks = [duplicated, from_the_future, missing, overwritten, reordered, contradicts_another_read];
+    let (kind, other, sentence) = checks.iter().find_map(|check| check(evidence, &writes, &read))?;
+    Some((kind, other, format!("{shown}, {sentence}")))
 }
 
 /// A piece occurs more often than it was written.
-fn twice(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Finding> {
+fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // As many equal pieces come before it as there are writers of it.
     let is_too_much = |(position, piece): &(usize, &Piece<'_>)| {
         read.places(**piece).get(writes.writers(**piece).len()) == Some(position)
@@ -191,131 +191,136 @@ fn twice(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Findin
     let (_, &piece) = read.pieces.iter().enumerate().find(is_too_much)?;
     let (text, total, writers) = (quoted(piece.text), read.places(piece).len(), writes.writers(piece));
     let last = *writers.last()?;
-    let says = match writers.len() {
-        1 => format!("which has {text} {total} times: {} took effect more than once", case.describe(last)),
+    let sentence = match writers.len() {
+        1 => format!("which has {text} {total} times: {} took effect more than once", evidence.describe(last)),
         times => format!(
             "which has {text} {total} times, and it was appended {times} times, the last time by {}",
-            case.describe(last)
+            evidence.describe(last)
         ),
     };
-    Some((BreachKind::Twice, Some(last), says))
+    Some((BreachKind::Twice, Some(last), sentence))
 }
 
 /// A piece occurs whose writers had all not begun.
-fn from_the_future(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Finding> {
+fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     for &piece in &read.pieces {
         let writers = writes.writers(piece).iter().copied();
-        let late: Vec<usize> = writers.clone().filter(|writer| case.is_to_come(*writer)).collect();
+        let late: Vec<usize> = writers.clone().filter(|writer| evidence.is_to_come(*writer)).collect();
         if writers.len() < read.places(piece).len() + late.len() {
-            let first = late.into_iter().min_by_key(|writer| case.operation(*writer).called_at)?;
+            let first = late.into_iter().min_by_key(|writer| evidence.operation(*writer).called_at)?;
             let what =
                 if read.pieces.len() == 1 { "which".to_owned() } else { format!("of which {}", quoted(piece.text)) };
-            let says = format!("{what} was written by {}: it had not begun", case.describe(first));
-            return Some((BreachKind::FromTheFuture, Some(first), says));
+            let sentence = format!("{what} was written by {}: it had not begun", evidence.describe(first));
+            return Some((BreachKind::FromTheFuture, Some(first), sentence));
         }
     }
     None
 }
 
 /// A write is missing that cannot have been overwritten.
-fn missing(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Finding> {
+fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // A write that surely came after every possible writer of the beginning is not hidden by it.
     let hiders = read.base().map(|base| writes.writers(base));
     let is_hidden = |write: usize| match hiders {
-        Some(hiders) => hiders.iter().any(|base| *base == write || !case.precedes(*base, write)),
-        None => may_be_put_after(case, write, str::is_empty), // No text shows an empty put.
+        Some(hiders) => hiders.iter().any(|base| *base == write || !evidence.precedes(*base, write)),
+        None => may_be_put_after(evidence, write, str::is_empty), // No text shows an empty put.
     };
     // If several clients appended the same text, this append may be one of those in the text.
     let is_there = |piece: Piece<'_>| {
         if piece.is_put { read.text.starts_with(piece.text) } else { !read.places(piece).is_empty() }
     };
     let is_gone = |&(write, piece): &(usize, Piece<'_>)| {
-        case.precedes(write, case.bad) && !is_hidden(write) && !piece.text.is_empty() && !is_there(piece)
+        evidence.precedes(write, evidence.bad) && !is_hidden(write) && !piece.text.is_empty() && !is_there(piece)
     };
-    let pieces = case.indexes.iter().filter_map(|index| Some((*index, piece(case, *index)?)));
+    let pieces = evidence.indexes.iter().filter_map(|index| Some((*index, piece(evidence, *index)?)));
     let mut gone: Vec<_> = pieces.filter(is_gone).collect();
-    gone.sort_by_key(|(write, _)| (case.operation(*write).returned_at, *write));
+    gone.sort_by_key(|(write, _)| (evidence.operation(*write).returned_at, *write));
     for (write, piece) in &gone {
         let later = read.pieces.iter().find_map(|later| {
             let writer = writes.writer(*later)?;
-            case.precedes(*write, writer).then_some((later, writer))
+            evidence.precedes(*write, writer).then_some((later, writer))
         });
         if let Some((later, writer)) = later {
-            let says = format!(
+            let sentence = format!(
                 "which lacks {} of {}, and has {} of {}, which is later",
                 quoted(piece.text),
-                case.describe(*write),
+                evidence.describe(*write),
                 quoted(later.text),
-                case.describe(writer)
+                evidence.describe(writer)
             );
-            return Some((BreachKind::Lost, Some(*write), says));
+            return Some((BreachKind::Lost, Some(*write), sentence));
         }
     }
     let (write, piece) = *gone.first()?;
-    let says = format!("which misses {}: {} had returned before", quoted(piece.text), case.describe(write));
-    Some((BreachKind::Stale, Some(write), says))
+    let sentence = format!("which misses {}: {} had returned before", quoted(piece.text), evidence.describe(write));
+    Some((BreachKind::Stale, Some(write), sentence))
 }
 
 /// Whether a put of such a text may have come after this operation, and before the bad one.
-fn may_be_put_after(case: &Case<'_>, operation: usize, is_meant: fn(&str) -> bool) -> bool {
-    case.indexes.iter().any(|&index| {
-        let is_put = piece(case, index).is_some_and(|piece| piece.is_put && is_meant(piece.text));
-        is_put && index != operation && !case.precedes(index, operation) && !case.is_to_come(index)
+fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str) -> bool) -> bool {
+    evidence.indexes.iter().any(|&index| {
+        let is_put = piece(evidence, index).is_some_and(|piece| piece.is_put && is_meant(piece.text));
+        is_put && index != operation && !evidence.precedes(index, operation) && !evidence.is_to_come(index)
     })
 }
 
 /// A piece was surely overwritten: all of its writers had returned before a put began, and that put
 /// had returned too.
-fn overwritten(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Finding> {
+fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     if read.base().is_none() && writes.starts(read.text).count() > 1 {
         return None; // It can be taken apart in another way.
     }
-    let is_put = |index: &usize| piece(case, *index).is_some_and(|piece| piece.is_put);
-    let puts: Vec<usize> =
-        case.indexes.iter().copied().filter(|index| is_put(index) && case.precedes(*index, case.bad)).collect();
+    let is_put = |index: &usize| piece(evidence, *index).is_some_and(|piece| piece.is_put);
+    let puts: Vec<usize> = evidence
+        .indexes
+        .iter()
+        .copied()
+        .filter(|index| is_put(index) && evidence.precedes(*index, evidence.bad))
+        .collect();
     for &piece in &read.pieces {
-        let overwriter = |writer: usize| puts.iter().copied().find(|put| case.precedes(writer, *put));
-        let writers = writes.writers(piece).iter().copied().filter(|writer| !case.is_to_come(*writer));
+        let overwriter = |writer: usize| puts.iter().copied().find(|put| evidence.precedes(writer, *put));
+        let writers = writes.writers(piece).iter().copied().filter(|writer| !evidence.is_to_come(*writer));
         let old: Vec<(usize, usize)> =
             writers.clone().filter_map(|writer| Some((writer, overwriter(writer)?))).collect();
         let (newer, total) = (writers.count() - old.len(), read.places(piece).len());
         if newer >= total {
             continue;
         }
-        let (last, put) = old.into_iter().max_by_key(|(writer, _)| (case.operation(*writer).returned_at, *writer))?;
-        let (text, put_shown) = (quoted(piece.text), case.describe(put));
+        let (last, put) =
+            old.into_iter().max_by_key(|(writer, _)| (evidence.operation(*writer).returned_at, *writer))?;
+        let (text, put_shown) = (quoted(piece.text), evidence.describe(put));
         return Some(if newer == 0 {
-            let says = format!("which has {text} of {}: {put_shown} had overwritten it", case.describe(last));
-            (BreachKind::Stale, Some(put), says)
+            let sentence = format!("which has {text} of {}: {put_shown} had overwritten it", evidence.describe(last));
+            (BreachKind::Stale, Some(put), sentence)
         } else {
-            let says =
+            let sentence =
                 format!("which has {text} {total} times, and of these only {newer} can be newer than {put_shown}");
-            (BreachKind::Twice, Some(put), says)
+            (BreachKind::Twice, Some(put), sentence)
         });
     }
     None
 }
 
 /// Two pieces occur in the opposite order to that in which they were written.
-fn reordered(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Finding> {
+fn reordered(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // Of the pieces so far, the one whose writer began last: if any piece is wrong before a later
     // one, that one is.
     let mut last: Option<(&Piece<'_>, usize)> = None;
     for piece in &read.pieces {
         let Some(writer) = writes.writer(*piece) else { continue };
         if let Some((before, before_writer)) = last
-            && case.precedes(writer, before_writer)
+            && evidence.precedes(writer, before_writer)
         {
-            let says = format!(
+            let sentence = format!(
                 "which has {} before {}, but {} had returned before {} began",
                 quoted(before.text),
                 quoted(piece.text),
-                case.describe(writer),
-                case.describe(before_writer)
+                evidence.describe(writer),
+                evidence.describe(before_writer)
             );
-            return Some((BreachKind::Order, Some(writer), says));
+            return Some((BreachKind::Order, Some(writer), sentence));
         }
-        if last.is_none_or(|(_, before)| case.operation(writer).called_at >= case.operation(before).called_at) {
+        if last.is_none_or(|(_, before)| evidence.operation(writer).called_at >= evidence.operation(before).called_at) {
             last = Some((piece, writer));
         }
     }
@@ -323,45 +328,50 @@ fn reordered(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Fi
 }
 
 /// Another get has returned a different text; it may have returned earlier or not.
-fn contradicts_another_read(case: &Case<'_>, writes: &Writes<'_>, read: &Read<'_>) -> Option<Finding> {
+fn contradicts_another_read(
+    evidence: &Evidence<'_>,
+    writes: &Writes<'_>,
+    read: &ParsedText<'_>,
+) -> Option<Explanation> {
     // If there are puts, two texts may be unrelated.
     if !writes.puts.is_empty() {
-        return contradicts_a_longer_read(case, read);
+        return contradicts_a_longer_read(evidence, read);
     }
-    for &other in case.indexes.iter().filter(|index| **index != case.bad && !case.is_to_come(**index)) {
-        let Some(text) = returned(case, other).filter(|text| !read.text.starts_with(text)) else { continue };
+    for &other in evidence.indexes.iter().filter(|index| **index != evidence.bad && !evidence.is_to_come(**index)) {
+        let Some(text) = returned(evidence, other).filter(|text| !read.text.starts_with(text)) else { continue };
         let Ok(seen) = writes.divide(text) else { continue };
-        let reader = case.describe(other);
+        let reader = evidence.describe(other);
         if text.starts_with(read.text) {
-            if case.precedes(other, case.bad) {
+            if evidence.precedes(other, evidence.bad) {
                 let what = quoted(seen.pieces.get(read.pieces.len())?.text);
-                let says = format!("which misses {what}: {reader} had returned it before");
-                return Some((BreachKind::Stale, Some(other), says));
+                let sentence = format!("which misses {what}: {reader} had returned it before");
+                return Some((BreachKind::Stale, Some(other), sentence));
             }
             continue;
         }
         let at = read.pieces.iter().zip(&seen.pieces).position(|(mine, theirs)| mine != theirs)?;
         let (mine, theirs) = (read.pieces[at], seen.pieces[at]);
         let (first, second) = (quoted(mine.text), quoted(theirs.text));
-        let (kind, says) = if !read.has_after(at, theirs) {
+        let (kind, sentence) = if !read.has_after(at, theirs) {
             (BreachKind::Lost, format!("which lacks {second} before {first}: {reader} has it there"))
         } else if seen.has_after(at, mine) {
             (BreachKind::Order, format!("which has {first} before {second}: {reader} had them the other way round"))
         } else {
             (BreachKind::Order, format!("which has {first} before {second}: {reader} has {second} there without it"))
         };
-        return Some((kind, Some(other), says));
+        return Some((kind, Some(other), sentence));
     }
     None
 }
 
 /// Another get saw more of the same text, and nothing can have removed it since.
-fn contradicts_a_longer_read(case: &Case<'_>, read: &Read<'_>) -> Option<Finding> {
-    let longer = case.indexes.iter().copied().filter(|index| case.precedes(*index, case.bad)).find_map(|other| {
-        let more = returned(case, other)?.strip_prefix(read.text).filter(|more| !more.is_empty())?;
-        (!may_be_put_after(case, other, |_| true)).then_some((other, more))
-    });
+fn contradicts_a_longer_read(evidence: &Evidence<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
+    let longer =
+        evidence.indexes.iter().copied().filter(|index| evidence.precedes(*index, evidence.bad)).find_map(|other| {
+            let more = returned(evidence, other)?.strip_prefix(read.text).filter(|more| !more.is_empty())?;
+            (!may_be_put_after(evidence, other, |_| true)).then_some((other, more))
+        });
     let (other, more) = longer?;
-    let says = format!("which misses {}: {} had returned it before", quoted(more), case.describe(other));
-    Some((BreachKind::Stale, Some(other), says))
+    let sentence = format!("which misses {}: {} had returned it before", quoted(more), evidence.describe(other));
+    Some((BreachKind::Stale, Some(other), sentence))
 }

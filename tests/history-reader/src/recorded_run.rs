@@ -1,4 +1,4 @@
-//! The clients' operations in a recorded run of the labs.
+//! Reads the clients' operations from a recorded run of the labs.
 //!
 //! A record consists of lines of JSON: a header, and then one event per line
 //! (`events::write_ndjson`). Two kinds of events are about clients: `invoke` has the call in words,
@@ -6,16 +6,15 @@
 //! prints it. All versions can be read. Older releases do not number the calls
 //! (`call`), do not keep all of them in a long run, and have a long text only in its shortened
 //! form, not whole (`text`).
-//!
-//! Runs are defined in `events`.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::edn::{Notation, Reader};
 use super::value::Value;
-use super::{History, Malformed, shown};
-use crate::history::{Call, Clock, Operation, Outcome};
-use crate::model::{Table, may_end_in};
+use super::{History, Malformed, abbreviated};
+use linear::may_end_in;
+use linear::{Call, Clock, Operation, Outcome};
 
 /// The newest version that is read.
 const VERSION: u64 = 2;
@@ -35,7 +34,7 @@ pub(super) fn read(text: &str) -> Option<Result<History, Malformed>> {
 /// The calls of a run, while it is read.
 #[derive(Default)]
 struct Run {
-    /// The number of its last event, from the header.
+    /// The number of the run's last event, from the header.
     events: Option<u64>,
     /// The command that records the run again.
     rerun: Option<String>,
@@ -43,7 +42,7 @@ struct Run {
     is_partial: bool,
     history: Vec<Operation>,
     /// The index of the call that an `invoke` event was about.
-    calls: Table<u64, usize>,
+    calls: HashMap<u64, usize>,
 }
 
 impl Run {
@@ -179,7 +178,10 @@ fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
         Some(text) => text.into(),
         None if rest == ")" => value.into(),
         None => {
-            return Err(format!("the record has only the ends of a long text, {}: record the run again", shown(words)));
+            return Err(format!(
+                "the record has only the ends of a long text, {}: record the run again",
+                abbreviated(words)
+            ));
         }
     };
     match function {

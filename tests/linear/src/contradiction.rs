@@ -8,7 +8,7 @@
 //!
 //! A history without such a proof may still be broken.
 
-use super::explain::{left, met};
+use super::explain::{observed_value, written_value};
 use super::history::{Model, Operation};
 use super::model::{Object, Table};
 use super::plan::{Event, NEVER};
@@ -32,7 +32,7 @@ pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], eve
         let operation = &history[event.index];
         if !event.is_return {
             calls.insert(event.index, (at, newest));
-            if let Some(value) = left(operation) {
+            if let Some(value) = written_value(operation) {
                 let end = ends.get(&event.index).copied().unwrap_or(NEVER);
                 let last = written.entry(value).or_default();
                 *last = end.max(*last);
@@ -40,13 +40,13 @@ pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], eve
             continue;
         }
         let (call, before) = calls.remove(&event.index)?;
-        if let Some(value) = met(operation) {
+        if let Some(value) = observed_value(operation) {
             // An effect that began after the last write of this value had another value.
             if written.get(value).is_none_or(|last| *last < before) {
                 return Some(at as usize - 1);
             }
         }
-        if left(operation).is_some() {
+        if written_value(operation).is_some() {
             newest = call.max(newest);
         }
     }

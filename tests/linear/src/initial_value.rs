@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
+use super::checker::{Breach, Judgement, Limits, Verdict, check};
 use super::history::{Call, Model, Operation, Outcome};
-use super::judge::{Breach, Judgement, Limits, Verdict, check};
 
 /// How many values are tried.
 const TRIED_MAX: usize = 8;
@@ -37,7 +37,7 @@ pub fn missing_initial(
 /// The value that the bad operation met, and those that may have been swapped before.
 fn candidates(history: &[Operation], breach: &Breach) -> Vec<Arc<str>> {
     let bad = &history[breach.first_bad];
-    let met = match &bad.outcome {
+    let observed_value = match &bad.outcome {
         Outcome::Value(value) => value.as_ref(),
         _ => None,
     };
@@ -48,7 +48,7 @@ fn candidates(history: &[Operation], breach: &Breach) -> Vec<Arc<str>> {
         if let Call::CompareAndSet { expected, .. } = operation.call.plain() { Some(expected) } else { None }
     });
     let mut values: Vec<Arc<str>> = Vec::new();
-    for value in met.into_iter().chain(swapped) {
+    for value in observed_value.into_iter().chain(swapped) {
         if values.len() < TRIED_MAX && !values.contains(value) {
             values.push(Arc::clone(value));
         }
