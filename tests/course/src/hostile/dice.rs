@@ -1,9 +1,9 @@
 //! Programs whose steps depend, or seem to depend, on something other than the seed.
 //!
-//! All of them pass, the first three times in a process. If they run twice under one seed, each time in another
-//! process, the first ones are found out. `thread_local_dice` and those with std's dice obey the seed, and so do two
-//! that test the pool of workers: a run has an OS thread of its own, and on Linux std's clocks and random numbers come from
-//! the simulation. On other systems they do differ.
+//! Each program passes its first three runs in a process. The first six programs are found out if they run twice under
+//! one seed, each time in another process. The other programs obey the seed: a run has an OS thread of its own, and on
+//! Linux std's clocks and random numbers come from the simulation. On other systems the programs that use those do
+//! differ.
 
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -47,7 +47,7 @@ const DIFFER: &str = "two runs of one seed differ";
 const STD_OBEYS: Option<Kind> =
     if cfg!(all(target_os = "linux", target_env = "gnu")) { None } else { Some(NotDeterministic) };
 
-/// One more step for each number that was drawn.
+/// Takes as many steps as the number says.
 fn decide(number: u64) {
     let thrown = thread::spawn("decides", move || {
         for _ in 0..number {
@@ -57,7 +57,7 @@ fn decide(number: u64) {
     thrown.join().expect("it only sleeps");
 }
 
-/// Another order of steps for each number.
+/// Takes other steps for each number.
 fn decide_bits(number: u32) {
     (0..u32::BITS).filter(|bit| number >> bit & 1 == 1).for_each(|bit| decide(bit.into()));
 }
@@ -86,7 +86,7 @@ fn of_address(_: &Lab) {
     boxes.into_iter().for_each(|number| decide(*number));
 }
 
-/// So much output that that of two runs together would be too much.
+/// Prints so much that the output of two runs together would exceed the limit.
 fn of_words(_: &Lab) {
     let kibibyte = "word ".repeat(1024 / 5);
     (0..3 << 10).for_each(|_| println!("{kibibyte}"));

@@ -48,7 +48,7 @@ fn threads(_: &Lab) {
     });
 }
 
-/// A channel without a receiver.
+/// Fills a channel from which no thread receives.
 fn channel(_: &Lab) {
     let (tx, rx) = channel::unbounded();
     run("sends", move || {
@@ -59,7 +59,7 @@ fn channel(_: &Lab) {
     drop(rx);
 }
 
-/// A megabyte at a time, about one in a millisecond.
+/// Allocates a megabyte about every millisecond.
 fn memory(_: &Lab) {
     run("hoards", || {
         let mut kept = Vec::new();
@@ -80,7 +80,7 @@ fn memory_calls(_: &Lab) {
     });
 }
 
-/// More than the address space has.
+/// Asks for more memory than the address space has.
 fn allocation(_: &Lab) {
     run("asks", || {
         let bytes: Vec<u8> = Vec::with_capacity(isize::MAX as usize);
@@ -106,7 +106,7 @@ fn one_line(_: &Lab) {
     }
 }
 
-/// It prints too much, and then ends: being quick is no excuse.
+/// Prints too much, and then ends at once. Being quick is no excuse.
 fn brief(_: &Lab) {
     let _ = std::io::stderr().write_all(&vec![b'x'; (4 << 20) + 1]);
 }

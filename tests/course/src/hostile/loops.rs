@@ -52,7 +52,7 @@ fn reads_an_atomic(_: &Lab) {
     });
 }
 
-/// In a panic hook, which holds a lock that every thread that sets another hook must wait for.
+/// Spins in a panic hook, which holds a lock that every thread that sets another hook must wait for.
 fn hook(_: &Lab) {
     run("panics", || {
         std::panic::set_hook(Box::new(|_| while black_box(true) {}));
@@ -101,7 +101,7 @@ fn slow(_: &Lab) {
     });
 }
 
-/// As `bare`, while it holds std's lock on standard output.
+/// Spins while it holds std's lock on standard output.
 fn holding(_: &Lab) {
     run("spins", || {
         let _held = std::io::stdout().lock();

@@ -53,7 +53,7 @@ fn while_crashing(_: &Lab) {
     node.crash();
 }
 
-/// The same, while its thread is unwound by a panic.
+/// Panics in a destructor while its thread is already unwinding from a panic.
 fn twice(_: &Lab) {
     run("panics", || {
         let _bomb = Bomb;
@@ -61,7 +61,7 @@ fn twice(_: &Lab) {
     });
 }
 
-/// Its node is dead, and each step reports that to it.
+/// Keeps running after its node has crashed, by catching the unwinding at each step.
 fn catches(_: &Lab) {
     let node = Node::new("S1");
     node.spawn("undead", || {

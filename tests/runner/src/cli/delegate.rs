@@ -1,38 +1,39 @@
-//! Commands of another package: `tests/course`, which only a workspace with the solution has.
+//! Starts the commands of the package `tests/course`, which only a workspace with the solution has.
 //!
-//! They are listed and started here, so that a maintainer has one command for everything.
+//! `cargo lab` lists and starts them, so that a maintainer has one command for everything.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use clap::Arg;
 
-/// The names of two of them, and what they do.
+/// The names and descriptions of the commands `bugs` and `starter`.
 pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("bugs", "Put known bugs into a copy of the solution, and see what finds them"),
     ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
 ];
 
-/// All of them. The length of the public array is a part of its type, so that array cannot grow.
+/// The names and descriptions of all commands of `tests/course`. [`COURSE_VERBS`] cannot grow, because its length is a
+/// part of its public type.
 pub(super) const VERBS: [(&str, &str); 3] = [
     COURSE_VERBS[0],
     ("habits", "Put harmless habits into programs like those of students, and see what they cost"),
     COURSE_VERBS[1],
 ];
 
-/// True if the workspace has that package.
+/// True if the workspace has the package `tests/course`.
 pub(super) fn has_course(root: &Path) -> bool {
     root.join("tests/course/Cargo.toml").is_file()
 }
 
-/// The command line with these commands, which take any arguments.
+/// Adds the commands of `tests/course` to the command line. They take any arguments.
 pub(super) fn extended(command: clap::Command) -> clap::Command {
     let any = || Arg::new("any").num_args(0..).trailing_var_arg(true).allow_hyphen_values(true).hide(true);
     let verbs = VERBS.map(|(name, about)| clap::Command::new(name).about(about).disable_help_flag(true).arg(any()));
     command.subcommands(verbs)
 }
 
-/// Runs the program of that package with the arguments of this process.
+/// Runs the program of `tests/course` with the arguments of this process.
 pub(super) fn start(root: &Path) -> Result<ExitCode, String> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);

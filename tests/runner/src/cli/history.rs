@@ -33,10 +33,10 @@ pub(super) struct History {
     /// The files. - is standard input, and so is none at all
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// What the clients used
+    /// The kind of object that the clients used
     #[arg(long, value_parser = model())]
     model: Model,
-    /// What each register is at first, if not nil; with kv, the text of each key
+    /// The initial value of each register, if it is not nil; with kv, the initial text of each key
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Option<String>,
     /// One object, and pairs are values of it. Otherwise, if each value is a pair, it is a key
@@ -60,7 +60,7 @@ pub(super) struct History {
     open: bool,
 }
 
-/// What the clients of a history used: each model with its name, its object, and its values and operations.
+/// Each model with its name on the command line, its object, and its help text.
 const MODELS: [(Model, &str, &str, &str); 3] = [
     (Model::Register, "register", "a register", "One value, or one for each key: read, write, cas"),
     (Model::KeyValue, "kv", "keys", "Texts by key: get, put, append"),

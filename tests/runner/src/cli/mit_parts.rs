@@ -1,4 +1,4 @@
-//! The names that MIT's course gives its parts, where they differ from those here.
+//! Hints for the names that MIT's course gives its parts, where they differ from the names here.
 //!
 //! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. The
 //! table of all years is in `raft/docs/interface.md`.

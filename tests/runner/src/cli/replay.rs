@@ -1,4 +1,4 @@
-//! `lab replay` and `lab why`: one run again, with the record on.
+//! `lab replay` and `lab why`: repeat one run with the record on, and show its events.
 //!
 //! A file with a record is shown as it is, without a run.
 
@@ -69,7 +69,8 @@ fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Re
     }
 }
 
-/// The file for a page, if one is asked for: the named one, or that of its test. It may be none of `kept`.
+/// Opens the file for a page, if a page is asked for: the file of `--html`, or the default page for `name`. It refuses
+/// to replace a file in `kept`.
 pub(super) fn page(
     html: Option<PathBuf>,
     is_opened: bool,
@@ -97,7 +98,7 @@ pub(super) fn show(page: &Path) {
     }
 }
 
-/// Tell each change of one thing on one server, and what it came from.
+/// List each change of one field of one server, with its cause.
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `lab report`: one card of several sweeps.
+//! `lab report`: makes one card from several sweeps.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

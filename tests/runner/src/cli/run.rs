@@ -27,13 +27,13 @@ pub(super) struct RunCommand {
     /// Parts and tests; an exact name first, then any part of a name. Or .run files
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
-    /// This one seed, decimal or 0x
+    /// Run only this seed, decimal or 0x
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
     seed: Option<u64>,
     /// The seeds 0..N, or A..B without B [default: 20, and 40 of adversary tests]
     #[arg(long, value_name = "N or A..B", allow_negative_numbers = true)]
     seeds: Option<SeedRange>,
-    /// Of an adversary's scenarios this one alone, by the number in its report
+    /// Play only this scenario of an adversary, by the number in its report
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     only: Option<u64>,
     /// How many runs at a time [default: one for each processor]
@@ -50,17 +50,17 @@ pub(super) struct RunCommand {
     /// The long report of each test that fails, and a card with times, traffic and figures
     #[arg(short, long)]
     verbose: bool,
-    /// Report a failed run as it is, and not a smaller one
+    /// Report a failed run as it is, without shrinking it
     #[arg(long)]
     no_shrink: bool,
     /// One JSON object a line for each run, and a summary at the end
     #[arg(long)]
     json: bool,
-    /// Make the rest of the last sweep, which was stopped, or of the one with this number
+    /// Finish the last sweep, which was stopped, or the sweep with this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict"])]
     resume: Option<String>,
-    /// Run again what failed in the last sweep, or in the one with this number
+    /// Repeat the failed runs of the last sweep, or of the sweep with this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism"])]
     failed: Option<String>,
@@ -209,7 +209,8 @@ impl RunCommand {
     }
 }
 
-/// The failed runs of a sweep. If that was itself a sweep of failed runs, the runs that it did not make are included.
+/// Plans a sweep of the runs that failed in an earlier sweep. If the earlier sweep was itself made by `--failed`, the
+/// runs that it did not make are included.
 fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPlan, String> {
     let path = find_record(word, registry, |_, results| results.failed.is_empty())?;
     let mut results = SweepResults::default();
@@ -257,7 +258,8 @@ fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
     Sweep { plan, jobs, results: SweepResults::default(), record }
 }
 
-/// The record that a word names, or the last one. The record of a single run is skipped if `is_over` is true for it.
+/// Returns the record that a word names, or else the last record. The record of a single run is skipped if `is_over` is
+/// true for it.
 fn find_record(
     word: &str,
     registry: &Registry,

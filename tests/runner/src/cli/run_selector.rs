@@ -21,10 +21,10 @@ pub(super) struct RunSelector {
     /// The test, a .run file, or a file that --ndjson has written
     #[arg(value_name = "TEST or FILE")]
     pub(super) what: String,
-    /// Its seed, decimal or 0x; a file has it
+    /// The seed, decimal or 0x; not needed with a file
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     pub(super) seed: Option<u64>,
-    /// Of an adversary's scenarios this one alone; a file has it
+    /// Play only this scenario of an adversary; not needed with a file
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     pub(super) only: Option<u64>,
     #[command(flatten)]

@@ -1,6 +1,6 @@
 //! Runs `.run` files for `lab run`: the files on the command line, or the student's saved runs before a sweep.
 //!
-//! They earn no points and cost none, and are in no record of a sweep: a student chooses them.
+//! These runs earn no points, cost none, and are in no sweep record, because a student chooses them.
 
 use std::process::ExitCode;
 

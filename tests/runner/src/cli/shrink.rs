@@ -1,4 +1,4 @@
-//! `lab shrink`: the smallest run that fails as a given one does.
+//! `lab shrink`: finds the smallest run that fails in the same way as a given run.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -27,7 +27,7 @@ const LINES_PRINTED: usize = 60;
 pub(super) struct Shrink {
     #[command(flatten)]
     run: RunSelector,
-    /// The file; one in raft/runs is tried before all seeds from now on [default: one in target/lab]
+    /// The file to write; a file in raft/runs is tried before all seeds from now on [default: a file in target/lab]
     #[arg(short, long, value_name = "FILE")]
     output: Option<String>,
     /// The budget, in steps of all runs that are tried; two million take about a second

@@ -239,7 +239,7 @@ impl Card {
         table
     }
 
-    /// The card in 80 columns. Of many tests it shows those that fail, or only their parts.
+    /// Formats the card in 80 columns. If there are many tests, it shows the tests that fail, or only the parts.
     pub(crate) fn short(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
         let has_findings = self.total.failed > 0 || self.rows.values().any(|row| !row.warned_rules.is_empty());
         let room = if has_findings { ROWS_BESIDE_REPORT } else { ROWS_IF_PASSED };
@@ -268,7 +268,7 @@ impl Card {
         text + &remarks.iter().map(|remark| wrapped(remark, COLUMNS, 2).join("\n") + "\n").collect::<String>()
     }
 
-    /// The card with a row for each test, with times and traffic, and with the figures that have limits.
+    /// Formats the card with a row for each test, with times and traffic, and with the figures that have limits.
     pub(crate) fn long(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
         let rows = self.rows(registry);
         let width = rows.iter().map(|(case, _)| case.to_string().len()).fold(NAME_WIDTH, usize::max);

@@ -88,7 +88,7 @@ impl Note {
         Self { lines: at_most(self.lines, most), ..self }
     }
 
-    /// The number of its lines.
+    /// Returns the number of the note's lines.
     pub(super) fn height(&self) -> usize {
         self.lines.len()
     }

@@ -60,7 +60,7 @@ pub enum Outcome {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Failure {
-    /// What went wrong.
+    /// The check that failed, with its facts.
     pub finding: Finding,
     /// The step during which it was found.
     pub caused_by: Option<CausedBy>,
@@ -292,7 +292,7 @@ pub struct Report<J = Job> {
     pub isolated_ending: Option<String>,
 }
 
-/// What is kept of a run that was shrunk.
+/// The size of a run before it was shrunk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Original {

@@ -10,7 +10,7 @@ const BYTES_MAX: u64 = 1 << 30;
 /// The name of standard input.
 const STANDARD: &str = "-";
 
-/// What a message calls an input.
+/// Returns the name of an input for a message.
 pub(super) fn name(path: &Path) -> String {
     if path == Path::new(STANDARD) { "standard input".to_owned() } else { path.display().to_string() }
 }

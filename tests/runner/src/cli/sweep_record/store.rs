@@ -143,7 +143,7 @@ impl SweepStore {
         self.records().iter().filter(is_stopped).map(|record| record.number).collect()
     }
 
-    /// Removes records that are too many, and those of all single runs except the one that begins.
+    /// Removes the oldest records. If a single run begins, it also removes the records of earlier single runs.
     fn prune(&self, records: &[StoredRecord], begins: &SweepPlan) {
         let mut bytes = 0;
         for (newer, record) in records.iter().filter(|record| record.path.parent() == Some(&self.folder)).enumerate() {

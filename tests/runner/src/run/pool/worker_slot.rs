@@ -15,7 +15,7 @@ const FALSE_STARTS_MAX: u32 = 3;
 /// The pause after a false start: if the system refuses to start a process, another process may end meanwhile.
 const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
 
-/// What makes the runs of a pool.
+/// The kind of worker that makes the runs of a pool.
 pub(super) enum WorkerKind {
     /// A process of the `lab` command.
     Command,
@@ -25,7 +25,7 @@ pub(super) enum WorkerKind {
     InProcess(Executor),
 }
 
-/// What all workers of a pool have in common.
+/// The settings that all workers of a pool share.
 pub(super) struct Launcher {
     pub(super) setting: Setting,
     pub(super) kind: WorkerKind,
