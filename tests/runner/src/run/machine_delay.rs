@@ -5,7 +5,7 @@
 //! threads were late too, and a run that was too slow is no evidence against the program. A safety violation still
 //! counts, because the paper's guarantees hold at any speed.
 
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::mpsc::{self, TryRecvError};
 use std::time::{Duration, Instant};
 
 use grading::check::Kind;
@@ -38,19 +38,20 @@ fn excused(mut run: Run, late: Duration) -> Run {
 
 /// Runs `work`, and measures how late a thread beside it was at most.
 fn with_probe<T>(work: impl FnOnce() -> T) -> (T, Duration) {
-    let (over, is_over) = mpsc::channel::<()>();
+    let (work_is_running, running) = mpsc::channel::<()>();
     let probe = std::thread::spawn(move || {
-        let mut latest = Duration::ZERO;
+        let mut longest_delay = Duration::ZERO;
         loop {
             let begun = Instant::now();
-            if is_over.recv_timeout(PROBE_INTERVAL) != Err(RecvTimeoutError::Timeout) {
-                return latest;
+            std::thread::sleep(PROBE_INTERVAL);
+            longest_delay = longest_delay.max(begun.elapsed().saturating_sub(PROBE_INTERVAL));
+            if running.try_recv() == Err(TryRecvError::Disconnected) {
+                return longest_delay;
             }
-            latest = latest.max(begun.elapsed().saturating_sub(PROBE_INTERVAL));
         }
     });
     let done = work();
-    drop(over);
+    drop(work_is_running);
     (done, probe.join().expect("it only sleeps"))
 }
 
@@ -79,7 +80,7 @@ mod tests {
 
     #[test]
     fn the_probe_is_never_early() {
-        let (_, late) = with_probe(|| std::thread::sleep(3 * PROBE_INTERVAL));
+        let (_, late) = with_probe(|| ());
         assert!(late > Duration::ZERO, "no machine wakes a thread to the nanosecond");
     }
 }

@@ -185,7 +185,9 @@ fn digest_of_files<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {
 
 /// A digest of the program itself. It changes with each build that differs in any way.
 pub fn digest_of_program() -> String {
-    format!("{:016x}", digest_of(&std::env::current_exe().and_then(fs::read).unwrap_or_default()))
+    // With its debug information a program has some hundred megabytes, which a checksum reads in milliseconds.
+    let bytes = std::env::current_exe().and_then(fs::read).unwrap_or_default();
+    format!("{:08x}{:08x}", bytes.len() as u32, crc32fast::hash(&bytes))
 }
 
 /// How this program's Raft differs from the one around the working folder, or else from the one that cargo was asked to

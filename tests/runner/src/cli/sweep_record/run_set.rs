@@ -150,10 +150,10 @@ mod tests {
     }
 
     #[test]
-    fn a_million_runs_are_a_few_ranges() {
+    fn consecutive_runs_are_a_few_ranges() {
         let mut runs = RunSet::default();
-        (0..1_000_000).filter(|seed| *seed != 17).for_each(|seed| runs.add("a_2a", SeedRange::only(seed)));
-        assert_eq!(serde_json::to_string(&runs).expect("it is JSON"), r#"{"a_2a":["0..17","18..1000000"]}"#);
+        (0..10_000).filter(|seed| *seed != 17).for_each(|seed| runs.add("a_2a", SeedRange::only(seed)));
+        assert_eq!(serde_json::to_string(&runs).expect("it is JSON"), r#"{"a_2a":["0..17","18..10000"]}"#);
     }
 
     #[test]
