@@ -25,13 +25,13 @@ fn lost_disk(testbed: &Testbed) {
     controller.one(command(1), 2, Retry::Yes);
     shard.one(command(2), 4, Retry::Yes);
     shard.crash(1);
-    testbed.run_for(ELECTION_TIME / 10);
     if !shard.is_up(1) {
         let node = Node::named(&shard.name_of(1)).expect("it is a server");
         node.restart();
         node.disk().restore(&Image::default());
         node.crash();
     }
+    testbed.run_for(ELECTION_TIME / 10);
     shard.restart(1);
     testbed.run_for(ELECTION_TIME);
 }
