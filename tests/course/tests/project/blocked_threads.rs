@@ -22,7 +22,7 @@ fn waited(setup: Setup, at_leader: bool) -> (Finding, Story) {
         lab.run_for(Duration::from_secs(2));
         lab.fail_waiting("NoProgress", Duration::from_secs(1), &[0, 1, 2], "no answer")
     });
-    let finding = findings.cause_of(&outcome.result.err().expect("the test gives up"));
+    let finding = findings.cause_of(&outcome.result.expect_err("the test gives up"));
     let story = Story::of_finding(&outcome.record, 3, Some(&finding));
     (finding, story)
 }
