@@ -10,6 +10,7 @@ use raft_interface::{Bytes, EntryId, Index, ServerId, View};
 use crate::check::rule::{Group, ids};
 use crate::check::{Rule, Violation};
 use crate::harness::{Events, Lab, Reports};
+use crate::suites::{self, LabTest};
 use crate::watch::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watcher};
 
 /// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. raft
@@ -24,6 +25,13 @@ pub const MEMBERSHIP: [&str; 7] = ids(Some(Group::Membership));
 
 /// The ids of all rules.
 pub const IDS: [&str; Rule::ALL.len()] = ids(None);
+
+/// A placeholder for deserialization, which is replaced by the real test.
+impl Default for &'static LabTest {
+    fn default() -> Self {
+        suites::all().next().expect("there are tests")
+    }
+}
 
 /// [`Rule::place`] of the rule with this id.
 pub fn section(rule: &str) -> Option<&'static str> {

@@ -54,6 +54,9 @@ fn the_file_decides_parts_points_and_seeds() {
         (Some(0), &(2 + 3 + 1 + 2).into(), &83.0.into()),
         "{runs}"
     );
+    // Titles and points change no run.
+    let usual = tests::run::run_once(tests::suites::find("add_servers_2e").unwrap(), 0, tests::run::Mode::Simulated);
+    assert!(runs.contains(&format!("{:016x}", usual.hash)), "{runs}");
 
     write("Cargo.toml", "[workspace.metadata.raftlab]\nparts = [\"2a\"]");
     assert!(!lab("list").1.contains("_2e"));

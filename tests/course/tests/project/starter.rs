@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::Path;
+use std::process::Command;
 
 use course_config::COURSE_FILE;
 use starter::{Sources, Starter};
+use tempfile::{NamedTempFile, TempDir};
 
-use super::command::stderr;
+use super::command::{stderr, stdout};
 use super::root;
 
 pub(crate) fn sources() -> Sources {
@@ -142,109 +143,103 @@ fn the_course_says_which_solutions_leave_the_repository() {
 
 #[test]
 fn a_misspelled_name_of_what_is_left_out_is_refused() {
-    let folder = folder("misspelled");
+    let folder = TempDir::new().expect("there is room");
     let course = b"[starter]\ncopied = []\nleft_out = [\"tests/bgus\"]\ngiven_solved = []";
     let files = [(COURSE_FILE.into(), course.into()), ("raft/skeleton/Cargo.toml".into(), Vec::new())];
-    starter::write_over(&files.into(), &folder).expect("there is room");
-    assert!(Sources::read(&folder).expect_err("it is refused").contains("`left_out` names tests/bgus"));
-    fs::remove_dir_all(folder).expect("it can go");
+    starter::write_over(&files.into(), folder.path()).expect("there is room");
+    assert!(Sources::read(folder.path()).expect_err("it is refused").contains("`left_out` names tests/bgus"));
 }
 
-/// A folder for a test's starter, which is not there yet.
-fn folder(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("raftlab-starter-{name}-{}", std::process::id()));
-    let _ = fs::remove_dir_all(&folder);
-    folder
+/// A temporary folder for a student's workspace.
+pub(crate) struct Workspace(pub(crate) TempDir);
+
+impl Workspace {
+    pub(crate) fn empty() -> Self {
+        Self(TempDir::new().expect("there is room"))
+    }
+
+    /// The command `lab starter` for this folder.
+    pub(crate) fn command(&self) -> Command {
+        let mut command = lab_starter(root());
+        command.arg(self.0.path());
+        command
+    }
+
+    pub(crate) fn has(&self, file: &str) -> bool {
+        self.0.path().join(file).exists()
+    }
+
+    pub(crate) fn git(&self, arguments: &[&str]) -> String {
+        let mut git = Command::new("git");
+        git.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE").current_dir(&self.0);
+        succeeds(git.args(["-c", "user.name=a", "-c", "user.email=a@b"]).args(arguments))
+    }
 }
 
-fn lab_in(workspace: &Path, arguments: &[&str]) -> Output {
+fn lab_starter(workspace: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
-    command.args(arguments).current_dir(workspace).output().expect("the lab command starts")
+    command.arg("starter").current_dir(workspace);
+    command
+}
+
+/// The output of a command that has to succeed.
+#[track_caller]
+pub(crate) fn succeeds(command: &mut Command) -> String {
+    let output = command.output().expect("the command starts");
+    assert!(output.status.success(), "{command:?}: {}", stderr(&output));
+    stdout(&output)
+}
+
+/// Fails unless the command ends with exit code 2 and this message.
+#[track_caller]
+pub(crate) fn refuses(command: &mut Command, message: &str) {
+    let output = command.output().expect("the command starts");
+    assert!(output.status.code() == Some(2) && stderr(&output).contains(message), "{command:?}: {output:?}");
 }
 
 #[test]
 fn a_starter_is_a_repository_of_its_own() {
-    let folder = folder("written");
-    let shown = folder.to_str().expect("it has a name in UTF-8");
-    // As in a hook of another repository, which must stay as it is.
-    let elsewhere = self::folder("elsewhere");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
-    command.args(["starter", shown]).current_dir(root()).env("GIT_DIR", &elsewhere).env_remove("GIT_INDEX_FILE");
-    // And where git is told to ignore what students need.
-    let ignored = self::folder("ignored");
+    let (workspace, scratch) = (Workspace::empty(), Workspace::empty());
+    let [other_repository, ignored, copy] = ["repository", "ignored", "copy"].map(|name| scratch.0.path().join(name));
+    // The command runs as in a hook of another repository, and git is told to ignore what students need.
     fs::write(&ignored, "Cargo.lock\n.vscode/\n").expect("it can be written");
-    command
-        .env("GIT_CONFIG_COUNT", "1")
-        .env("GIT_CONFIG_KEY_0", "core.excludesFile")
-        .env("GIT_CONFIG_VALUE_0", &ignored);
-    let made = command.output().expect("the lab command starts");
-    assert_eq!(made.status.code(), Some(0), "{}", stderr(&made));
-    assert!(!elsewhere.exists(), "the starter was committed there");
-    for file in [
-        "README.md",
-        "Cargo.lock",
-        "raft/README.md",
-        "kvraft/README.md",
-        "tests/course.toml",
-        ".cargo/config.toml",
-        "LICENSE",
-    ] {
-        assert!(folder.join(file).is_file(), "{file}");
+    let mut command = workspace.command();
+    command.env("GIT_DIR", &other_repository).env_remove("GIT_INDEX_FILE").env("GIT_CONFIG_COUNT", "1");
+    succeeds(command.env("GIT_CONFIG_KEY_0", "core.excludesFile").env("GIT_CONFIG_VALUE_0", &ignored));
+    assert!(!other_repository.exists(), "the starter was committed there");
+    for file in ["README.md", "raft/README.md", "kvraft/README.md", COURSE_FILE, ".cargo/config.toml", "LICENSE"] {
+        assert!(workspace.has(file), "{file}");
     }
     for solution in ["raft/src/log.rs", "tests/bugs", "tests/habits", "tests/rafts", "tests/services"] {
-        assert!(!folder.join(solution).exists(), "{solution} is handed out");
+        assert!(!workspace.has(solution), "{solution} is handed out");
     }
-    let git = |arguments: &[&str]| {
-        let mut git = Command::new("git");
-        git.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");
-        let said = git.arg("-C").arg(&folder).args(arguments).output().expect("git starts");
-        String::from_utf8_lossy(&said.stdout).into_owned()
-    };
-    assert_eq!((git(&["log", "--format=%s"]).as_str(), git(&["status", "--short"]).as_str()), ("the starter\n", ""));
-    assert!(git(&["ls-files"]).contains("\nCargo.lock\n"));
-    fs::remove_file(&ignored).expect("it can go");
+    assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");
+    assert!(workspace.git(&["ls-files"]).contains("\nCargo.lock\n"));
 
-    // What is there is not touched.
-    let again = lab_in(root(), &["starter", shown]);
-    assert_eq!(again.status.code(), Some(2));
-    assert!(stderr(&again).contains("is not empty; name a folder that does not exist yet"), "{}", stderr(&again));
-    assert_eq!(git(&["status", "--short"]), "");
-
-    // A starter has nothing to make a starter of.
-    let other = format!("{shown}-other");
-    let of_a_starter = lab_in(&folder, &["starter", &other]);
-    assert_eq!(of_a_starter.status.code(), Some(2));
-    assert!(stderr(&of_a_starter).contains("this workspace may be a starter itself"), "{}", stderr(&of_a_starter));
-    assert!(!Path::new(&other).exists());
-    fs::remove_dir_all(&folder).expect("it can go");
+    refuses(&mut workspace.command(), "is not empty; name a folder that does not exist yet");
+    assert_eq!(workspace.git(&["status", "--short"]), "");
+    refuses(lab_starter(workspace.0.path()).arg(&copy), "this workspace may be a starter itself");
+    assert!(!copy.exists());
 }
 
 #[test]
 fn a_wrong_folder_is_refused() {
-    let inside = root().join("target/inside");
-    let taken = folder("file");
-    fs::write(&taken, "").expect("it can be written");
+    let name = root().file_name().and_then(|name| name.to_str()).expect("it has a name");
+    let file = NamedTempFile::new().expect("there is room");
     for (arguments, message) in [
-        (vec!["starter"], "<DIR>"),
-        (vec!["starter", inside.to_str().expect("a name")], "name a folder outside of it"),
-        (vec!["starter", taken.to_str().expect("a name")], "Not a directory"),
-        (vec!["starter", "/proc/nothing/here"], "/proc/nothing"),
-        (vec!["starter", "x", "--parts", "2f"], "there are 2a, 2b, "),
-        (vec!["starter", "x", "--parts", "2b"], "name that part too"),
+        (&[][..], "<DIR>"),
+        (&["target/inside"], "name a folder outside of it"),
+        (&[&format!("../{name}/target/inside")], "name a folder outside of it"),
+        (&[&file.path().to_string_lossy()], "Not a directory"),
+        (&["/proc/nothing/here"], "/proc/nothing"),
+        (&["x", "--parts", "2f"], "there are 2a, 2b, "),
+        (&["x", "--parts", "2b"], "name that part too"),
     ] {
-        let refused = lab_in(root(), &arguments);
-        assert_eq!(refused.status.code(), Some(2), "{arguments:?}");
-        assert!(stderr(&refused).contains(message), "{arguments:?}: {}", stderr(&refused));
+        refuses(lab_starter(root()).args(arguments), message);
     }
-    assert!(!inside.exists() && !root().join("x").exists());
-    // A way out of the workspace, and one that comes back.
-    let name = root().file_name().and_then(|name| name.to_str()).expect("a name");
-    let back = format!("../{name}/target/inside");
-    assert!(stderr(&lab_in(root(), &["starter", &back])).contains("name a folder outside of it"));
-    let beside = root().parent().expect("it is not the root").join(format!("{name}-starter-{}", std::process::id()));
-    let out = format!("../{}", beside.file_name().and_then(|name| name.to_str()).expect("a name"));
-    let made = lab_in(root(), &["starter", &out]);
-    assert!(made.status.success() && beside.join("raft/README.md").exists(), "{}", stderr(&made));
-    fs::remove_dir_all(beside).expect("it can go");
-    fs::remove_file(taken).expect("it can go");
+    assert!(!root().join("target/inside").exists() && !root().join("x").exists());
+    // A relative path may lead out of the workspace.
+    let beside = TempDir::new_in(root().join("..")).expect("there is room");
+    succeeds(lab_starter(root()).arg(Path::new("..").join(beside.path().file_name().expect("it has a name"))));
+    assert!(beside.path().join("raft/README.md").exists());
 }

@@ -1,39 +1,32 @@
 //! `cargo lab starter DIR --update`: a student's workspace gets today's tests, and keeps what is the student's.
 
 use std::fs;
-use std::path::PathBuf;
-use std::process::{Command, Output};
+use std::process::Command;
 
-use super::command::{stderr, stdout};
-use super::root;
-use super::starter::{starter, text};
+use super::starter::{Workspace, refuses, starter, succeeds, text};
 
 const FILE_LIST: &str = "tests/handed-out.txt";
 
-/// A workspace in which a student has worked for a while.
-struct Workspace(PathBuf);
-
 impl Workspace {
-    fn new(name: &str) -> Self {
-        let folder = std::env::temp_dir().join(format!("raftlab-update-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        let workspace = Self(folder);
-        let made = workspace.starter(&[]);
-        assert!(made.status.success(), "{}", stderr(&made));
+    /// A new starter of all parts.
+    fn new() -> Self {
+        let workspace = Self::empty();
+        succeeds(&mut workspace.command());
         workspace
     }
 
-    fn starter(&self, flags: &[&str]) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
-        command.arg("starter").arg(&self.0).args(flags).current_dir(root()).output().expect("the command starts")
+    fn update(&self) -> Command {
+        let mut command = self.command();
+        command.arg("--update");
+        command
     }
 
     fn read(&self, file: &str) -> String {
-        fs::read_to_string(self.0.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
+        fs::read_to_string(self.0.path().join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
     }
 
     fn write(&self, file: &str, text: &str) {
-        let path = self.0.join(file);
+        let path = self.0.path().join(file);
         fs::create_dir_all(path.parent().expect("it is in a folder")).expect("there is room");
         fs::write(path, text).unwrap_or_else(|error| panic!("{file}: {error}"));
     }
@@ -44,13 +37,8 @@ impl Workspace {
         self.write(file, &text.replacen(from, to, 1));
     }
 
-    fn git(&self, arguments: &[&str]) -> String {
-        let mut git = Command::new("git");
-        git.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE").arg("-C").arg(&self.0);
-        let said =
-            git.args(["-c", "user.name=a", "-c", "user.email=a@b"]).args(arguments).output().expect("git starts");
-        assert!(said.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&said.stderr));
-        String::from_utf8_lossy(&said.stdout).into_owned()
+    fn remove(&self, file: &str) {
+        fs::remove_file(self.0.path().join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
     }
 
     fn commit(&self) {
@@ -59,17 +47,11 @@ impl Workspace {
     }
 }
 
-impl Drop for Workspace {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
-
 #[test]
 fn a_students_work_stays_and_the_rest_is_todays() {
-    let workspace = Workspace::new("work");
+    let workspace = Workspace::new();
     // The workspace is from a release without a list of its files.
-    fs::remove_file(workspace.0.join(FILE_LIST)).expect("it is there");
+    workspace.remove(FILE_LIST);
     workspace.write("tests/grading/src/suites/mod.rs", "pub const PARTS: &[Part] = &[PART_2A, PART_2B];");
     workspace.replace(
         "tests/grading/Cargo.toml",
@@ -81,10 +63,15 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.write("labsim/benches/workloads.rs", "old");
     let bench = "\n[[bench]]\nname = \"workloads\"\nharness = false\n";
     workspace.write("labsim/Cargo.toml", &(workspace.read("labsim/Cargo.toml") + bench));
-    fs::remove_file(workspace.0.join("raft/src/publish.rs")).expect("it is there");
+    workspace.remove("raft/src/publish.rs");
     workspace.write("tests/grading/src/suites/part_2a.rs", "old");
-    fs::remove_file(workspace.0.join("raft/docs/working.md")).expect("it is there");
+    workspace.remove("raft/docs/working.md");
     workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\nparts = ", "# ");
+    workspace.replace(
+        "Cargo.toml",
+        "[profile.dev.package]\n",
+        "[profile.dev.package]\ntiny_http = { opt-level = 0 }\n",
+    );
     let lock = "\n[[package]]\nname = \"zulu\"\nversion = \"1.0.0\"\n";
     // The student has worked in it.
     let theirs = [
@@ -102,14 +89,15 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.write(".gitignore", "/target\n*.swp\n");
     workspace.commit();
 
-    let updated = workspace.starter(&["--update"]);
-    assert!(updated.status.success(), "{}", stderr(&updated));
-    assert!(stdout(&updated).contains("has the tests of version"), "{}", stdout(&updated));
+    assert!(succeeds(&mut workspace.update()).contains("has the tests of version"));
 
     theirs.iter().for_each(|(file, text)| assert_eq!(workspace.read(file), *text, "{file}"));
     assert!(workspace.read("raft/Cargo.toml").contains("itertools = \"0.14\" # for windows\n"));
     let manifest = workspace.read("Cargo.toml");
-    assert!(manifest.contains("\"mine\"") && !manifest.contains("handout"), "{manifest}");
+    assert!(
+        manifest.contains("\"mine\"") && !manifest.contains("handout") && !manifest.contains("tiny_http"),
+        "{manifest}"
+    );
     assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
     assert!(!workspace.read("tests/grading/Cargo.toml").contains("\"old\""));
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
@@ -119,22 +107,21 @@ fn a_students_work_stays_and_the_rest_is_todays() {
         assert_eq!(workspace.read(file), text(&starter, file), "{file}");
     }
     assert!(!workspace.read("labsim/Cargo.toml").contains("[[bench]]"));
-    assert!(!workspace.0.join("raft/src/publish.rs").exists(), "the student's files are as they were");
-    assert!(!workspace.0.join("tests/src/linear").exists() && !workspace.0.join("labsim/tests").exists());
+    assert!(!workspace.has("raft/src/publish.rs"), "the student's files are as they were");
+    assert!(!workspace.has("tests/src/linear") && !workspace.has("labsim/tests"));
 
     workspace.commit();
-    let again = workspace.starter(&["--update"]);
-    assert!(again.status.success() && stdout(&again).contains("already"), "{}{}", stdout(&again), stderr(&again));
+    assert!(succeeds(&mut workspace.update()).contains("already"));
     assert_eq!(workspace.git(&["status", "--short"]), "");
 }
 
 /// The workspace is from before the crates forwarded `cargo test`, and before points had weights.
 #[test]
 fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
-    let workspace = Workspace::new("handout");
+    let workspace = Workspace::new();
     workspace.replace("Cargo.toml", "handout = 3", "handout = 2");
     let added = ["tests/labs/tests/bridge.rs", "tests/labs/bridge/src/lib.rs"];
-    added.iter().for_each(|file| fs::remove_file(workspace.0.join(file)).expect("it is handed out"));
+    added.iter().for_each(|file| workspace.remove(file));
     for package in ["raft", "kvraft"] {
         let manifest = format!("[package]\nname = \"{package}\"\n\n[[test]]\nname = \"mine\"\n");
         workspace.write(&format!("{package}/Cargo.toml"), &manifest);
@@ -142,10 +129,9 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     }
     workspace.commit();
 
-    let updated = workspace.starter(&["--update"]);
-    assert!(updated.status.success(), "{}", stderr(&updated));
+    succeeds(&mut workspace.update());
     assert!(workspace.read("Cargo.toml").contains("handout = 2\n"), "{}", workspace.read("Cargo.toml"));
-    assert!(added.iter().all(|file| workspace.0.join(file).is_file()));
+    assert!(added.iter().all(|file| workspace.has(file)));
     for manifest in ["raft/Cargo.toml", "kvraft/Cargo.toml"].map(|file| workspace.read(file)) {
         let needed = ["path = \"../tests/labs/tests/bridge.rs\"", "\nlabs-bridge = {", "name = \"mine\""];
         assert!(needed.iter().all(|line| manifest.contains(line)), "{manifest}");
@@ -155,46 +141,32 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
 /// What git cannot bring back is not replaced.
 #[test]
 fn changes_that_are_not_committed_stop_an_update() {
-    let workspace = Workspace::new("changes");
+    let workspace = Workspace::new();
     workspace.write("tests/grading/src/suites/part_2a.rs", "changed");
-    let state = |workspace: &Workspace| workspace.git(&["status", "--short"]);
-    let before = state(&workspace);
-    let refused = workspace.starter(&["--update"]);
-    assert_eq!(refused.status.code(), Some(2));
-    let said = stderr(&refused);
-    assert!(
-        said.contains("tests/grading/src/suites/part_2a.rs would be replaced") && said.contains("git commit"),
-        "{said}"
-    );
-    assert_eq!(
-        (workspace.read("tests/grading/src/suites/part_2a.rs").as_str(), state(&workspace)),
-        ("changed", before)
-    );
+    refuses(&mut workspace.update(), "tests/grading/src/suites/part_2a.rs would be replaced");
+    assert_eq!(workspace.read("tests/grading/src/suites/part_2a.rs"), "changed");
+    assert_eq!(workspace.git(&["status", "--short"]), " M tests/grading/src/suites/part_2a.rs\n");
 
     // Without a repository, nothing could be brought back.
-    fs::remove_dir_all(workspace.0.join(".git")).expect("it is there");
-    assert!(stderr(&workspace.starter(&["--update"])).contains("git commit"));
+    fs::remove_dir_all(workspace.0.path().join(".git")).expect("it is there");
+    refuses(&mut workspace.update(), "git commit");
     // Changes of the student's own files are in nobody's way.
-    let workspace = Workspace::new("own");
+    let workspace = Workspace::new();
     workspace.write("raft/src/election.rs", "changed");
-    assert!(stdout(&workspace.starter(&["--update"])).contains("already"));
+    assert!(succeeds(&mut workspace.update()).contains("already"));
 }
 
 #[test]
 fn only_a_students_workspace_is_updated() {
-    let outside = std::env::temp_dir().join(format!("raftlab-update-none-{}", std::process::id()));
-    fs::create_dir_all(&outside).expect("there is room");
-    let workspace = Workspace(outside);
-    let refused = workspace.starter(&["--update"]);
-    assert_eq!(refused.status.code(), Some(2));
-    assert!(stderr(&refused).contains("is no workspace of the labs"), "{}", stderr(&refused));
+    let workspace = Workspace::empty();
+    refuses(&mut workspace.update(), "is no workspace of the labs");
     workspace.write("raft/skeleton/src/lib.rs", "");
-    assert!(stderr(&workspace.starter(&["--update"])).contains("`git pull` brings it up to date"));
+    refuses(&mut workspace.update(), "`git pull` brings it up to date");
 }
 
 #[test]
 fn an_update_removes_only_what_the_workspace_was_given() {
-    let workspace = Workspace::new("list");
+    let workspace = Workspace::new();
     // The second name was handed out once, but not to this workspace.
     let (given, own) = ("labsim/src/gone/mod.rs", "labsim/tests/golden.rs");
     [given, own, "raft/src/gone.rs"].iter().for_each(|file| workspace.write(file, ""));
@@ -204,8 +176,7 @@ fn an_update_removes_only_what_the_workspace_was_given() {
         workspace.replace(FILE_LIST, manifest, &format!("{manifest}\tdependencies.gone"));
     }
     workspace.commit();
-    let updated = workspace.starter(&["--update"]);
-    assert!(updated.status.success(), "{}", stderr(&updated));
+    succeeds(&mut workspace.update());
     let changes = " M labrpc/Cargo.toml\n D labsim/src/gone/mod.rs\n M tests/handed-out.txt\n";
     assert_eq!(workspace.git(&["status", "--short"]), changes);
     assert!(workspace.read("labrpc/Cargo.toml").contains("mine = "));
@@ -219,7 +190,6 @@ fn an_update_removes_only_what_the_workspace_was_given() {
     ] {
         workspace.write(FILE_LIST, &list);
         workspace.commit();
-        let refused = workspace.starter(&["--update"]);
-        assert!(refused.status.code() == Some(2) && stderr(&refused).contains(refusal), "{}", stderr(&refused));
+        refuses(&mut workspace.update(), refusal);
     }
 }

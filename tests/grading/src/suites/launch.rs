@@ -7,7 +7,7 @@ impl LabTest {
     /// Starts its cluster, with its setup under the seed of this world.
     pub fn lab(&self, setup: &Setup, artifacts: RunArtifacts) -> Lab {
         let setup = &setup.kept();
-        if self.part != PART_2E {
+        if self.part.name != PART_2E.name {
             return Lab::new(setup, artifacts);
         }
         // Under every other seed, a Raft that reads its limits sends snapshots in several pieces.

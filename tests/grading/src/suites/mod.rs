@@ -83,13 +83,6 @@ const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> L
     LabTest { name, part, title: "", points: 0, setup, must_see: &[], body }
 }
 
-/// A placeholder for deserialization, which is replaced by the real test.
-impl Default for &'static LabTest {
-    fn default() -> Self {
-        all().next().expect("there are tests")
-    }
-}
-
 impl LabTest {
     /// This test with a title.
     const fn shows(self, title: &'static str) -> Self {

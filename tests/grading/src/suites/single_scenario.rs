@@ -14,18 +14,17 @@ use super::{LabTest, Registry, Setup, adversary};
 const ONLY: &str = " --only ";
 
 impl LabTest {
-    /// The names of the scenarios that its runs play, in the order of their numbers; none, unless
-    /// it is the test of an adversary.
+    /// The names of the scenarios that this test plays, in the order of their numbers. Only an adversary has any.
     pub fn scenarios(&self) -> Vec<&'static str> {
         let recipe = adversary::recipe(self.name);
         recipe.map_or_else(Vec::new, |recipe| recipe.scenarios().map(|kind| kind.name()).collect())
     }
 
-    /// The same test with only that scenario.
+    /// This test with only the scenario of this number.
     ///
     /// # Errors
     ///
-    /// If it has no scenario of that number.
+    /// If the test has no such scenario.
     pub fn only(&'static self, number: u64) -> Result<&'static Self, String> {
         // A test stays known until the program ends.
         static KNOWN: Mutex<Vec<&LabTest>> = Mutex::new(Vec::new());
@@ -51,7 +50,7 @@ impl LabTest {
 }
 
 impl Registry {
-    /// The test with one scenario that has this name, if there is one.
+    /// The test with one scenario that has this name.
     pub(super) fn find_only(&self, name: &str) -> Option<&'static LabTest> {
         let (whole, number) = name.split_once(ONLY)?;
         self.find(whole)?.only(number.parse().ok()?).ok()
