@@ -6,14 +6,14 @@ use std::hash::{DefaultHasher, Hasher};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-/// Has cargo run this script again in another workspace that shares the target folder (`.cargo/config.toml`).
+/// Makes cargo run this script again in another workspace that shares the target folder (`.cargo/config.toml`).
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 /// The packages whose lists `tests` gets, besides its own.
 const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
 /// Packages without this script, each with one that uses it and lists it.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
-    ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/linear", "tests/raft-interface"]),
+    ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface"]),
     ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
 ];
 

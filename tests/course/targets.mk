@@ -11,6 +11,7 @@ help-course:
 	@echo "make hashes   whether a release build makes the same runs as a debug build"
 	@echo "make pictures the pictures of runs in the handouts, drawn anew"
 	@echo "make bench    what the first build, the simulator and a seed of each part cost"
+	@echo "              LAB_PEER names a lab program to compare with, and LAB_PEER_WORKSPACE its clone"
 	@echo "make package  the lab command as a package, for machines without a clone"
 
 thorough:

@@ -25,7 +25,9 @@ fn main() {
     if peer.is_some() {
         let [peer_wall, peer_cpu] = medians(&peer_times);
         let (wall_ratio, cpu_ratio) = (wall / peer_wall, cpu / peer_cpu);
-        println!("the peer: {peer_wall:.0} s, and {peer_cpu:.0} s of CPU time; ratios {wall_ratio:.2} and {cpu_ratio:.2}");
+        println!(
+            "the peer: {peer_wall:.0} s, and {peer_cpu:.0} s of CPU time; ratios {wall_ratio:.2} and {cpu_ratio:.2}"
+        );
     }
 }
 
@@ -37,7 +39,8 @@ fn measure(workspace: &Path) -> [f64; 2] {
     assert!(cargo(&starter).arg("fetch").status().expect("cargo starts").success());
 
     let (begun, cpu_before) = (Instant::now(), cpu_seconds_of_children());
-    let run = cargo(&starter).args(["lab", "run", "initial_election_2a", "--seeds", "1"]).output().expect("cargo starts");
+    let run =
+        cargo(&starter).args(["lab", "run", "initial_election_2a", "--seeds", "1"]).output().expect("cargo starts");
     let times = [begun.elapsed().as_secs_f64(), cpu_seconds_of_children() - cpu_before];
     let has_result = String::from_utf8_lossy(&run.stdout).contains("not implemented yet");
     assert!(has_result, "{}", String::from_utf8_lossy(&run.stderr));

@@ -141,7 +141,9 @@ fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
         "^^^",
     ];
     let text = student.lab("run 2b --seeds 1", 10, &parts);
-    assert!(text.lines().any(|line| line.starts_with("total") && line.contains(" 15.0/30 ")), "{text}");
+    let points: u32 = tests::suites::all().filter(|test| test.part.name == "2b").map(|test| test.points).sum();
+    let half = format!(" {:.1}/{points} ", f64::from(points) / 2.0);
+    assert!(text.lines().any(|line| line.starts_with("total") && line.contains(&half)), "{text}");
     assert!(text.lines().count() <= 40 && text.lines().all(|line| line.len() <= 80), "{text}");
     assert!(text.ends_with("again: cargo lab run target/lab/adversary_2b-0.run\n"), "{text}");
 }

@@ -19,12 +19,13 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/linear", &[]),
     ("tests/history-reader", &["linear"]),
     ("tests/raft-interface", &["labsim"]),
-    ("tests/grading", &["labsim", "labrpc", "linear", "raft-config", "raft-interface"]),
+    ("tests/course-config", &[]),
+    ("tests/grading", &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface"]),
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
-    ("tests/runner", &["labsim", "linear", "history-reader", "grading", "story", "page"]),
+    ("tests/runner", &["labsim", "linear", "course-config", "history-reader", "grading", "story", "page"]),
     ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "history-reader", "grading", "story", "runner"]),
-    ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "grading", "story", "runner", "tests"]),
+    ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"]),
 ];
 
 /// The modules of each crate of the tests that has several, each knowing only those before it.

@@ -34,6 +34,10 @@ pub(crate) fn own_workspace() -> PathBuf {
             .and_then(|()| fs::write(root.join(package).join("Cargo.toml"), ""))
             .unwrap();
     }
+    let course = root.join("tests/course.toml");
+    if !course.exists() {
+        fs::copy(super::root().join("tests/course.toml"), course).unwrap();
+    }
     root
 }
 

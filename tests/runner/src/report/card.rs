@@ -443,7 +443,8 @@ mod tests {
         };
         let (card, worst) = card_of(".?.?f.");
         let row = card.lines().nth(1).expect("there is a row").split_whitespace().take(3).collect::<Vec<_>>();
-        assert_eq!(row, ["reelection_2a", "3.0/4", "3/4"], "{card}");
+        let points = f64::from(grading::suites::find("reelection_2a").expect("it is a test").points);
+        assert_eq!(row, ["reelection_2a", &format!("{:.1}/{points}", 0.75 * points), "3/4"], "{card}");
         assert!(card.contains("reelection_2a: 2 of 6 runs are unknown, and left out of the points\n"), "{card}");
         assert_eq!(worst, Some(Kind::Liveness));
         assert_eq!(card_of("..?").1, None, "all that is known passed");
