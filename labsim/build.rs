@@ -1,4 +1,4 @@
-//! The build script of a student's crate whose manifest is of an earlier release, and names this file. labsim itself
-//! has no build script.
+//! A build script for students' crates whose manifest, from an earlier release, names this file. labsim does not use
+//! it.
 
 include!("../tests/build/source_list.rs");

@@ -1,5 +1,5 @@
-//! The client: it finds the leader, retries until it has a result, and numbers its writes so that none is executed
-//! twice (§8).
+//! The client of the key-value service. It finds the leader, retries until it has a result, and numbers its writes so
+//! that none is executed twice (§8).
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ use crate::extensions::{Backoff, CallFailure, Cause, CommandSummary, Preflight};
 use crate::interface::ClerkError;
 use crate::message::{Refusal, Request, SessionId, Write, WriteOutcome};
 
-/// One client of the service.
+/// A client of the key-value service, which sends each call to the leader and retries it.
 ///
 /// ```
 /// # use kvraft::{Clerk, KvServer, Settings};
@@ -39,7 +39,7 @@ use crate::message::{Refusal, Request, SessionId, Write, WriteOutcome};
 /// ```
 pub struct Clerk {
     servers: Vec<ClientEnd>,
-    /// The server to ask first, which is the last known leader: an index into `servers`.
+    /// The index in `servers` of the last known leader, which the clerk tries first.
     leader: usize,
     /// The longest time that a call may take, if there is a limit.
     patience: Option<Duration>,
@@ -50,14 +50,14 @@ pub struct Clerk {
 #[derive(Clone, Copy)]
 struct Session {
     id: SessionId,
-    /// The number that the next write gets.
+    /// The sequence number of the next write in this session.
     next_number: u64,
 }
 
 /// The result of sending one request until a server has answered it.
 struct Outcome<R> {
     answer: Result<R, Cause>,
-    /// True if a try that got no answer may have been executed, or may yet be.
+    /// True if an attempt that got no result may have been executed, or may still be executed.
     maybe_executed: bool,
 }
 
@@ -68,14 +68,14 @@ impl Clerk {
     ///
     /// # Panics
     ///
-    /// If there are no servers.
+    /// Panics if there are no servers.
     pub fn new(servers: Vec<ClientEnd>) -> Self {
         assert!(!servers.is_empty(), "there is nobody to ask");
         Self { servers, leader: 0, patience: None, session: None }
     }
 
-    /// Returns a clerk that gives a call up after `patience`. The clerk first waits for an RPC that is under way, which
-    /// may take another 7 seconds on a bad network.
+    /// Sets a timeout for each call of the clerk. The clerk still waits for an RPC that is in flight, which may take
+    /// another 7 seconds on a bad network.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience: Some(patience), ..self }
@@ -94,8 +94,8 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// See [`ClerkError`]. A clerk without a patience fails only if its session has expired, or if the command exceeds
-    /// a server's limit. Only [`try_write`](Self::try_write) can name that limit as the cause.
+    /// See [`ClerkError`]. A clerk without a timeout fails only if its session has expired, or if the command exceeds a
+    /// server's limit. Only [`try_write`](Self::try_write) can name that limit as the cause.
     pub fn put(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         Ok(self.try_write(key, Write::Put(value.into()))?)
     }
@@ -109,7 +109,7 @@ impl Clerk {
         Ok(self.try_write(key, Write::Append(value.into()))?)
     }
 
-    /// Like [`get`](Self::get), with a more precise error.
+    /// Returns the value of a key like [`get`](Self::get), but with a more precise error.
     ///
     /// # Errors
     ///
@@ -120,7 +120,7 @@ impl Clerk {
         outcome.answer.map_err(|cause| CallFailure { cause, maybe_executed: false })
     }
 
-    /// Like [`put`](Self::put) and [`append`](Self::append), with a more precise error.
+    /// Writes a key like [`put`](Self::put) or [`append`](Self::append), but with a more precise error.
     ///
     /// # Errors
     ///
@@ -147,13 +147,13 @@ impl Clerk {
         Err(CallFailure { cause, maybe_executed: outcome.maybe_executed })
     }
 
-    /// A retry may open a second session. That does no harm: the unused session is evicted in time.
+    /// Opens a session for this clerk. A retry may open a second one, which is harmless: the store evicts it later.
     fn open_session(&mut self, deadline: Option<Instant>) -> Result<Session, Cause> {
         let id = self.call_leader("OpenSession", &(), CommandSummary::OPEN_SESSION, deadline).answer?;
         Ok(Session { id, next_number: 1 })
     }
 
-    /// The moment at which a call that begins now is given up, if the clerk has a patience.
+    /// Returns the deadline for a call that begins now, or `None` if the clerk has no timeout.
     fn deadline(&self) -> Option<Instant> {
         self.patience.map(|patience| Instant::now() + patience)
     }

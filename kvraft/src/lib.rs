@@ -40,8 +40,8 @@
 //! | [`ClerkError::NotExecuted`] | was not executed and never will be, unless the network duplicates requests |
 //! | [`ClerkError::MaybeExecuted`] | was executed once, will be executed once, or will never be executed |
 //!
-//! A clerk without a [patience](Clerk::with_patience) tries until a server gives it the result, or refuses the
-//! command as too large. [`Clerk::try_get`] and [`Clerk::try_write`] return a [`CallFailure`], which names that cause.
+//! A clerk without a [timeout](Clerk::with_patience) tries until a server gives it the result, or refuses the command
+//! as too large. [`Clerk::try_get`] and [`Clerk::try_write`] return a [`CallFailure`], which names that cause.
 //!
 //! # Reads
 //!

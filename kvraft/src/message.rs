@@ -1,13 +1,13 @@
 //! The requests and replies between clerks and servers, and the commands in the log.
 //!
-//! What a command does is in `store.rs`.
+//! `store.rs` defines what each command does.
 
 use std::fmt;
 
 use raft::Index;
 use serde::{Deserialize, Serialize};
 
-/// The name of a clerk's session: the log index of the command that has opened the session.
+/// The id of a clerk's session, which is the log index of the command that opened the session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct SessionId(pub Index);
 
@@ -20,12 +20,12 @@ pub enum Write {
     Append(String),
 }
 
-/// A clerk's request to write. The session and the number identify the request if it arrives twice (§8).
+/// A clerk's write request. Its session and sequence number let the store detect a duplicate (§8).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Request {
     /// The session of the clerk that sends the request.
     pub session: SessionId,
-    /// The number of the call in its session, from 1 on. All tries of a call have the same number.
+    /// The sequence number of the write in its session, starting at 1. A retry has the same number.
     pub number: u64,
     /// The key to write.
     pub key: String,
@@ -38,7 +38,7 @@ pub struct Request {
 pub enum Command {
     /// Opens a session for a new clerk.
     OpenSession,
-    /// Reads a key. A read has no number, since executing it twice does no harm.
+    /// Reads a key. A read has no sequence number, since executing it twice does no harm.
     Get {
         /// The key to read.
         key: String,
@@ -50,27 +50,27 @@ pub enum Command {
 /// The result of a write that was committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WriteOutcome {
-    /// The write was executed, by this try or by an earlier try.
+    /// The write was executed, by this attempt or by an earlier attempt of the same request.
     Done,
-    /// The store has evicted the session. This try was not executed, and the store no longer knows whether an earlier
-    /// try was.
+    /// The store has evicted the session, so it did not execute this attempt of the write. It no longer knows whether
+    /// it executed an earlier attempt.
     SessionExpired,
 }
 
 /// The reason why a server has no result for a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Refusal {
-    /// The server does not lead. This try was not executed, and will not be.
+    /// The server is not the leader. This attempt was not executed, and will not be.
     NotLeader,
-    /// The server has dropped the command: another leader's entry has replaced it, or it exceeds the server's
-    /// [limits](raft_config::Limits). This try was not executed, and will not be.
+    /// The server has dropped the command, because another leader's entry replaced it or it exceeds the server's
+    /// [limits](raft_config::Limits). This attempt was not executed, and will not be.
     Lost,
-    /// The server has not learned the result in time. This try may have been executed, or may yet be.
+    /// The server did not learn the result in time. This attempt may have been executed, or may still be executed.
     TimedOut,
 }
 
 impl Refusal {
-    /// True if the refused try certainly has no effect.
+    /// Returns true if the refused request certainly was not executed and never will be.
     pub fn is_certain(self) -> bool {
         self != Self::TimedOut
     }

@@ -1,4 +1,4 @@
-//! The calls that wait for their commands to be applied.
+//! The table of client calls that wait for their commands to be applied.
 //!
 //! A call waits for a *position* in the log: the index and the term that `Raft::start` has returned. The index alone
 //! is not enough, since another leader may commit another command there.
@@ -20,7 +20,7 @@ use raft::{EntryId, Index, StartError};
 
 use crate::replica::SubmitError;
 
-/// Receives the result of one call. `A` is the machine's answer.
+/// A callback that receives the result of one call. `A` is the state machine's answer type.
 pub(crate) type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
 
 /// The position that a command has in the log if it is ever committed. Positions are ordered by index first.
@@ -36,10 +36,10 @@ impl From<EntryId> for LogPosition {
     }
 }
 
-/// A call that is between [`PendingCalls::begin`] and [`PendingCalls::wait`].
+/// A call whose command is being passed to Raft, between [`PendingCalls::begin`] and [`PendingCalls::wait`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Submission {
-    /// The last applied index when the call began. Its command gets a later index.
+    /// The last applied index when the call began. The call's command gets a higher index.
     applied_before: Index,
 }
 
@@ -56,9 +56,9 @@ pub(crate) struct PendingCalls<A> {
     applied: LogPosition,
     /// The last index that the latest installed snapshot includes.
     snapshot_index: Index,
-    /// The calls that are inside of `Raft::start`, the oldest call first.
+    /// The calls whose commands are being passed to `Raft::start` right now, oldest first.
     submissions: Vec<Submission>,
-    /// The answers that may belong to one of the `submissions`.
+    /// The answers of applied commands that no call has claimed yet. They may belong to calls in `submissions`.
     unclaimed: BTreeMap<LogPosition, A>,
 }
 
@@ -81,7 +81,8 @@ impl<A> PendingCalls<A> {
         submission
     }
 
-    /// Lets a call wait for the position that `Raft::start` has returned, or finishes the call if its result is known.
+    /// Registers a call as waiting for the log position that `Raft::start` returned. Finishes the call at once if its
+    /// result is already known.
     pub(crate) fn wait(
         &mut self,
         submission: Submission,
@@ -111,7 +112,8 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Lets a retry wait for the entry of an earlier try. The earlier call is given up, if it still waits.
+    /// Makes a retry wait for the log entry of an earlier attempt. If the earlier call still waits, it fails with
+    /// `Unknown`.
     pub(crate) fn take_over(&mut self, position: LogPosition, deadline: Instant, callback: Callback<A>) {
         if position.index <= self.applied.index {
             self.finished.push((callback, Err(SubmitError::Unknown)));
@@ -139,23 +141,24 @@ impl<A> PendingCalls<A> {
         self.applied = applied;
     }
 
-    /// Notes that a snapshot up to `index` was installed. It does not tell which commands it includes.
+    /// Records that a snapshot up to `index` was installed. Calls that wait at or before `index` fail with `Unknown`,
+    /// since a snapshot does not tell which commands it includes.
     pub(crate) fn skip_to(&mut self, index: Index) {
         (self.applied.index, self.snapshot_index) = (index, index);
         self.fail_if(SubmitError::Unknown, |position, _| position.index <= index);
     }
 
-    /// Gives up the calls whose deadlines have passed.
+    /// Fails the calls whose deadlines have passed, with `SubmitError::Unknown`.
     pub(crate) fn expire(&mut self, now: Instant) {
         self.fail_if(SubmitError::Unknown, |_, call| call.deadline <= now);
     }
 
-    /// Gives up all waiting calls.
+    /// Fails all waiting calls with `SubmitError::Unknown`.
     pub(crate) fn expire_all(&mut self) {
         self.fail_if(SubmitError::Unknown, |_, _| true);
     }
 
-    /// The earliest deadline of a waiting call.
+    /// Returns the earliest deadline of any waiting call.
     pub(crate) fn first_deadline(&self) -> Option<Instant> {
         self.waiting.values().map(|call| call.deadline).min()
     }
@@ -226,7 +229,7 @@ mod tests {
         }
     }
 
-    /// Raft has taken a command, and the command is applied before its call waits.
+    /// A call gets its answer even if its command is applied before the call starts to wait.
     #[test]
     fn an_answer_may_come_early_3a() {
         let mut calls = PendingCalls::new();

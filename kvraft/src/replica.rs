@@ -18,13 +18,13 @@ use serde::de::DeserializeOwned;
 use crate::extensions::{ReadQueue, SnapshotPolicy, Tuning};
 use crate::pending_calls::{Callback, LogPosition, PendingCalls};
 
-/// How long a call waits for its command to be applied. A leader that was cut off never learns that the command is
-/// lost, and its clients are better served elsewhere.
+/// How long a call waits for its command to be applied. Without this limit, a partitioned leader would keep its clients
+/// waiting forever, since it never learns that the command is lost.
 ///
 /// If [`raft_config::Timeouts`] are set and their longest election timeout is longer, a call waits that long instead.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The most messages that the service thread applies before it releases the lock.
+/// The maximum number of `ApplyMsg`s that the service thread applies before it releases the lock.
 const APPLY_BATCH_MAX: usize = 256;
 
 /// A deterministic state machine. The same commands in the same order must lead to the same state and the same
@@ -57,26 +57,26 @@ pub trait Machine: Send + 'static {
 /// The reason why a submitted command has no answer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SubmitError {
-    /// Raft did not take the command: this server does not lead, or was killed.
+    /// Raft did not accept the command, because this server is not the leader or was killed.
     NotTaken,
     /// The leader has dropped the command, which will never be executed.
     Lost,
-    /// The command may have been executed, or may yet be.
+    /// The outcome is unknown. The command may have been executed, or may still be executed.
     Unknown,
 }
 
-/// One server's copy of a machine, with the Raft peer that supplies its commands.
+/// One server's copy of a state machine, with the Raft peer that supplies its commands.
 pub struct Replica<M: Machine> {
     raft: Arc<Raft>,
     answer_timeout: Duration,
     pub(crate) state: Mutex<State<M>>,
-    /// Notified when `last_applied` has advanced and a read waits for it.
+    /// Wakes the reads that wait for `last_applied` to advance.
     applied_advanced: Condvar,
-    /// Notified when `read_queue` has a new read, and when the service thread has ended.
+    /// Wakes the reader thread when a read is queued or the service thread has ended.
     pub(crate) read_queued: Condvar,
 }
 
-/// Everything that changes in a replica, behind one lock.
+/// The mutable state of a replica, which one lock guards.
 pub(crate) struct State<M: Machine> {
     pub(crate) machine: M,
     /// The index of the last entry that the machine has executed.
@@ -129,7 +129,7 @@ impl<M: Machine> Replica<M> {
         &self.raft
     }
 
-    /// Has a command executed on all servers, waits for its answer, and returns it.
+    /// Submits a command to Raft, waits until it is applied, and returns the state machine's answer.
     ///
     /// # Errors
     ///
@@ -140,7 +140,8 @@ impl<M: Machine> Replica<M> {
         answer_rx.recv_timeout(self.answer_timeout).unwrap_or(Err(SubmitError::Unknown))
     }
 
-    /// Like [`submit`](Self::submit), but returns at once and passes the result to the callback `then`.
+    /// Submits a command like [`submit`](Self::submit), but returns at once and passes the result to the callback
+    /// `then`.
     ///
     /// The callback runs with no lock held, usually on the service thread, and must not block.
     pub fn submit_then(
@@ -151,7 +152,7 @@ impl<M: Machine> Replica<M> {
         _ = self.start(command, Box::new(then));
     }
 
-    /// Passes a command to Raft, and lets the callback `then` wait for its position in the log. Returns that position.
+    /// Passes a command to Raft, and returns its log position. The callback `then` receives the command's result.
     pub(crate) fn start(&self, command: &M::Command, then: Callback<M::Answer>) -> Result<LogPosition, StartError> {
         let command = Bytes::from(labrpc::encode(command));
         let submission = self.state.lock().pending.begin();
@@ -160,8 +161,8 @@ impl<M: Machine> Replica<M> {
         started
     }
 
-    /// Reads the machine without an entry in the log (§8). `body` sees the effect of every command that was answered
-    /// before this call.
+    /// Runs `body` on the state machine as a linearizable read, without a log entry (§8). `body` sees the effect of
+    /// every command that was answered before this call.
     ///
     /// # Errors
     ///
@@ -207,7 +208,7 @@ impl<M: Machine> Replica<M> {
         self.read_queued.notify_one();
     }
 
-    /// Part 3B: if the log is long enough, encodes the machine as it is now and passes the bytes to Raft.
+    /// Starts a snapshot of the state machine for Raft if the log has grown long enough (part 3B).
     pub(crate) fn snapshot_if_due(self: &Arc<Self>, state: &mut State<M>) {
         if state.snapshot_policy.is_due() {
             let index = state.last_applied;
@@ -229,7 +230,7 @@ impl<M: Machine> Replica<M> {
         output
     }
 
-    /// The moment at which a call that begins now is given up.
+    /// Returns the deadline for a call that begins now.
     pub(crate) fn answer_deadline(&self) -> Instant {
         Instant::now() + self.answer_timeout
     }

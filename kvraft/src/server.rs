@@ -1,4 +1,4 @@
-//! The RPC handlers of a server: each turns a request into a command, and the command's answer into a reply.
+//! The RPC handlers of a key-value server. Each turns a request into a command, and the command's result into a reply.
 //!
 //! No handler waits. It leaves a callback with the [`Replica`], and the callback sends the reply.
 
@@ -16,26 +16,26 @@ use crate::message::{Command, Refusal, Request, SessionId, WriteOutcome};
 use crate::replica::{Replica, SubmitError};
 use crate::store::{Answer, Store};
 
-/// Sends the reply to one request of a clerk.
+/// A handle for sending the reply to one request of a clerk.
 type Reply<T> = Responder<Result<T, Refusal>>;
 
 /// One server of the key-value service.
 pub struct KvServer {
     replica: Arc<Replica<Store>>,
     reads: Reads,
-    /// An extension: the limits of a server in a real cluster.
+    /// The admission control that enforces size and load limits in a real cluster. The labs do not need it.
     admission: Admission,
 }
 
 impl KvServer {
-    /// Starts server `me` of the cluster that `ends` lead to, from the state that its disk has kept.
+    /// Starts server `me` from the state on `disk`. `ends` are the RPC endpoints of the cluster's servers.
     ///
     /// The caller has to offer [`service`](Self::service) to the other servers and to the clients. The server's
     /// threads belong to the node of the calling thread.
     ///
     /// # Panics
     ///
-    /// If [`Raft::new`] panics, or if `sessions_max` is 0.
+    /// Panics if [`Raft::new`] panics, or if `sessions_max` is 0.
     pub fn new(ends: Vec<ClientEnd>, me: ServerId, disk: Disk, settings: Settings) -> Arc<Self> {
         let tuning = Tuning::from_environment();
         let (apply_tx, apply_rx) = channel::unbounded();
@@ -46,7 +46,7 @@ impl KvServer {
         Arc::new(Self { replica, reads: settings.reads, admission })
     }
 
-    /// The RPC methods of this server: Raft's methods for the other servers, and the methods for clerks.
+    /// Returns the RPC methods of this server, both Raft's for the other servers and the key-value methods for clerks.
     pub fn service(self: &Arc<Self>) -> Service {
         let [opener, reader, writer, admitter] = std::array::from_fn(|_| Arc::clone(self));
         self.raft()
@@ -57,7 +57,7 @@ impl KvServer {
             .method_later("Admit", move |command, reply| reply.send(admitter.admission.verdict(command)))
     }
 
-    /// The Raft peer of this server.
+    /// Returns the Raft peer of this server.
     pub fn raft(&self) -> &Arc<Raft> {
         self.replica.raft()
     }
@@ -109,7 +109,8 @@ impl KvServer {
         self.replica.read_then(move |store| store.get(&key_to_read), send_reply);
     }
 
-    /// Sends a command through the log. `unpack` takes the content of the reply out of the store's answer.
+    /// Submits a command to the log, and replies with its result. `unpack` extracts the reply's value from the store's
+    /// answer.
     fn submit<T: Serialize + Message>(&self, command: &Command, reply: Reply<T>, unpack: fn(Answer) -> T) {
         let send_reply = move |result: Result<Answer, SubmitError>| {
             reply.send(match result {

@@ -11,18 +11,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::SessionId;
 
-/// Says whether the store has to execute a write.
+/// Whether a write is new, is a duplicate, or belongs to an expired session. The store executes only new writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Freshness {
     /// The write was not executed before.
     New,
-    /// The write was executed before, or its clerk has gone on to a later call.
+    /// The write must not be executed, because it was executed before or its clerk has since sent a later write.
     Seen,
     /// The session was evicted, or was never opened.
     Expired,
 }
 
-/// The sessions of the clerks, up to a limit.
+/// A bounded table of client sessions, which remembers each session's last write in order to detect duplicates.
 ///
 /// Invariant: `by_use` has each session once, under the index of its last use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -35,9 +35,10 @@ pub struct Sessions {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Session {
-    /// The number of the last executed call. A clerk makes one call at a time, so all its earlier calls have ended.
+    /// The sequence number of the session's last executed write. A clerk makes one call at a time, so all its earlier
+    /// calls have ended.
     number: u64,
-    /// The index of the last command that has used the session.
+    /// The log index of the last command that used the session.
     used: Index,
 }
 
@@ -46,7 +47,7 @@ impl Sessions {
     ///
     /// # Panics
     ///
-    /// If `max` is 0.
+    /// Panics if `max` is 0.
     pub fn new(max: usize) -> Self {
         assert!(max >= 1, "a service without sessions serves nobody");
         Self { max, sessions: BTreeMap::new(), by_use: BTreeSet::new() }
@@ -65,8 +66,8 @@ impl Sessions {
         id
     }
 
-    /// Says whether the call `number` of a session is new, and counts the call as executed from now on. `index` is the
-    /// index of the call's command.
+    /// Returns whether write `number` of a session is new, and records it as executed. `index` is the write's log
+    /// index.
     pub fn use_number(&mut self, id: SessionId, number: u64, index: Index) -> Freshness {
         let Some(session) = self.sessions.get_mut(&id) else { return Freshness::Expired };
         self.by_use.remove(&(session.used, id));
@@ -79,7 +80,8 @@ impl Sessions {
         Freshness::New
     }
 
-    /// True if the session is open, and [`use_number`](Self::use_number) would take this call for a duplicate.
+    /// Returns true if the session is open and [`use_number`](Self::use_number) would treat write `number` as a
+    /// duplicate.
     pub(crate) fn has_executed(&self, id: SessionId, number: u64) -> bool {
         self.sessions.get(&id).is_some_and(|session| number <= session.number)
     }
@@ -118,7 +120,7 @@ mod tests {
     }
 
     proptest! {
-        /// No history of calls executes a number twice, and the limit holds.
+        /// No sequence of calls makes a write count as new twice, or makes the table exceed its session limit.
         #[test]
         fn no_number_is_new_twice_3a(calls in prop::collection::vec((0_u64..6, 1_u64..5), 0..60)) {
             let mut sessions = Sessions::new(3);

@@ -14,7 +14,7 @@ use crate::sessions::{Freshness, Sessions};
 /// The store's answer to a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// The name of the session that was opened.
+    /// The id of the session that was opened.
     Opened(SessionId),
     /// The value that was read. It is empty if the key was never written.
     Value(String),
@@ -96,7 +96,7 @@ mod tests {
         Command::Write(Request { session, number, key: "k".to_owned(), write })
     }
 
-    /// A store with an open session, and `k` = "ab".
+    /// Returns a store with one open session, in which the key `k` has the value "ab".
     fn store() -> (Store, SessionId) {
         let mut store = Store::new(2);
         let Answer::Opened(session) = store.apply(1, Command::OpenSession) else { panic!("it opens") };

@@ -1,9 +1,9 @@
-//! What a clerk is told, and may conclude.
+//! Tests the results and errors of a clerk's calls, and what they imply about whether a command was executed.
 //!
-//! A clerk's patience and the eviction of sessions are optional, so their tests run only when you ask for them:
-//! `cargo test -p kvraft --test clerk -- --ignored`.
+//! A clerk's timeout and the eviction of sessions are optional, so their tests run only when you ask for them: `cargo
+//! test -p kvraft --test clerk -- --ignored`.
 //!
-//! Histories are judged in `tests`.
+//! The crate `tests` checks whole histories for linearizability.
 
 mod cluster;
 
@@ -49,7 +49,7 @@ fn a_call_that_no_server_takes_is_not_executed_3a() {
     });
 }
 
-/// A leader takes the command, and nobody can say whether others will.
+/// A write that a leader accepts but cannot commit in time fails with `MaybeExecuted`, and takes effect at most once.
 #[test]
 #[ignore = "a clerk's patience is optional"]
 fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {

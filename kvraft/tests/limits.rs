@@ -1,4 +1,4 @@
-//! Servers with limits on the size of a command and on uncommitted bytes, and clerks that back off.
+//! Tests the servers' limits on command size and on uncommitted bytes, and the clerks' backoff.
 
 mod cluster;
 
@@ -15,9 +15,9 @@ use self::cluster::Cluster;
 const SEEDS: u64 = 5;
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
-/// A clerk sends a value of this size without asking first.
+/// A value size that is small enough for a clerk to send without first asking the server for room.
 const SMALL: usize = 10_000;
-/// A clerk asks before it sends a value of this size.
+/// A value size that is so large that a clerk first asks the server for room.
 const LARGE: usize = 70_000;
 const UNLIMITED: usize = usize::MAX;
 
@@ -36,13 +36,13 @@ fn with_limits<T: Send + 'static>(
     (0..SEEDS).map(|seed| simulate(Config::seed(seed).time_limit(60 * SECOND), run).result.unwrap()).collect()
 }
 
-/// The server that leads in the latest term.
+/// Returns the index of the server that is the leader in the highest term.
 fn leader(cluster: &Cluster) -> usize {
     let statuses = cluster.servers.iter().map(|server| server.raft().status()).enumerate();
     statuses.filter(|(_, (_, is_leader))| *is_leader).max_by_key(|(_, (term, _))| *term).expect("a server leads").0
 }
 
-/// A clerk on a node of its own that has a session and knows the leader.
+/// A clerk that runs on its own simulated node, and already has a session and knows the leader.
 struct Client {
     node: Node,
     clerk: Clerk,
@@ -64,20 +64,20 @@ impl Client {
         self.node.spawn("client", move || body(self.clerk))
     }
 
-    /// Begins to append a value of this size to the key `k`.
+    /// Spawns a thread that appends a value of `bytes` bytes to the key `k`.
     fn append(self, bytes: usize) -> JoinHandle<()> {
         self.spawn(move |mut clerk| clerk.append("k", "x".repeat(bytes)).unwrap())
     }
 }
 
-/// Waits for the appends, and returns the length of the key's value.
+/// Waits for the appends to finish, and returns the length of the value of the key `k`.
 fn length_after(cluster: &Cluster, appends: Vec<JoinHandle<()>>) -> usize {
     appends.into_iter().for_each(|append| append.join().unwrap());
     cluster.client("reader", |ends| Clerk::new(ends).get("k")).unwrap().len()
 }
 
-/// Cuts all servers apart while `count` clerks append `bytes` each, and returns the number of values that the leader
-/// has written to its disk meanwhile. Then has the same server elected again, and checks that all appends succeed.
+/// Partitions all servers while `count` clerks append `bytes` each, and returns how many values the isolated leader
+/// wrote to its disk. Also checks that all appends succeed once that leader is re-elected.
 fn values_taken_without_a_majority(cluster: &Cluster, count: usize, bytes: usize) -> usize {
     let clients = Client::several(cluster, count);
     let alone = leader(cluster);
@@ -144,7 +144,7 @@ fn retries_of_an_uncommitted_write_share_its_entry_3a() {
     }
 }
 
-/// A commit takes longer than a call waits, so no single try sees its own entry applied.
+/// A write is appended to the log only once, even if its commit takes so long that the clerk times out and retries.
 #[test]
 fn a_write_that_commits_slowly_is_appended_once_3a() {
     with_limits(UNLIMITED, 100 * SMALL, |cluster| {
@@ -161,7 +161,8 @@ fn a_write_that_commits_slowly_is_appended_once_3a() {
     });
 }
 
-/// A leader that is elected again applies nothing until it has appended a new command, so it must find room for that.
+/// A leader without a majority stops appending at its limit of uncommitted bytes, and recovers when it is re-elected.
+/// For that it must find room for a new command, since it applies nothing before one.
 #[test]
 fn a_leader_without_a_majority_stops_at_its_budget_and_recovers_3a() {
     for bytes in [SMALL, LARGE] {
@@ -228,7 +229,7 @@ fn under_overload_each_large_value_is_sent_once_and_small_calls_go_on_3a() {
     });
 }
 
-/// Runs `body` with the end of one mock server, and returns its result and the number of calls.
+/// Runs `body` with an RPC endpoint of a mock server, and returns its result and the number of RPCs made.
 fn with_mock<T: Send + 'static>(
     seed: u64,
     service: impl FnOnce() -> Service + Send + 'static,
@@ -243,7 +244,7 @@ fn with_mock<T: Send + 'static>(
     simulate(Config::seed(seed).time_limit(60 * SECOND), run).result.unwrap()
 }
 
-/// Returns how long a Get takes if no server leads during `outage`, and the number of its tries.
+/// Returns how long a Get takes, and how many attempts it needs, if there is no leader for the time `outage`.
 fn get_during(outage: Duration, seed: u64) -> (Duration, u64) {
     let service = move || {
         let end = Instant::now() + outage;
@@ -270,8 +271,8 @@ fn a_clerk_retries_soon_at_first_and_seldom_later_3a() {
     assert!(numbers_of_tries.iter().any(|tries| *tries != numbers_of_tries[0]), "the pauses have no jitter");
 }
 
-/// The mock has no `Admit`, like a server without limits. Its missing `Write` stands for a transport that refuses a
-/// large request: the clerk sees the same error.
+/// A clerk does not retry a large request that the transport refuses. The mock produces that error by having no `Write`
+/// method, and it lacks `Admit` like a server without limits.
 #[test]
 fn a_large_request_that_the_transport_refuses_is_not_retried_3a() {
     let service = || Service::new().method("OpenSession", |()| Ok::<_, Refusal>(SessionId(1)));

@@ -1,6 +1,6 @@
-//! What a read takes in the log: an entry, or nothing.
+//! Tests that a Get adds a log entry with `Reads::Log`, and none with `Reads::Index`.
 //!
-//! What a read returns is in `clerk.rs`.
+//! `clerk.rs` tests the values that a Get returns.
 
 mod cluster;
 
@@ -9,7 +9,7 @@ use labsim::time::{Duration, Instant};
 
 use self::cluster::on_each_seed;
 
-/// How long Raft may take to confirm its leader.
+/// How long `read_index` may take to confirm the leadership.
 const PATIENCE: Duration = Duration::from_millis(1500);
 
 #[test]

@@ -1,4 +1,4 @@
-//! A client, an echo server, and an unreliable network.
+//! An example in which a client calls an echo server over an unreliable network.
 //!
 //! The client asks until it is answered; the server sends back what it hears. Three acts, shown by
 //! the notes that the two leave:
@@ -26,16 +26,16 @@ use labsim::thread::{self, JoinHandle};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Outcome, note, run_real, simulate};
 
-/// How often the client tries one question. Reaching this is a bug, not bad luck.
+/// The most attempts that the client makes for one request. Reaching this limit means a bug, not bad luck.
 const TRIES_MAX: u32 = 100;
 const USAGE: &str = "usage: echo [--seed N] [--real]    N: default 2; --real: OS threads, real time";
 
-/// The texts that the client sent, and whether each was answered.
+/// The text of each attempt that the client made, and whether it got a reply.
 type Tries = Vec<(String, bool)>;
-/// What the server received. It belongs to neither machine, but to the test.
+/// The texts that the server received. The list belongs to the example, not to a simulated machine.
 type Heard = Arc<Mutex<Vec<String>>>;
 
-/// Two machines, and the network between them.
+/// The client and server machines, and the network between them.
 struct Setup {
     client: Node,
     server: Node,
@@ -97,14 +97,15 @@ impl Setup {
         links::change(self.server, self.client, |back| *back = link.clone());
     }
 
-    /// Lets the client ask one question after the other, on a thread of its own.
+    /// Spawns a client thread that sends each of `questions` in turn, retrying until it gets a reply.
     fn ask(&self, questions: &'static [&str]) -> JoinHandle<Tries> {
         let end = self.network.end(self.client, self.server);
         self.client.spawn("asker", move || questions.iter().flat_map(|text| ask_until_answered(&end, text)).collect())
     }
 }
 
-/// Every try has another text, since one that failed may have been executed.
+/// Sends `question` until a reply arrives. Each attempt has a different text, since a failed one may still have been
+/// executed.
 fn ask_until_answered(end: &ClientEnd, question: &str) -> Tries {
     let mut tries = Tries::new();
     for number in 1..=TRIES_MAX {
@@ -125,7 +126,7 @@ fn ask_until_answered(end: &ClientEnd, question: &str) -> Tries {
     panic!("`{question}` was asked {TRIES_MAX} times in vain");
 }
 
-/// The fates of all tries, which the client alone cannot know.
+/// Counts of the client's attempts, and of how many lost the request, lost the reply or ran twice.
 struct Counts {
     tries: usize,
     requests_lost: usize,

@@ -1,4 +1,4 @@
-//! A lease is not enough: a lock that runs out, and a write that comes too late.
+//! An example of fencing tokens, which stop a client from writing after its lease on a lock has expired.
 //!
 //! Clients add 1 to the number of a `store`. A client first gets a lease from a `lock` server, then
 //! reads the number, and writes the sum. Leases run out, so that a crashed client blocks no other.
@@ -34,12 +34,12 @@ const LEASE: Duration = Duration::from_millis(100);
 
 type Token = u64;
 
-/// What the store keeps on its disk.
+/// The state that the store server keeps on its disk.
 #[derive(Default, Serialize, Deserialize)]
 struct Store {
     number: u64,
     newest: Token,
-    /// The leases under which a write was executed, so that a repeated write is recognised.
+    /// The tokens of the leases under which a write was executed, so that a repeated write is recognised.
     written: BTreeSet<Token>,
 }
 
@@ -52,8 +52,8 @@ fn save(disk: &Disk, file: &str, value: &impl Serialize) {
     disk.sync();
 }
 
-/// Only the last token is on the disk. So a new life waits for the length of a lease: a client may
-/// still use one that was granted before the crash.
+/// Returns the lock server, which grants leases. It stores only the last token, so after a restart it waits one lease
+/// period, in case a client still holds an earlier lease.
 fn lock_service(disk: Disk) -> Service {
     let lease = Mutex::new((load::<Token>(&disk, "token"), Instant::now() + LEASE));
     let acquire = move |name: String| {
@@ -68,7 +68,7 @@ fn lock_service(disk: Disk) -> Service {
     Service::new().method("acquire", acquire)
 }
 
-/// Both methods answer None to an old token.
+/// Returns the store server. Its `read` and `write` methods reply `None` to a stale token, unless `careless` is set.
 fn store_service(disk: Disk, careless: bool) -> Service {
     let store = Arc::new(Mutex::new((load::<Store>(&disk, "store"), disk)));
     let to_read = Arc::clone(&store);
@@ -99,7 +99,7 @@ fn store_service(disk: Disk, careless: bool) -> Service {
     Service::new().method("read", read).method("write", write)
 }
 
-/// Adds for ever. Its whole state may be lost in a crash.
+/// Runs a client that keeps adding 1 to the stored number, taking a lease each time. A crash may lose all its state.
 fn run_client(name: &str, lock: &ClientEnd, store: &ClientEnd) {
     loop {
         let asked = Instant::now();
@@ -118,12 +118,12 @@ fn run_client(name: &str, lock: &ClientEnd, store: &ClientEnd) {
     }
 }
 
-/// Asks until it gets a reply: the request may be executed several times.
+/// Repeats a call until it gets a reply. The server may execute the request several times.
 fn ask<A: Serialize + Message, R: DeserializeOwned + Message>(end: &ClientEnd, method: &'static str, args: &A) -> R {
     std::iter::repeat_with(|| end.call(method, args)).find_map(Result::ok).expect("it asks for ever")
 }
 
-/// Servers, clients and faults. Returns the final number.
+/// Simulates the servers and clients under random faults for one seed, and returns the final stored number.
 fn run(seed: u64, careless: bool) -> Outcome<u64> {
     simulate(Config::seed(seed), move || {
         let network = Network::new();
@@ -159,7 +159,7 @@ fn run(seed: u64, careless: bool) -> Outcome<u64> {
     })
 }
 
-/// Runs all seeds, and returns the first that loses an add.
+/// Runs all seeds, prints a summary, and returns the first run that loses an increment.
 fn sweep(careless: bool) -> Option<Outcome<u64>> {
     let (red, green): (Vec<_>, Vec<_>) =
         (0..SEEDS).map(|seed| run(seed, careless)).partition(|run| run.result.is_err());
@@ -169,7 +169,8 @@ fn sweep(careless: bool) -> Option<Outcome<u64>> {
     red.into_iter().next()
 }
 
-/// Prints the notes since the lease of the last write, and the write before it.
+/// Prints the log messages that explain a lost increment, which are those of the last write's lease, the faults since,
+/// and the write before.
 fn print_notes(outcome: &Outcome<u64>) {
     let lease = outcome.notes.last().and_then(|last| last.text.split_once("lease ")).map_or("", |(_, lease)| lease);
     let is_its = |text: &str| text.split_once("lease ").is_some_and(|(_, rest)| rest.split(' ').next() == Some(lease));

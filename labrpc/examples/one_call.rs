@@ -1,4 +1,5 @@
-//! One call over a link that does one thing to it; then over one that does all.
+//! An example that shows one RPC over a link that loses, delays, duplicates or holds it, and then over one that does
+//! all four.
 //!
 //! The moments of each call in order, as the record of the run has them: what
 //! the client sees on the left, what the server sees on the right. The link to
@@ -8,7 +9,7 @@
 //! Try: `-- --seed N`. The link in the other direction. A `reorder` of 1.0, with a
 //! `reorder_delay`. `up = false` after 3 ms, in place of `held = false` after 10.
 //!
-//! A client that asks until it is answered is in `echo`.
+//! The example `echo` shows a client that retries until it gets a reply.
 
 use std::process::ExitCode;
 
@@ -21,7 +22,7 @@ use labsim::{Config, note, simulate, thread};
 
 const MS: Duration = Duration::from_millis(1);
 
-/// Makes one call over such a link, and prints its events.
+/// Simulates one call whose request travels over `link`, and prints the call's events.
 fn print_call(seed: u64, label: &str, link: Link) {
     let outcome = simulate(Config::seed(seed).record(true), move || {
         let (client, server) = (Node::new("client"), Node::new("server"));
@@ -54,7 +55,7 @@ fn print_call(seed: u64, label: &str, link: Link) {
     }
 }
 
-/// `None` for events that are not about messages.
+/// Returns a short description of an event, or `None` if the event is not about messages.
 fn describe(event: &Event) -> Option<String> {
     let text = |name| event.text_of(name).unwrap_or_default();
     match event.kind {

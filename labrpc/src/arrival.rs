@@ -1,4 +1,4 @@
-//! The far end of a link, where a fault may change the bytes of a message, or drop it.
+//! Applies user-defined faults, which may corrupt or drop a message when it arrives at its receiver.
 //!
 //! Every request, duplicate and reply passes `Arrival::apply_faults` once. A message that is dropped there, or can no
 //! longer be decoded, is lost like any other: its caller learns of the loss within 100 ms.
@@ -14,7 +14,7 @@ use crate::call_id::{CallId, Leg};
 /// A function that may change or drop a message, as given to [`Network::add_fault`](crate::Network::add_fault).
 pub(crate) type Fault = Arc<dyn Fn(&mut Arrival) + Send + Sync>;
 
-/// A message that has reached the far end of its link, and is not yet decoded.
+/// A message that has reached its receiver and is not decoded yet. A fault may change or drop it.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Arrival {
@@ -22,18 +22,18 @@ pub struct Arrival {
     pub from: Node,
     /// The node that the message is for.
     pub to: Node,
-    /// The method that is called.
+    /// The name of the RPC method that the message belongs to.
     pub method: &'static str,
     /// True for a reply, false for a request.
     pub is_reply: bool,
     bytes: Vec<u8>,
-    /// Distinguishes the message from the other messages on its link.
+    /// A number that identifies the message on its link, and selects its random streams.
     number: u64,
     is_changed: bool,
     is_lost: bool,
 }
 
-/// A message that no fault has dropped.
+/// The bytes of a message that has passed all faults without being dropped.
 pub(crate) struct Arrived {
     pub(crate) bytes: Vec<u8>,
     /// True if a fault has changed the bytes. A failure to decode them is then a loss, and not a bug of the program.
@@ -48,8 +48,8 @@ impl Arrival {
         Self { from, to, method, is_reply, bytes, number: 3 * nth + leg as u64, is_changed: false, is_lost: false }
     }
 
-    /// Applies all faults, and returns None if one of them drops the message. A fault that is a property of links goes
-    /// here, before those of the network.
+    /// Applies all faults to the message, and returns `None` if one drops it. A new fault that is a property of links
+    /// belongs in this function, before the network's faults.
     pub(crate) fn apply_faults<'a>(mut self, faults: impl Iterator<Item = &'a Fault>) -> Option<Arrived> {
         faults.for_each(|fault| fault(&mut self));
         (!self.is_lost).then_some(Arrived { bytes: self.bytes, is_changed: self.is_changed })
@@ -60,14 +60,14 @@ impl Arrival {
         links::get(self.from, self.to)
     }
 
-    /// Returns the random stream for this message and the fault of this name. Drawing from it changes no other draw of
-    /// the run.
+    /// Returns a random number stream for this message and the fault named `fault`. Drawing from it does not affect any
+    /// other random numbers of the simulation.
     pub fn draws(&self, fault: &str) -> Stream {
         let owner = (u64::from(self.from.id().0) << 32) | u64::from(self.to.id().0);
         Stream::new(labsim::seed().unwrap_or_default(), fault, owner, self.number)
     }
 
-    /// The encoded message. It may be empty.
+    /// Returns the encoded message, which may be empty.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }

@@ -1,4 +1,4 @@
-//! One simulated call, from its request to its reply. The numbered steps are explained in README.md.
+//! Simulates one RPC, from its request to its reply. README.md explains the numbered steps.
 //!
 //! The caller's thread does most of the work, since it has to wait in any case. Only the handler runs on another
 //! thread, and so does a delayed request, which must outlive its sender.
@@ -29,10 +29,10 @@ use crate::service::ReplySink;
 
 /// A call over a cut link fails within this many milliseconds.
 const CUT_MS: u64 = 100;
-/// With long delays, a call over a cut link fails within this many milliseconds.
+/// A call over a cut link fails within this many milliseconds if `Network::set_long_delays` is on.
 const CUT_LONG_MS: u64 = 7000;
-/// A call whose request or reply a link has lost fails within this many milliseconds. The course's links lose nothing,
-/// so this time is ours. If it were zero, a caller that retries at once would flood the network.
+/// A call fails within this many milliseconds if a link loses its request or reply. The MIT original has no such limit,
+/// as its links lose nothing. With zero, a caller that retries at once would flood the network.
 const LOSS_MS: u64 = 100;
 /// How often a waiting caller checks whether a reply can still come.
 const DEADNESS_CHECK: Duration = Duration::from_millis(100);
@@ -40,7 +40,8 @@ const DEADNESS_CHECK: Duration = Duration::from_millis(100);
 /// The path of calls from one simulated node to another.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
-    /// Weak, because servers own ends and the network owns servers.
+    /// The simulated network. The reference is weak to avoid a cycle, since the network owns servers, which own client
+    /// ends.
     pub(crate) network: Weak<NetworkState>,
     pub(crate) from: Node,
     pub(crate) to: Node,
@@ -56,12 +57,13 @@ enum NoReply {
 }
 
 impl NoReply {
-    /// The caller of a dead server, or over a cut link, learns only that the call took long.
+    /// Returns the random wait after which a call to a dead server or over a cut link fails. The caller cannot tell
+    /// which it was.
     fn after_cut(call: CallId, network: &NetworkState) -> Self {
         Self::within(call, if network.short_delays.load(Ordering::Relaxed) { CUT_MS } else { CUT_LONG_MS })
     }
 
-    /// The call is lost after a random time below `wait_ms`.
+    /// Returns a loss that the caller notices after a random time below `wait_ms`.
     fn within(call: CallId, wait_ms: u64) -> Self {
         Self::LostAfter(Duration::from_millis(call.stream("gives up").below(wait_ms)))
     }
@@ -83,7 +85,8 @@ impl Route {
         }
     }
 
-    /// Makes a call as the whole work of a thread, and passes its result to `then`.
+    /// Makes a call and passes its result to `then`. It is meant as a thread's whole body, since it may just return on
+    /// a crash.
     pub(crate) fn call_then<A, R>(&self, method: &'static str, args: &A, then: impl FnOnce(&A, Result<R, CallError>))
     where
         A: Serialize + Message,
@@ -98,8 +101,8 @@ impl Route {
         then(args, result);
     }
 
-    /// Returns the result of a call. If a message is lost, returns how long the caller has to wait until it learns of
-    /// that. It waits afterwards, so that nothing is left to clean up if its node crashes meanwhile.
+    /// Makes a call and returns its result, or, if a message is lost, how long the caller must wait before it reports
+    /// the loss. The caller waits outside this function, so a crash during the wait leaves nothing to clean up.
     #[track_caller]
     fn try_call<A, R>(&self, method: &'static str, args: &A) -> Result<Result<R, CallError>, Duration>
     where
@@ -128,7 +131,8 @@ impl Route {
         }
     }
 
-    /// Carries out steps 2 to 8. Returns the event of the reply's arrival, and the encoded reply.
+    /// Sends an encoded request and waits for the reply (steps 2 to 8 in README.md). Returns the number of the reply's
+    /// arrival event, and the encoded reply.
     fn call_bytes(
         &self,
         network: &Arc<NetworkState>,
@@ -288,8 +292,8 @@ struct Reply {
     trace: CallTrace,
 }
 
-/// Carries a request over a link that takes time. The request belongs to no node meanwhile: its sender may crash, and
-/// its receiver may restart before it arrives.
+/// Delivers a request after the time `travel`, on a thread that belongs to no node. So the request survives if its
+/// sender crashes or its receiver restarts meanwhile.
 fn carry(request: Request, travel: Duration) {
     thread::spawn_off_node("message", move || {
         let CallId { caller, server, .. } = request.call;

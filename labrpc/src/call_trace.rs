@@ -1,4 +1,4 @@
-//! The events that a call adds to the record of a run (see [`labsim::record`]).
+//! Records the send, delivery and loss events of a call in the simulation's event log (see [`labsim::record`]).
 //!
 //! | kind | fields | on which thread |
 //! |---|---|---|
@@ -26,7 +26,7 @@ use crate::call_id::CallId;
 pub(crate) struct CallTrace {
     call: CallId,
     stage: Cell<Stage>,
-    /// The most recent event, which is the cause of the next event. It is 0 if the run is not recorded.
+    /// The number of the call's latest event, which is the cause of its next event. It is 0 if the run is not recorded.
     event: Cell<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! The encoding of values as bytes, on the wire and on disks. No other file here names bincode.
+//! Encodes values as bytes for the network and for disks. This is the only file of the crate that uses bincode.
 //!
 //! The format is that of bincode 2.0 through serde, with the standard configuration. It has no field names and no
 //! type tags, so both sides must use the same types.
@@ -28,7 +28,7 @@ use serde::de::DeserializeOwned;
 ///
 /// # Panics
 ///
-/// Panics if the type refuses to be encoded. Types that derive `Serialize` never refuse.
+/// Panics if the type's `Serialize` implementation fails, which a derived one never does.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     /// The initial capacity of the buffer, which is enough for most messages.
     const USUAL_BYTES: usize = 120;
@@ -51,7 +51,7 @@ impl bincode::enc::write::Writer for Sink {
     }
 }
 
-/// Decodes a value from all of `bytes`. Everything that [`encode`] has made can be decoded, however large it is.
+/// Decodes a value that must take up all of `bytes`. It accepts any output of [`encode`], however large.
 ///
 /// # Errors
 ///
@@ -85,7 +85,7 @@ pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R
     decode(reply).unwrap_or_else(|error| panic!("the reply of {method} is no {}: {error}", std::any::type_name::<R>()))
 }
 
-/// The size up to which input is decoded with the smallest memory limit. Nearly every message is smaller.
+/// The input size up to which decoding uses the smallest memory limit. Nearly every message is smaller.
 const SMALL_BYTES: usize = 4 << 20;
 /// The size above which input is decoded without a memory limit. Every snapshot is smaller.
 const LARGE_BYTES: usize = 1 << 30;
@@ -144,7 +144,7 @@ mod tests {
         assert!(decode::<u64>(&bytes).unwrap_err().to_string().contains("1 bytes are left over"));
     }
 
-    /// The last value takes 8 bytes in memory for each encoded byte.
+    /// Large values can be decoded, even those that take 8 bytes in memory for each encoded byte.
     #[test]
     fn large_values_are_decoded() {
         fn is_read<T: Serialize + DeserializeOwned + PartialEq>(value: &T) -> bool {

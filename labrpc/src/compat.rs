@@ -1,7 +1,7 @@
-//! The former names of types. Programs that use them go on working.
+//! Deprecated names of types and methods, kept so that older programs still compile.
 
 use crate::end::{ClientEnd, Transport};
-/// This is no type alias, since `use` cannot import variants through an alias.
+/// The former name of `CallPhase`. It is a re-export, since `use` cannot import variants through a type alias.
 #[doc(hidden)]
 pub use crate::observe::CallPhase as Moment;
 
@@ -10,7 +10,7 @@ pub use crate::observe::CallPhase as Moment;
 pub type Passing<'a> = crate::observe::ObservedMessage<'a>;
 
 impl ClientEnd {
-    /// Returns the node that is called, and panics if the end leads over TCP.
+    /// Returns the simulated node that this client end calls. Panics if it calls over TCP.
     #[doc(hidden)]
     #[deprecated = "an end over TCP leads to no node; use `address`"]
     pub fn server(&self) -> labsim::node::Node {

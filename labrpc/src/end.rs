@@ -1,4 +1,4 @@
-//! The client end, with which a program makes calls, in a simulation or over TCP.
+//! `ClientEnd`, the endpoint with which a program makes RPCs, in a simulation or over TCP.
 
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
@@ -15,13 +15,13 @@ use crate::network_state::NetworkState;
 use crate::observe::Message;
 use crate::trouble::Trouble;
 
-/// Lets one node call another. Clones call the same node.
+/// An RPC endpoint with which one node calls another. Clones call the same node.
 #[derive(Clone, Debug)]
 pub struct ClientEnd {
     pub(crate) transport: Transport,
 }
 
-/// How the calls of an end reach their server.
+/// The way in which a `ClientEnd` reaches its server, through the simulated network or over TCP.
 #[derive(Clone, Debug)]
 pub(crate) enum Transport {
     Simulated(Route),
@@ -31,7 +31,7 @@ pub(crate) enum Transport {
 /// The calling side of a connection to another process. The module `tcp` implements it.
 pub(crate) trait RemoteCaller: fmt::Debug + Send + Sync {
     fn address(&self) -> &str;
-    /// Makes an end of the same host that leads to another address.
+    /// Returns a `ClientEnd` for another address, with the same connection settings.
     fn end_to(&self, address: &str) -> ClientEnd;
     fn trouble(&self) -> Option<Trouble>;
     /// Sends a request without waiting, and calls `then` with the result.
@@ -49,8 +49,8 @@ impl ClientEnd {
         Self { transport: Transport::Simulated(Route { network: Arc::downgrade(network), from, to, calls }) }
     }
 
-    /// Returns the address of the server: the name of a node, or the address that [`tcp::end`](crate::tcp::end) was
-    /// given.
+    /// Returns the server's address. That is the node's name in a simulation, or else the address given to
+    /// [`tcp::end`](crate::tcp::end).
     pub fn address(&self) -> String {
         match &self.transport {
             Transport::Simulated(route) => route.to.name().to_string(),
@@ -58,8 +58,8 @@ impl ClientEnd {
         }
     }
 
-    /// Returns an end of the same caller, on the same network, that leads to another [`address`](Self::address). Keep
-    /// the end for later calls: over TCP each end has a connection of its own.
+    /// Returns an endpoint with which the same caller reaches another [`address`](Self::address) on the same network.
+    /// Keep it for later calls, since over TCP each endpoint has its own connection.
     ///
     /// # Panics
     ///
@@ -75,8 +75,8 @@ impl ClientEnd {
         Self::simulated(&route.network.upgrade().unwrap_or_default(), route.from, node)
     }
 
-    /// Over TCP, returns why the last connection failed or why the server last refused a request, until a new
-    /// connection opens. Returns None in a simulation, where a caller cannot see causes.
+    /// Returns why the last TCP connection failed or why the server last refused a request. A new connection clears it.
+    /// In a simulation it is always `None`, since a caller cannot see causes there.
     pub fn trouble(&self) -> Option<Trouble> {
         let Transport::Remote(caller) = &self.transport else { return None };
         caller.trouble()

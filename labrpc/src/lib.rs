@@ -1,4 +1,4 @@
-//! Typed calls between nodes, over links that lose, delay and hold them.
+//! Typed RPCs between nodes, over simulated links that can lose, delay and hold back messages.
 //!
 //! A [`Network`] connects nodes. A node offers a [`Service`], and holds a [`ClientEnd`] for each node that it calls.
 //! Only bytes cross: arguments and replies are encoded, counted, and decoded on the other side, so nothing is ever

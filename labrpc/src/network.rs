@@ -26,8 +26,8 @@ impl Network {
         Self::default()
     }
 
-    /// Offers `service` on `node` until the node crashes, in place of any earlier service. The node's count of requests
-    /// starts again at 0.
+    /// Makes `node` serve `service` until the node crashes, replacing any earlier service. Resets the node's request
+    /// count.
     ///
     /// A restarted node serves no calls until this is called again. A handler that needs the
     /// network should hold ends: the network itself would never be dropped.
@@ -38,13 +38,14 @@ impl Network {
         drop(former);
     }
 
-    /// Stops serving on `node`.
+    /// Removes the service of `node`, so that calls to it get no reply.
     pub fn withdraw(&self, node: Node) {
         let former = self.state.servers.lock().remove(&node.id());
         drop(former);
     }
 
-    /// Returns an end with which `from` calls `to`. Calls get no reply once every clone of this network is dropped.
+    /// Returns an RPC endpoint with which `from` calls `to`. Calls get no reply once every clone of this network is
+    /// dropped.
     pub fn end(&self, from: Node, to: Node) -> ClientEnd {
         ClientEnd::simulated(&self.state, from, to)
     }
@@ -70,11 +71,10 @@ impl Network {
         self.state.traffic.clone()
     }
 
-    /// Shows every message of this network to `observer`, on the thread that sends or receives it,
-    /// with no lock of the network held. It must not wait. It may end the run, change links, and
-    /// crash nodes, the one that it runs on included. Observers are called in the order in which
-    /// they were added; if one ends the run or crashes its own node, the rest are not called for
-    /// that message.
+    /// Registers `observer` to be called for every message, on the thread that sends or receives it, with no network
+    /// lock held. It must not block. It may end the run, change links, and crash nodes, including its own. Observers
+    /// run in the order in which they were added. If one ends the run or crashes its own node, the rest do not see that
+    /// message.
     ///
     /// ```
     /// use std::sync::{Arc, atomic::{AtomicU64, Ordering}};
@@ -102,7 +102,8 @@ impl Network {
         self.state.observers.push(Arc::new(observer));
     }
 
-    /// Lets `fault` change or drop each message as it arrives. It runs on the receiver's thread, and must not wait.
+    /// Registers `fault`, which may change or drop each message as it arrives. It runs on the receiver's thread, and
+    /// must not block.
     ///
     /// ```
     /// use labrpc::{CallError, Network, Service};

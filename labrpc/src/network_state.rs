@@ -1,4 +1,5 @@
-//! The state that all clones of a network share: its servers, switches, observers, faults and traffic counts.
+//! The state that all clones of a `Network` share, which is its servers, settings, observers, faults and traffic
+//! counts.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,12 +27,12 @@ pub(crate) struct NetworkState {
     pub(crate) faults: AppendOnlyList<Fault>,
     /// The server of each node. The lock is held for a lookup only, never while other code runs.
     pub(crate) servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
-    /// The number of calls for each directed pair of nodes. The n-th call draws from the n-th stream.
+    /// The number of calls so far for each pair of caller and server. A call's number selects its random streams.
     pub(crate) pairs: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
 }
 
 impl NetworkState {
-    /// Shows a message of `call` to every observer.
+    /// Passes a message of `call` to every observer.
     pub(crate) fn show(&self, call: CallId, event: u64, moment: CallPhase, value: &dyn Message) {
         let CallId { number, caller, server, method, .. } = call;
         let message = ObservedMessage { call: number, caller, server, method, moment, event, value };
@@ -115,7 +116,7 @@ impl Traffic {
     }
 }
 
-/// The service that a node offers until it crashes.
+/// A service that is registered on a node. It is valid until the node crashes.
 #[derive(Debug)]
 pub(crate) struct Server {
     pub(crate) node: Node,

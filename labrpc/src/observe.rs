@@ -1,4 +1,4 @@
-//! Messages as observers see them. The tests use observers to check a program by its messages.
+//! The types with which an observer sees the messages on a network. Tests use observers to check a program by its RPCs.
 //!
 //! An observer sees each message as it leaves and as it arrives, as a value and not as bytes, with
 //! its number and that of its call.
@@ -12,26 +12,26 @@ use labsim::node::Node;
 /// A message as it leaves its sender or arrives at its receiver.
 #[derive(Clone, Copy, Debug)]
 pub struct ObservedMessage<'a> {
-    /// The number of the call that the message belongs to, from 1 on, in the order in which calls were made on this
-    /// network. A request and its replies have the same number.
+    /// The number of the call that the message belongs to. A network numbers its calls in order from 1, and a request
+    /// and its replies share the number.
     pub call: u64,
     /// The node that made the call.
     pub caller: Node,
     /// The node that was called.
     pub server: Node,
-    /// The method that is called.
+    /// The name of the RPC method that the message belongs to.
     pub method: &'static str,
     /// Whether the message is the request or the reply, and whether it leaves or arrives.
     pub moment: CallPhase,
-    /// The number of the message's event, which an observer can [`amend`](labsim::record::amend). It is 0 if the run is
-    /// not recorded.
+    /// The number of the message's event in the simulation's event log, which an observer can
+    /// [`amend`](labsim::record::amend). It is 0 if the run is not recorded.
     pub event: u64,
-    /// The arguments or the reply, of the type that the program gave.
+    /// The decoded arguments or reply, in the program's own type.
     pub value: &'a dyn Message,
 }
 
-/// The content of a message, of whatever type the program has for it. An observer that knows the
-/// type can read its fields; any other can print it.
+/// A value that can be the arguments or the reply of an RPC. An observer can print it, or downcast it if it knows the
+/// type.
 pub trait Message: Any + fmt::Debug {}
 
 impl<T: Any + fmt::Debug> Message for T {}
@@ -49,8 +49,7 @@ impl dyn Message + '_ {
 /// replies leave, of which one at the most arrives.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum CallPhase {
-    /// The caller sends its request. Its node may crash right now: then the request
-    /// was not sent.
+    /// The caller is sending its request. If its node crashes at this point, the request is not sent.
     RequestLeaves,
     /// The server is about to handle the request.
     RequestArrives,
@@ -61,7 +60,7 @@ pub enum CallPhase {
 }
 
 impl ObservedMessage<'_> {
-    /// The node that sends the message.
+    /// Returns the node that sends the message.
     pub fn from(&self) -> Node {
         match self.moment {
             CallPhase::RequestLeaves | CallPhase::RequestArrives => self.caller,
@@ -69,7 +68,7 @@ impl ObservedMessage<'_> {
         }
     }
 
-    /// The node that the message is for.
+    /// Returns the node that receives the message.
     pub fn to(&self) -> Node {
         if self.from() == self.caller { self.server } else { self.caller }
     }

@@ -1,4 +1,4 @@
-//! Services: the methods that a node offers by name, each a typed function.
+//! `Service`, the set of named, typed RPC methods that a node offers.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -14,7 +14,7 @@ type Handler = Box<dyn Fn(&[u8], Box<dyn ReplySink>) + Send + Sync>;
 
 /// Carries the reply to one request back to the caller, in a simulation or over TCP.
 pub(crate) trait ReplySink: Send {
-    /// Reports that the arguments were decoded.
+    /// Reports the decoded arguments of the request, so that observers can see them.
     fn arrived(&self, _args: &dyn Message) {}
     fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>);
     /// Refuses the request, because its arguments cannot be decoded.
@@ -30,7 +30,7 @@ pub(crate) struct Method {
     pub(crate) may_wait: bool,
 }
 
-/// The methods of one server.
+/// The RPC methods that one server offers, each with its name and handler.
 #[derive(Default)]
 pub struct Service {
     methods: Vec<Method>,

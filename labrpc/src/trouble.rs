@@ -5,7 +5,7 @@
 use std::fmt;
 use std::io::{self, ErrorKind};
 
-/// Why the last connection of an end has failed, or why its server has refused a request.
+/// The reason why the last connection of a `ClientEnd` has failed, or why its server has refused a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Trouble {
@@ -16,7 +16,7 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// Makes a refusal from a text that the other side has sent.
+    /// Creates a `Trouble::Refused` from an untrusted reason that the other side has sent.
     pub(crate) fn refused(why: &[u8]) -> Self {
         Self::Refused(printable(&String::from_utf8_lossy(why)))
     }

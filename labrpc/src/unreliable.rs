@@ -1,4 +1,4 @@
-//! The random delays and losses of the course's unreliable network. This file draws them, and `call.rs` applies them.
+//! Draws the random delays and losses of the 6.824 labs' unreliable network. `call.rs` applies them.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::call_id::{CallId, Leg};
 const REQUEST_DELAY_MS: u64 = 27;
 /// The probability that an unreliable network loses a request. A reply is lost with the same probability.
 const LOSS: f64 = 0.1;
-/// The probability that long reordering delays a reply.
+/// The probability that a reply is held back for a long time, if the network's `long_reordering` is on.
 const REORDER: f64 = 2.0 / 3.0;
 /// The least time that a reordered reply waits, in milliseconds.
 const REORDER_MS_MIN: u64 = 200;
@@ -33,7 +33,7 @@ pub(crate) struct Unreliability {
 }
 
 impl Unreliability {
-    /// Draws the fate of the call's request, and the fate of its reply.
+    /// Draws a random delay and loss for the call's request, and for its reply.
     pub(crate) fn draw(&self, call: CallId) -> [DelayOrLoss; 2] {
         let unreliable = self.unreliable.load(Ordering::Relaxed);
         let reordering = self.long_reordering.load(Ordering::Relaxed);
@@ -57,7 +57,8 @@ impl Unreliability {
 }
 
 impl DelayOrLoss {
-    /// Records the loss or the delay as a decision of the run, and leaves out what shrinking has removed.
+    /// Records the loss or the delay as a fault of the run, and returns it, unless shrinking (the minimizing of a
+    /// failed run) has removed it.
     #[inline]
     pub(crate) fn kept(self, call: CallId, leg: Leg) -> Self {
         if self.is_lost && call.keeps(Kind::Loss, leg, &|| "is lost".to_owned()) {

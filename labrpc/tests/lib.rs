@@ -1,3 +1,3 @@
-//! The tests of labrpc from outside, each in a file or folder here.
+//! The root of the package that holds labrpc's integration tests, which are the other files and folders here.
 //!
-//! They are a package, so that they can be compiled with less effort than labrpc itself.
+//! The tests are a separate package, so that they can be compiled with less optimization than labrpc itself.

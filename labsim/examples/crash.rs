@@ -1,4 +1,4 @@
-//! What a crash loses, and what survives it.
+//! An example that shows which messages and disk writes survive the crash of a node.
 //!
 //! A session on a server sends `hello`, writes to its disk, and says `goodbye` when it is dropped.
 //! The server runs once to the end of the session, and once it crashes before that and is

@@ -1,4 +1,4 @@
-//! One small bad program for each way in which a run fails, and its report.
+//! An example with one small buggy program for each way in which a simulation fails. It prints their reports.
 //!
 //! `docs/failures.md` explains what each report means, with this program's
 //! output. All runs have seed 1. The first group ends in an orderly way: every
@@ -48,7 +48,7 @@ const PROGRAMS: [(&str, fn()); 20] = [
     ("process_exit", process_exit),
 ];
 
-/// A server that does `work` beside a heartbeat thread, so that nothing here is a deadlock.
+/// Runs `work` on a node beside a heartbeat thread, so that a stuck `work` is not reported as a deadlock.
 fn server(work: impl FnOnce() + Send + 'static) {
     let server = Node::new("S1");
     server.spawn("heartbeat", || {

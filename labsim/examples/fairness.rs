@@ -1,4 +1,4 @@
-//! A program that relies on waiters being woken in the order in which they came.
+//! An example of a buggy program that relies on a `Condvar` waking its waiters in their order of arrival.
 //!
 //! Three customers queue up at a condition, a millisecond apart, and are called one by one. Nothing promises that they
 //! are served in that order. `docs/scheduler.md` changes the scheduler so that they are.

@@ -1,4 +1,4 @@
-//! One bug from the first red seed to the fix: an update that gets lost.
+//! An example that follows a lost-update bug from the first failing seed to the fix.
 //!
 //! Two threads add 1 to a counter. The careless way takes the lock twice, once
 //! to read and once to write, so that the other thread may come between. The
@@ -40,8 +40,8 @@ fn add_carefully(counter: &Mutex<u32>) {
     write(&mut counter, seen + 1);
 }
 
-/// The notes are left while the lock is held, so they are in the order in which things happened. A
-/// note costs no time and is no step.
+/// Returns the counter's value, and logs it as a note. The caller holds the lock, so the notes are in the true order. A
+/// note takes no virtual time and no scheduling step.
 fn read(counter: &u32) -> u32 {
     note!("read", "{counter}");
     *counter
@@ -52,7 +52,7 @@ fn write(counter: &mut u32, sum: u32) {
     note!("write", "{sum}");
 }
 
-/// One run: each thread adds once, and the sum is read when all are done.
+/// Runs one simulation in which each thread adds 1 to the counter. Its result is the final sum.
 fn run(seed: u64, rate: Option<Preemption>, add: Add) -> Outcome<u32> {
     let config = Config { preemption: rate, ..Config::seed(seed) };
     simulate(config, move || {
@@ -74,14 +74,14 @@ fn loses(outcome: &Outcome<u32>) -> bool {
     *outcome.result.as_ref().expect("nothing here fails a run") != ADDERS
 }
 
-/// How many seeds lose an update, and the first of them.
+/// Runs all seeds, and returns how many of them lose an update, and the first that does.
 fn sweep(rate: Option<Preemption>, add: Add) -> (usize, Option<u64>) {
     let red: Vec<u64> = (0..SEEDS).filter(|seed| loses(&run(*seed, rate, add))).collect();
     (red.len(), red.first().copied())
 }
 
-/// The sweep at each rate. Returns the first red seed at the rates that seeds
-/// draw, since a replay needs nothing but the seed then.
+/// Prints how many seeds lose an update at each preemption rate. Returns the first seed that fails at the rate that it
+/// draws itself, since the seed alone then replays the run.
 fn compare_rates() -> Option<u64> {
     println!("1. Seeds that lose an update, of {SEEDS}, if a thread may be preempted");
     let fixed = Preemption::ALL.into_iter().rev().map(Some);
@@ -102,7 +102,7 @@ fn label(rate: Option<Preemption>) -> String {
     }
 }
 
-/// Two runs of one seed, and the notes of the run.
+/// Runs one seed twice to show that the runs are the same, and prints the notes of the run.
 fn replay(seed: u64) {
     println!("\n2. Seed {seed}, twice");
     let runs = [(); 2].map(|()| run(seed, None, add_carelessly));

@@ -1,4 +1,5 @@
-//! Why a step costs time: a clock that is polled moves, and timers fire between lines.
+//! An example that shows why each step of a thread costs virtual time: a polled clock moves, and timers fire between
+//! lines.
 //!
 //! 1. A thread reads the clock until 10 ms have passed, and says how far two
 //!    readings lie apart; alone, and beside another one that does the same.
@@ -22,12 +23,12 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, Preemption, simulate, thread};
 
 const LINES: usize = 5;
-/// The time after which the alarm comes due, which is at about the third line of work.
+/// How long the alarm thread sleeps. Its timer expires at about the third of the worker's five steps.
 const ALARM: Duration = Duration::from_micros(7);
 const SEEDS: u64 = 1000;
 
-/// Reads the clock until 10 ms have passed. Returns how often, and the least and the
-/// most that lay between two readings.
+/// Reads the clock until 10 ms have passed. Returns the number of readings, and the smallest and largest gap between
+/// two.
 fn poll() -> (u32, Duration, Duration) {
     let begun = Instant::now();
     let (mut rounds, mut last, mut least, mut most) = (0, begun, Duration::MAX, Duration::ZERO);
@@ -50,7 +51,8 @@ fn print_polling(seed: u64, pollers: usize) {
     }
 }
 
-/// How many lines are done when the timer comes due, and when its thread says so.
+/// Returns how many lines of work are done when the alarm's timer expires, and how many when the alarm thread then
+/// runs.
 fn lines_before_alarm(seed: u64, preemption: Option<Preemption>) -> (usize, usize) {
     let outcome = simulate(Config { preemption, ..Config::seed(seed) }, || {
         let done = Arc::new(AtomicUsize::new(0));

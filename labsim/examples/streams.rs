@@ -1,4 +1,4 @@
-//! Independent random streams: remove one message, and the others keep their delays.
+//! An example of independent random streams: if one message is removed, the others keep their delays.
 //!
 //! 1. Five messages go from a to b, each right after one from c to d. How long do a's take, with
 //!    c's messages and without? Once as links draw it, and once from a single generator, which is
@@ -22,7 +22,8 @@ use labsim::{Config, simulate};
 const MESSAGES: usize = 5;
 const TRAVEL: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(20);
 
-/// How long a's messages travel: each has a stream, named after its link and number.
+/// Returns the delays of node a's messages as labsim draws them, from one random stream for each link and message
+/// number.
 fn from_streams(seed: u64, with_c: bool) -> String {
     let outcome = simulate(Config::seed(seed), move || {
         let [a, b, c, d] = ["a", "b", "c", "d"].map(Node::new);
@@ -43,7 +44,7 @@ fn from_streams(seed: u64, with_c: bool) -> String {
     outcome.result.expect("nothing here fails a run")
 }
 
-/// How long a's messages would travel if all messages shared one generator.
+/// Returns the delays that node a's messages would have if all messages shared one random generator.
 fn from_one_generator(seed: u64, with_c: bool) -> String {
     let mut all = Stream::new(seed, "all", 0, 0);
     let mut message = || {
@@ -55,7 +56,7 @@ fn from_one_generator(seed: u64, with_c: bool) -> String {
     row((0..MESSAGES).map(|_| message()))
 }
 
-/// What node a rolls: `in_first` times in its first life, and five times in its second.
+/// Returns the dice that node a rolls: `in_first` rolls before a crash and restart, and five rolls after it.
 fn rolls(seed: u64, in_first: usize, with_b: bool) -> [String; 2] {
     let outcome = simulate(Config::seed(seed), move || {
         let (a, b) = (Node::new("a"), Node::new("b"));

@@ -1,4 +1,4 @@
-//! How a thread of a crashed node ends: its stack is unwound, and destructors run.
+//! An example that shows how a thread of a crashed node ends: its stack is unwound, and destructors run.
 //!
 //! Each part has a node of its own, which crashes while its threads are at work.
 //! What they do from then on is in a log: memory behind a lock, which destructors
@@ -30,7 +30,7 @@ const HOUR: Duration = Duration::from_secs(3600);
 
 type Log = Arc<Mutex<Vec<String>>>;
 
-/// Runs `prepare`, which starts threads on a node, and crashes that a little later.
+/// Runs `prepare`, which starts threads on a node, and crashes the node 1 ms later. The result is the threads' log.
 fn crash(prepare: impl FnOnce(Node, Log) + Send + 'static) -> Outcome<Vec<String>> {
     simulate(Config::seed(1), move || {
         let (server, log) = (Node::new("server"), Log::default());
@@ -100,8 +100,8 @@ fn try_all(tx: &Sender<&str>, rx: &Receiver<&str>, other: Node, log: &Log) {
     log.lock().extend(tries);
 }
 
-/// Catches its own unwinding `times` times, and counts how often it did. The
-/// counter is std's, since it is changed by code that is no destructor.
+/// Spawns a thread that catches the unwinding from its node's crash `times` times, and counts that in `caught`. The
+/// counter is std's, because after a crash only destructors may use labsim's.
 fn catches(server: Node, times: u32, caught: Arc<AtomicU32>) {
     server.spawn("survivor", move || {
         while caught.load(Ordering::Relaxed) < times {

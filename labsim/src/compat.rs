@@ -1,4 +1,4 @@
-//! The former names of types. Programs that use them go on working.
+//! Deprecated aliases for renamed types, so that programs that use the old names still compile.
 
 #[doc(hidden)]
 #[deprecated = "it is called TrialResult"]

@@ -35,11 +35,12 @@ use crate::world::Decisions;
 
 pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 
-/// A delay counts as a decision only if it exceeds its minimum by this much. If a delay could shrink to zero, a client
-/// that retries at once would make more calls than any real network allows.
+/// How much a delay must exceed its minimum to count as a decision, which shrinking may remove. If a delay could shrink
+/// to zero, a client that retries at once would make more calls than any real network allows.
 const CALM: Duration = Duration::from_micros(200);
 
-/// True if this run keeps the decision; the caller then carries it out. Always true without a [`Decider`].
+/// Returns whether the caller should carry out the decision `name`, such as a fault. It is false if shrinking has
+/// removed it, and always true without a [`Decider`].
 ///
 /// Draw the numbers of a decision before this is called, so that later draws do not depend on the answer. `text` says
 /// what happens. It is called only in a recorded run, and must not call labsim's locks or clocks.
@@ -48,9 +49,9 @@ pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
     dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
 }
 
-/// Finds the name for a decision whose index holds a number, such as its time, that must be the same in a shrunk run.
-/// Returns the name to pass to [`keeps`]: `now` if its whole kind is kept, and otherwise the first kept name of its
-/// kind and owner whose index is at least `least`.
+/// Returns the name to pass to [`keeps`] for a decision whose index encodes a value, such as its time, that a shrunk
+/// run must repeat. That is `now` if its whole kind is kept. Otherwise it is the first kept name of the same kind and
+/// owner whose index is at least `least`.
 pub fn recall(now: Name, least: u64) -> Option<Name> {
     let Name(kind, owner, _) = now;
     let recalled = dispatch::with_world(|world| {
@@ -66,14 +67,14 @@ pub fn keeps_all(kind: Kind) -> bool {
         != Some(true)
 }
 
-/// True if this run has a [`Decider`], and so may leave decisions out.
+/// True if this run has a [`Decider`], which means that shrinking may have removed faults or preemptions from it.
 #[inline]
 pub fn may_calm() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
-/// Returns the delay as it was drawn, or a minimal delay if the run leaves this decision out. `text` receives the delay
-/// in words.
+/// Returns the delay as it was drawn, or nearly its minimum if shrinking has removed it. `text` describes the decision,
+/// given the formatted delay.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
     if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
@@ -82,7 +83,8 @@ pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -
     least + Duration::from_nanos(nanos(delay.as_nanos() % CALM.as_nanos()))
 }
 
-/// Makes one simulation keep only chosen decisions, and lists the decisions that it takes. Clones are the same decider.
+/// A filter that lets one simulation take only chosen decisions (faults, preemptions), and lists those taken. Clones
+/// share it.
 #[derive(Clone, Debug)]
 pub struct Decider(Arc<Decisions>);
 

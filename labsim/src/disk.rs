@@ -38,14 +38,14 @@ pub use self::image::{image_of, version_of};
 pub use crate::world::image::Image;
 pub use crate::world::watchers::{Change, Written};
 
-/// The names under which [`Disk::save`] keeps its two byte strings.
+/// The name of the file in which [`Disk::save`] keeps Raft's state.
 const STATE_FILE: &str = "state";
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// Shows every write and every sync in this world to `observer`, on the thread that did it. It must
-/// not wait. It may end the run, change links, and crash nodes, the one that it runs on included: a
-/// test can crash a node between two writes. Observers are called in the order in which they were
-/// added; if one ends the run or crashes the node, the rest are not called for that step.
+/// Registers `observer`, which is called for every disk write and sync of this run, on the thread that did it. It must
+/// not wait. It may end the run, change links, and crash any node, so a test can crash a node between two writes.
+/// Observers are called in the order in which they were added. If one ends the run or crashes the writing node, the
+/// rest are skipped for that write or sync.
 ///
 /// ```
 /// use labsim::disk::{self, Change};
@@ -73,14 +73,14 @@ const SNAPSHOT_FILE: &str = "snapshot";
 ///
 /// # Panics
 ///
-/// Panics outside of a world.
+/// Panics outside of `simulate` and `run_real`.
 #[track_caller]
 pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
     let observer: DiskObserver = Arc::new(observer);
     dispatch::on_world(|world| world.watchers.lock().disks.push(observer));
 }
 
-/// The files of the disk in a folder, as its last complete sync wrote them.
+/// Reads the files of a disk that is stored in a real folder, as its last complete sync wrote them.
 ///
 /// This takes no lock and changes nothing, so another process may have the disk [open](Disk::open). If that process
 /// writes at the same moment, the folder may seem damaged: then try again.
@@ -92,7 +92,8 @@ pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>
     directory::read_files(folder.as_ref())
 }
 
-/// The [id](Disk::id) of the disk in a folder. Like [`read_folder`], this takes no lock and changes nothing.
+/// Reads the [id](Disk::id) of a disk that is stored in a real folder. Like [`read_folder`], it takes no lock and
+/// changes nothing.
 ///
 /// # Errors
 ///
@@ -127,28 +128,28 @@ enum Backing {
     Directory(Arc<Directory>),
 }
 
-/// The future contents of a file: see [`Disk::stage`].
+/// File contents that [`Disk::stage`] has written ahead of time, and that can later replace a file.
 #[derive(Debug)]
 pub struct Staged(Content);
 
-/// What a disk in a folder [publishes](crate::watch::subscribe_outside).
+/// An event that a disk in a real folder [publishes](crate::watch::subscribe_outside) for monitoring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Activity {
-    /// A sync has written something.
+    /// A sync has made some writes durable.
     Synced {
         /// The number of bytes that the sync has written.
         bytes: usize,
         /// How long the sync took.
         took: Duration,
     },
-    /// A sync begins to wait for room, so nothing becomes durable.
+    /// A sync begins to wait for free space or a file descriptor. Nothing becomes durable meanwhile.
     Full,
-    /// A sync that has waited for room is done.
+    /// A sync that had to wait for free space or a file descriptor has finished.
     HasRoom,
-    /// [`Disk::stage`] begins to wait for room. Syncs go on, as long as they fit.
+    /// [`Disk::stage`] begins to wait for free space or a file descriptor. Syncs go on, as long as they fit.
     StageWaits,
-    /// A [`Disk::stage`] that has waited for room is done.
+    /// A [`Disk::stage`] that had to wait for free space or a file descriptor has finished.
     StageDone,
 }
 
@@ -157,7 +158,7 @@ impl Disk {
         Self { backing: Backing::Node(life) }
     }
 
-    /// Opens the disk in a folder of this machine, and creates it if there is none. Only the owner can use the files
+    /// Opens a disk that is stored in a real folder, and creates it if there is none. Only the owner can use the files
     /// that are created. The folder is locked until the last clone is dropped.
     ///
     /// What a crash has left of an unfinished sync is cut off. Since some damage looks the same, the bytes are kept in a
@@ -178,8 +179,7 @@ impl Disk {
         Ok(Self { backing: Backing::Directory(Arc::new(Directory::open(folder.as_ref())?)) })
     }
 
-    /// Returns a number that identifies the disk: the number of its node, or a random number that a folder keeps for
-    /// good.
+    /// Returns a number that identifies the disk: its node's number, or a random number that is stored in its folder.
     pub fn id(&self) -> u32 {
         match &self.backing {
             Backing::Node(life) => life.node.0,
@@ -187,7 +187,7 @@ impl Disk {
         }
     }
 
-    /// The file's bytes, unsynced ones included; empty if there is none.
+    /// Returns the file's contents, unsynced writes included. A missing file is empty.
     #[track_caller]
     pub fn read(&self, file: &str) -> Vec<u8> {
         match &self.backing {
@@ -221,8 +221,8 @@ impl Disk {
         }
     }
 
-    /// Returns how many bytes were written to the disk, or to a folder since it was opened. Appended bytes count, and
-    /// so does the whole of each replaced file.
+    /// Returns how many bytes were written to the disk (for a real folder, since it was opened). It counts appended
+    /// bytes, and the whole of each replaced file.
     #[track_caller]
     pub fn written_bytes(&self) -> u64 {
         match &self.backing {
@@ -249,8 +249,8 @@ impl Disk {
         self.write(file, 0, |content| *content = bytes);
     }
 
-    /// Writes the contents of a large file ahead of time: these parts, one after the other. No file changes yet, and
-    /// syncs of other threads go on meanwhile.
+    /// Writes the concatenated `parts` ahead of time, as the contents for a later `replace_staged`. No file changes
+    /// yet, and other threads can sync meanwhile.
     pub fn stage(&self, parts: &[&[u8]]) -> Staged {
         match &self.backing {
             Backing::Node(_) => Staged(Content::Bytes(parts.concat())),
@@ -300,14 +300,13 @@ impl Disk {
         self.sync();
     }
 
-    /// What [`save`](Self::save) saved last; two empty strings at first.
+    /// Returns the state and the snapshot that [`save`](Self::save) stored last. Both are empty before the first save.
     #[track_caller]
     pub fn load(&self) -> (Vec<u8>, Vec<u8>) {
         (self.read(STATE_FILE), self.read(SNAPSHOT_FILE))
     }
 
-    /// Lets every [`sync`](Self::sync) from now on take a time drawn anew from `range`. An empty range turns the delay
-    /// off.
+    /// Makes each later [`sync`](Self::sync) take a random time from `range`. An empty range turns the delay off.
     #[track_caller]
     pub fn set_sync_delay(&self, range: Range<Duration>) {
         self.with(|disk| disk.sync_delay = range);
@@ -330,7 +329,7 @@ impl Disk {
         }
     }
 
-    /// Shows a write or a sync to the observers of the disks, with no table locked.
+    /// Calls the disk observers with a write or a sync. No internal lock is held while they run.
     fn show(&self, event: u64, change: Change<'_>) {
         let observer = |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
         for observer in (0..).map_while(observer) {

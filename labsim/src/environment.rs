@@ -1,8 +1,8 @@
-//! Settings for code whose constructor has no argument for them: one value of each type.
+//! A store of settings with one value for each type, for code whose constructor has no argument for them.
 //!
-//! These values are to a world what environment variables are to a process. A value that is set in a world is seen by
-//! all of its threads, and by no other world. A value that is set outside of a world is seen by all threads that belong
-//! to no world.
+//! These values are to a run what environment variables are to a process. A value that is set in a run is seen by all
+//! of its threads, and by no other run. A value that is set outside of a run is seen by all threads that belong to no
+//! run.
 //!
 //! Boundary: keeps values of any type. Knows none of them, and takes no step.
 
@@ -16,7 +16,7 @@ use crate::world::Values;
 
 static OUTSIDE: Values = Mutex::new(Vec::new());
 
-/// Sets the value of this type.
+/// Stores `value` as the setting of the type `T` for the calling thread's run, and replaces an earlier one.
 ///
 /// ```
 /// use labsim::{Config, environment, simulate};
@@ -42,7 +42,7 @@ pub fn set<T: Any + Send + Sync>(value: T) {
     });
 }
 
-/// The value of this type, if one was set.
+/// Returns the setting of the type `T` in the calling thread's run, if one was set.
 pub fn get<T: Any + Clone>() -> Option<T> {
     with(|values| values.iter().find(|value| value.is::<T>()).cloned())?.downcast_ref().cloned()
 }

@@ -1,4 +1,4 @@
-//! Clocks and randomness of std, provided by the simulation. Linux with glibc only.
+//! Overrides C library functions, so that std's clocks and randomness come from the simulation. Linux with glibc only.
 //!
 //! What std takes from the machine comes from a few functions of the C library. A
 //! program that calls [`interpose!`](crate::interpose!) defines functions of those
@@ -63,7 +63,7 @@ macro_rules! interpose {
         }
     };
     ($($name:ident($($argument:ident: $type:ty),+) -> $result:ty;)+) => {
-        /// The C library's functions that a simulation answers itself.
+        /// Overrides of the C library's functions that a simulation handles itself.
         #[doc(hidden)]
         pub mod interposed {
             use $crate::interposed::{Start, c_int, c_uint, c_void, pthread_attr_t, pthread_t, timespec};
@@ -105,13 +105,12 @@ mod glibc {
     /// The start routine of a POSIX thread.
     pub type Start = extern "C" fn(*mut c_void) -> *mut c_void;
 
-    /// Virtual time zero on the clocks that count from an unknown moment: a day,
-    /// so that a program may subtract an hour.
+    /// What the monotonic clocks show at virtual time zero. It is a day, so that a program can subtract an hour.
     const MONOTONIC_ORIGIN: Duration = Duration::from_secs(24 * 60 * 60);
-    /// Virtual time zero in calendars: the start of 2024.
+    /// What the calendar clocks show at virtual time zero: the start of 2024, as Unix time.
     const CALENDAR_ORIGIN: Duration = Duration::from_secs(1_704_067_200);
 
-    /// The C library's function of that name, which is the next definition after the program's.
+    /// Returns the address of the C library's original function of this name, which the program has overridden.
     #[cold]
     fn look_up(name_and_nul: &'static str) -> *mut c_void {
         crate::base::hints::IS_INTERPOSED.store(true, Ordering::Relaxed);
@@ -125,8 +124,8 @@ mod glibc {
         found
     }
 
-    /// Defines functions that do what is in braces inside a simulation. Otherwise, and if that does
-    /// not return, each calls the C library's function of its name.
+    /// Defines overrides of C library functions. Each runs its block in a simulation, and calls the original function
+    /// outside of one, or if the block does not return.
     macro_rules! functions {
         ($(fn $name:ident($($argument:ident: $type:ty),+) -> $result:ty $simulated:block)+) => {$(
             /// # Safety

@@ -1,4 +1,5 @@
-//! Finds races in threaded code: threads, locks, channels and virtual time under a seed.
+//! A deterministic simulator that finds races in threaded code. A seed decides how threads, locks, channels and virtual
+//! time behave.
 //!
 //! # A queue, and its race
 //!
@@ -192,6 +193,6 @@ pub use run::{run_real, simulate};
 pub use sim::exit;
 pub use watch::fail;
 
-/// Cargo compiles a crate again when a variable that it has read changes. Workspaces that each have a copy of labsim,
-/// and share a target folder, set this variable to their path. Nothing uses its value.
+/// Makes cargo rebuild labsim when `RAFTLAB_WORKSPACE` changes. Workspaces that each have a copy of labsim, and share a
+/// target folder, set this variable to their path. Nothing uses its value.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");

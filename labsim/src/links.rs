@@ -1,4 +1,4 @@
-//! Links: the connections between nodes, as plain data.
+//! The network links between nodes, as settings that decide whether each message is lost, delayed or duplicated.
 //!
 //! There is a link in each direction between any two nodes, and each has its own [`Link`], which tests
 //! change while the world runs. A link carries nothing by itself. The code that moves messages calls
@@ -33,8 +33,8 @@ pub fn get(from: Node, to: Node) -> Link {
     dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), Link::clone))
 }
 
-/// Changes the link from `from` to `to`, for messages that leave from now on.
-/// Clearing [`Link::held`] releases what it holds at once.
+/// Changes the link from `from` to `to`, for messages that are sent from now on. Clearing [`Link::held`] releases the
+/// held messages at once.
 ///
 /// ```
 /// use labsim::{Config, links, node::Node, simulate};
@@ -65,7 +65,7 @@ pub fn change(from: Node, to: Node, change: impl FnOnce(&mut Link)) {
     });
 }
 
-/// Records what has changed, if anything has.
+/// Records the change of a link as a `cut`, `heal` or `link` event, unless nothing has changed.
 fn record_change(from: NodeId, to: NodeId, former: &Link, now: &Link) {
     let ends = || vec![("from", from.into()), ("to", to.into())];
     if former == now {
@@ -78,7 +78,8 @@ fn record_change(from: NodeId, to: NodeId, former: &Link, now: &Link) {
     record::emit_as(Class::Milestone, "link", || [ends(), now.fields()].concat());
 }
 
-/// Sends one message over the link, and returns its fate.
+/// Decides whether the next message over the link is lost, delayed or duplicated. The caller delivers the message
+/// itself.
 ///
 /// A message from a node to itself arrives at once.
 #[track_caller]
@@ -86,8 +87,8 @@ pub fn send(from: Node, to: Node) -> Fate {
     send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
 }
 
-/// Sends one message, as [`send`] does. `what` names the message in the text of a [decision]. Unless `may_double` is
-/// true, the message is never duplicated.
+/// Decides a message's fate as [`send`] does, but never duplicates it unless `may_double`. `what` describes the message
+/// in the text of a [decision].
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();
@@ -100,7 +101,7 @@ pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String
     })
 }
 
-/// Removes from a message's fate the loss, copy or delay that shrinking has left out.
+/// Returns a message's fate without the loss, duplicate or delay that shrinking has removed from the run.
 #[cold]
 fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
     let (number, least) = world.links.last_sent(from, to);
@@ -123,8 +124,7 @@ fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -
     }
 }
 
-/// True if a message that left now would not be cut off. A node is never cut off
-/// from itself.
+/// True if the link from `from` to `to` is not cut. A node is never cut off from itself.
 #[track_caller]
 pub fn is_up(from: Node, to: Node) -> bool {
     from == to || dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), |link| link.up))
@@ -138,12 +138,12 @@ pub fn is_instant(from: Node, to: Node) -> bool {
     from == to || dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), is_instant))
 }
 
-/// Waits as long as a message is on its way, by the world's time.
+/// Sleeps for a message's travel time, measured in the run's true time and not on the node's clock.
 ///
 /// # Panics
 ///
-/// Panics outside of a world. Fails the run if the calling thread holds a lock, unless the [`Rules`](crate::Rules)
-/// allow that.
+/// Panics outside of a run. Fails the run if the calling thread holds a lock, unless the [`Rules`](crate::Rules) allow
+/// that.
 #[track_caller]
 pub fn travel(duration: Duration) {
     let place = Location::caller();
@@ -160,9 +160,9 @@ pub fn travel(duration: Duration) {
     }
 }
 
-/// Waits as [`travel`] does, and returns true. If a simulated thread is killed meanwhile, this may return false instead of
-/// unwinding the thread, which is much faster. The caller must then return from the thread's body at once: it may drop
-/// its values, and do nothing else. Joining the thread gives the value that its body has returned.
+/// Sleeps as [`travel`] does, and returns true. If a simulated thread is killed meanwhile, this may return false, which
+/// is much faster than unwinding it. The caller must then return from the thread's body at once: it may drop its
+/// values, and do nothing else. Joining the thread gives the value that its body has returned.
 #[must_use = "a thread that was killed has to return"]
 #[track_caller]
 pub fn travel_unless_killed(duration: Duration) -> bool {
@@ -180,7 +180,7 @@ pub fn travel_unless_killed(duration: Duration) -> bool {
     })
 }
 
-/// Waits until the link is not held, as a message does at its far end.
+/// Blocks while the link's `held` flag is set. The code that delivers a message calls this before the delivery.
 #[track_caller]
 pub fn wait_until_released(from: Node, to: Node) {
     let wait = |world: &World| {
@@ -192,7 +192,7 @@ pub fn wait_until_released(from: Node, to: Node) {
     record::quietly(|| dispatch::on_world(wait));
 }
 
-/// The place where the held messages of a world wait for their release.
+/// The lock and the condition variable on which held messages wait until their link releases them.
 #[derive(Default)]
 struct Gate {
     checking: Mutex<()>,

@@ -35,7 +35,7 @@ use crate::{dispatch, real, record, time};
 pub use crate::base::ids::NodeId;
 pub use crate::dispatch::visit::{Crashed, visit};
 
-/// A machine of the running world. Copies name the same machine.
+/// A handle to a simulated machine of the current run. Copies name the same machine.
 ///
 /// ```
 /// use labsim::{Config, node::Node, simulate, thread, time::Duration};
@@ -57,11 +57,11 @@ pub struct Node {
 }
 
 impl Node {
-    /// Adds a machine to the world, up and with an empty disk.
+    /// Adds a node to the current run. It is up, and has an empty disk.
     ///
     /// # Panics
     ///
-    /// Panics outside of a world.
+    /// Panics outside of `simulate` and `run_real`.
     #[track_caller]
     pub fn new(name: impl Into<Arc<str>>) -> Self {
         let name = name.into();
@@ -74,9 +74,10 @@ impl Node {
         dispatch::visit::acting_life().ok().flatten().map(|life| Self { id: life.node })
     }
 
-    /// Runs `call` on behalf of this node, with the guarantees of [`visit`]. A thread that `call` spawns belongs to the
-    /// node and dies with it, and [`current`](Self::current) returns the node. The calling thread itself survives a
-    /// crash of the node; the threads that it spawns after the crash never run. This takes no step.
+    /// Runs `call` on the calling thread on behalf of this node, with the guarantees of [`visit`]. A thread that `call`
+    /// spawns belongs to the node and dies with it, and [`current`](Self::current) returns the node. The calling thread
+    /// survives a crash of the node, but the threads that it spawns after the crash never run. This is no scheduling
+    /// point.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread};
@@ -101,7 +102,7 @@ impl Node {
         self.id
     }
 
-    /// The first node of this world that has that name.
+    /// Returns the first node of the current run that has this name.
     #[track_caller]
     pub fn named(name: &str) -> Option<Self> {
         let count = dispatch::on_world(|world| world.nodes.lock().nodes.len());
@@ -130,8 +131,8 @@ impl Node {
         dispatch::on_world(|world| world.nodes.lock().get(self.id).life)
     }
 
-    /// True if the node is up and has been restarted exactly `life` times. This takes no step, so a loop that does
-    /// nothing else would never end.
+    /// True if the node is up and has been restarted exactly `life` times. This is no scheduling point, so a loop that
+    /// polls only this never ends.
     #[track_caller]
     pub fn is_in_life(self, life: u32) -> bool {
         dispatch::on_world(|world| world.is_current(Life { node: self.id, number: life }))
@@ -149,8 +150,8 @@ impl Node {
         self.spawn_after(Duration::ZERO, name, body)
     }
 
-    /// Starts a thread on the node that takes its first step only `delay` later. This is how a message in flight is
-    /// modelled: it belongs to the receiver from the start, and no thread waits for it.
+    /// Starts a thread on the node that begins to run after `delay`. This models a message in flight, which belongs to
+    /// the receiver from the start, and for which no thread waits.
     #[track_caller]
     pub fn spawn_after<T: Send + 'static>(
         self,
@@ -191,7 +192,8 @@ impl Node {
         self.change("crash", take_down, Core::crash, real::crash);
     }
 
-    /// Applies `change` to the node's entry, and stops or resumes the threads of the life that `change` returns.
+    /// Crashes, pauses or resumes the node. `change` updates the node's state, and returns the incarnation to whose
+    /// threads `simulated` or `real` is then applied.
     #[track_caller]
     fn change(
         self,
@@ -311,8 +313,7 @@ impl Node {
         self.change_clock(|clock, now| clock.with_rate(now, rate_ppm));
     }
 
-    /// Puts the node's clock forward by `ahead`, all at once. The time-outs of its
-    /// threads come due earlier by as much.
+    /// Makes the node's clock jump forward by `ahead`. The timeouts of its threads expire that much earlier.
     ///
     /// There is no way to put a clock back, since the clock of a running machine is monotonic. To have one node behind
     /// the others, put the other clocks forward.

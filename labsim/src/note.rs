@@ -1,4 +1,4 @@
-//! Notes: a student's print statements, with time, node and thread.
+//! The `note!` macro, a print statement for students that adds the time, the node and the thread.
 //!
 //! A world hands out its last notes with its outcome, so that a failed test shows what its servers did
 //! just before. Outside of a world a note goes to standard error at once, with the Unix time, by which
@@ -21,7 +21,7 @@ const NOTES_KEPT: usize = 1000;
 /// The longest text of a note, in bytes; the rest is cut off.
 const TEXT_BYTES_MAX: usize = 500;
 
-/// Leaves a note under a topic: `note!("vote", "granted to {candidate}")`.
+/// Logs a line under a topic, with the time, node and thread: `note!("vote", "granted to {candidate}")`.
 ///
 /// Takes no virtual time and is no step: a note never changes what a run does.
 ///
@@ -42,7 +42,7 @@ macro_rules! note {
     };
 }
 
-/// Leaves a note. [`note!`](crate::note!) is the short way to call this.
+/// Logs a line under a topic. [`note!`](crate::note!) is the short way to call this.
 pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     let mut text = text.to_string();
     if text.len() > TEXT_BYTES_MAX {

@@ -1,4 +1,4 @@
-//! Random numbers from the seed. Every draw comes from a named stream with an owner.
+//! Random numbers that derive from the run's seed. Each node, and each message on a link, draws from its own stream.
 //!
 //! The seed is the only entropy of a simulation. If all draws came from one generator, one message more would shift
 //! every later draw, and a failing run could not be shrunk step by step. So a [`Stream`] is keyed by
@@ -23,12 +23,12 @@ use crate::dispatch;
 
 pub use crate::base::stream::Stream;
 
-/// The next 64 random bits of the calling thread's node.
+/// Draws 64 random bits from the random stream of the calling thread's node.
 pub fn next_u64() -> u64 {
     dispatch::draw()
 }
 
-/// A number in `0..n`, each equally likely.
+/// Draws a number uniformly from `0..n`.
 ///
 /// ```
 /// let outcome = labsim::simulate(labsim::Config::seed(3), || labsim::rand::below(6) + 1);
@@ -43,13 +43,12 @@ pub fn below(n: u64) -> u64 {
     below_with(n, dispatch::draw)
 }
 
-/// True with probability `p`, which is taken to lie within 0 and 1.
+/// Returns true with the probability `p`, which is clamped to the range from 0 to 1.
 pub fn chance(p: f64) -> bool {
     chance_of(p, dispatch::draw())
 }
 
-/// A time span within `range`, to the nanosecond; its end is excluded. An empty
-/// range yields its start.
+/// Draws a duration from `range`, to the nanosecond and without its end. An empty range yields its start.
 ///
 /// This is how an election timeout is drawn:
 ///

@@ -47,14 +47,14 @@ use crate::sim::{self, Causes};
 pub use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
 pub use crate::dispatch::is_dying;
 
-/// True if this run is recorded. Never in a real world.
+/// True if the current run records its events. A run on OS threads never does.
 #[inline]
 pub fn is_on() -> bool {
     dispatch::in_simulation(|core| core.config.record) == Some(true)
 }
 
-/// Adds an event, caused by the calling thread's last one. Returns its number; 0 if
-/// nothing is recorded, and from the destructors of a dying thread.
+/// Records an event whose cause is the calling thread's last event, and returns its number. Returns 0 if the run is not
+/// recorded, or the thread is being killed.
 ///
 /// `fields` is not called if nothing is recorded. It must not emit.
 ///
@@ -85,9 +85,9 @@ pub fn emit_caused_by(kind: &'static str, causes: &[u64], fields: impl FnOnce() 
     write(Class::Normal, kind, Causes::These(causes), fields)
 }
 
-/// Adds an event with the given causes, even from a destructor of a thread that dies with its node. Use it to record
-/// the fate of something that the thread held. The thread's last event, which is then the crash, is a cause too.
-/// Nothing is emitted once the run is over: all threads are unwound then, though nothing has happened to them.
+/// Records an event with the given causes, even from a destructor of a thread whose node has crashed. Use it to record
+/// what became of something that the thread held. The crash is then a cause too. Nothing is recorded once the run is
+/// over, when all threads are unwound without a crash.
 pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     if !is_on() || sim::with(sim::Core::has_failed) {
         return 0;
@@ -118,7 +118,7 @@ pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     }
 }
 
-/// Sets how long an event is kept. Does nothing if there is no such event.
+/// Sets an event's class, which decides when a full record drops it. Does nothing if there is no such event.
 pub fn set_class(number: u64, class: Class) {
     if number != 0 && is_on() {
         dispatch::on_world(|world| world.record.lock().set_class(number, class));
@@ -131,13 +131,13 @@ pub fn last() -> u64 {
     if is_on() { sim::with(sim::Core::last_event) } else { 0 }
 }
 
-/// A place in the source as the value of a field, `file:line:column`, which many events share.
-/// [`Value::Nothing`] if nothing is recorded.
+/// Converts a source location to a field value `file:line:column`, which events share. Returns [`Value::Nothing`] if
+/// the run is not recorded.
 pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
-/// Runs `waits` without recording its timers or its waits for locks. This is for a layer that waits on behalf of the
+/// Runs `waits` without recording its timers and lock waits as events. It is for libraries that wait on behalf of the
 /// calling thread.
 pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     if !is_on() {

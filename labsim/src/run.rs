@@ -1,4 +1,4 @@
-//! The two entry points that make one run: `simulate` and `run_real`.
+//! The two entry points that start one run: `simulate` and `run_real`.
 //!
 //! Boundary: hands a body to an engine.
 
@@ -9,7 +9,7 @@ use crate::base::mode::{Mode, mode};
 use crate::base::outcome::Outcome;
 use crate::{dispatch, real, sim, thread};
 
-/// Runs `body` as the first thread of a simulated world.
+/// Runs `body` as the main thread of a deterministic simulation, and returns the outcome.
 ///
 /// Returns when `body` has returned, when anything in the world failed, or when a limit of `config`
 /// was passed, whichever comes first. Threads that are still alive are then unwound. The same
@@ -42,7 +42,7 @@ pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Se
     sim::simulate(config, thread::boxed(body), Location::caller())
 }
 
-/// Runs `body` as the first thread of a world on OS threads, in real time.
+/// Runs `body` on OS threads and in real time, with the same nodes, links and disks as a simulation has.
 ///
 /// The program is the same as for [`simulate`], but it runs with the machine's own scheduling and clock, so no seed
 /// reproduces the run. The seed still feeds [`rand`](crate::rand) and the links. [`Config::time_limit`] counts real
@@ -62,7 +62,7 @@ pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Se
 ///
 /// # Panics
 ///
-/// If the caller is itself in a world.
+/// Panics if the caller is itself inside `simulate` or `run_real`.
 #[track_caller]
 pub fn run_real<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
     assert!(mode() == Mode::Outside, "a real world was started inside another world");

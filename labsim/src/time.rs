@@ -1,4 +1,4 @@
-//! Virtual time: a clock that moves only by steps, or when no thread can run.
+//! Defines `Instant` on virtual time, which advances as threads take steps and jumps ahead when all of them wait.
 //!
 //! A simulated thread never waits for the machine. Each of its steps costs
 //! about a microsecond of virtual time, and when every thread is blocked, the
@@ -44,7 +44,7 @@ pub use std::time::Duration;
 /// ```
 #[derive(Clone, Copy)]
 pub struct Instant {
-    /// The distance of the moment from the start of its clock.
+    /// The nanoseconds between the start of the clock and this moment. `is_before` gives the sign.
     nanos: u64,
     /// True if the moment lies before the start of its clock.
     is_before: bool,
@@ -59,8 +59,8 @@ enum Clock {
 }
 
 impl Instant {
-    /// The present moment, on the clock of the world that the caller runs in, or of its node. In a
-    /// simulation this is a step like any other, so two readings of one thread always differ.
+    /// Returns the current time on the clock of the caller's node, which is virtual in a simulation. There it takes a
+    /// step, so two readings by one thread always differ.
     #[track_caller]
     pub fn now() -> Self {
         match mode() {
@@ -80,8 +80,8 @@ impl Instant {
         }
     }
 
-    /// How long after the start of its simulation this moment is; zero if it lies before. Returns None on the machine's
-    /// clock. This takes no step.
+    /// Returns the time from the start of the simulation to this moment, or zero if it is earlier. Returns `None` for a
+    /// moment of the real clock. Takes no step.
     pub fn since_start(self) -> Option<Duration> {
         (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.virtual_nanos()))
     }
@@ -91,14 +91,14 @@ impl Instant {
         Self { nanos, is_before: false, clock: Clock::Virtual }
     }
 
-    /// Nanoseconds from the start of a simulation to this moment of it.
+    /// Returns the nanoseconds from the start of the simulation to this moment. Panics for a moment of the real clock.
     #[track_caller]
     pub(crate) fn virtual_nanos(self) -> u64 {
         self.same_clock(&Self::at(0));
         if self.is_before { 0 } else { self.nanos }
     }
 
-    /// Converts one of std's instants.
+    /// Converts a `std::time::Instant` to an `Instant` of the machine's real clock.
     pub(crate) fn from_std(moment: std::time::Instant) -> Self {
         let origin = machine_origin();
         let nanos = (moment.max(origin) - moment.min(origin)).as_nanos() as u64;
@@ -113,19 +113,19 @@ impl Instant {
         if self.is_before { origin.checked_sub(apart).or(Some(origin)) } else { origin.checked_add(apart) }
     }
 
-    /// How long ago `earlier` was; zero if it lies ahead.
+    /// Returns the time from `earlier` to this moment, or zero if `earlier` is later.
     #[track_caller]
     pub fn duration_since(&self, earlier: Instant) -> Duration {
         self.saturating_duration_since(earlier)
     }
 
-    /// How long ago `earlier` was; zero if it lies ahead.
+    /// Returns the time from `earlier` to this moment, or zero if `earlier` is later.
     #[track_caller]
     pub fn saturating_duration_since(&self, earlier: Instant) -> Duration {
         self.checked_duration_since(earlier).unwrap_or_default()
     }
 
-    /// How long ago `earlier` was, or nothing if it lies ahead.
+    /// Returns the time from `earlier` to this moment, or `None` if `earlier` is later.
     #[track_caller]
     pub fn checked_duration_since(&self, earlier: Instant) -> Option<Duration> {
         self.same_clock(&earlier);
@@ -133,19 +133,18 @@ impl Instant {
             .then(|| Duration::from_nanos(nanos(self.signed().abs_diff(earlier.signed()))))
     }
 
-    /// How long ago this moment was; zero if it lies ahead.
+    /// Returns the time that has passed since this moment, or zero if it is in the future.
     #[track_caller]
     pub fn elapsed(&self) -> Duration {
         Self::now().saturating_duration_since(*self)
     }
 
-    /// The moment `duration` later, or nothing past the end of the clock (584
-    /// years).
+    /// Returns the moment `duration` later, or `None` if that is past the end of the clock (584 years).
     pub fn checked_add(&self, duration: Duration) -> Option<Instant> {
         self.moved(duration.as_nanos() as i128)
     }
 
-    /// The moment `duration` earlier, or nothing if that is a century before the clock began.
+    /// Returns the moment `duration` earlier, or `None` if that is over a century before the clock began.
     pub fn checked_sub(&self, duration: Duration) -> Option<Instant> {
         self.moved(-(duration.as_nanos() as i128))
     }
@@ -259,8 +258,7 @@ impl Sub for Instant {
     }
 }
 
-/// Seconds with three decimals, cut off and not rounded: an event is never
-/// shown later than it was.
+/// Prints seconds with three decimals. It truncates, so that an event is never shown later than it was.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", if self.is_before { "-" } else { "" }, Seconds(self.nanos))

@@ -1,4 +1,4 @@
-//! Watching a run from inside it: published values, and their listeners.
+//! Lets the code under test publish values, and lets checkers in the same run listen to them and fail the run.
 //!
 //! The code under test publishes values, preferably from a lock that does so by itself
 //! ([`Mutex::observed`](crate::sync::Mutex::observed)). The code that judges the run listens, and
@@ -21,7 +21,7 @@ use crate::{dispatch, real};
 pub use crate::base::hazard::{Hazard, HazardKind, WaitReason, WaitingThread};
 pub use crate::world::watchers::Seen;
 
-/// Calls `listener` with every `V` that is published in this world from now on.
+/// Calls `listener` with every `V` that is published in this run from now on.
 ///
 /// It runs on the publishing thread, at once and to the end: it must not wait,
 /// lock, or publish. It may call [`fail`].
@@ -44,7 +44,7 @@ pub use crate::world::watchers::Seen;
 ///
 /// # Panics
 ///
-/// Outside of a world.
+/// If the caller is in no run, simulated or real.
 #[track_caller]
 pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) {
     subscribe_with_owner(move |seen, _, value| listener(seen, value));
@@ -71,23 +71,23 @@ pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'stati
 ///
 /// # Panics
 ///
-/// Outside of a world.
+/// If the caller is in no run, simulated or real.
 #[track_caller]
 pub fn subscribe_with_owner<V: 'static>(listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send + 'static) {
     let entry = entry(listener);
     dispatch::on_world(|world| world.watchers.lock().listeners.push(entry));
 }
 
-/// The listeners for threads that are in no world.
+/// The listeners for values that threads publish outside of any run.
 static OUTSIDE: Mutex<Vec<(TypeId, Listener)>> = Mutex::new(Vec::new());
 
-/// As [`subscribe`], for what threads outside of any world publish, until the process ends. So a real server can
-/// make metrics of the values that its tests judge.
+/// Works like [`subscribe`], but for values published outside of any run, until the process ends. So a real server can
+/// derive metrics from the values that its tests check.
 pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'static) {
     OUTSIDE.lock().push(entry(move |_, _, value| listener(value)));
 }
 
-/// Publishes a value that belongs to no observed lock. It is no step of a simulation.
+/// Publishes a value to the listeners for its type, without an observed lock. Takes no simulation step.
 pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
     Watch::of_current_node().publish(value);
 }
@@ -101,7 +101,7 @@ fn entry<V: 'static>(mut listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send 
     (TypeId::of::<V>(), Arc::new(Mutex::new(listener)))
 }
 
-/// The right to publish. An observed lock hands it to its observer.
+/// A handle for publishing values to listeners. An observed lock passes one to its observer.
 #[derive(Debug)]
 pub struct Watch {
     owner: Option<NodeId>,
@@ -112,7 +112,7 @@ impl Watch {
         Self { owner: dispatch::visit::acting_life().ok().flatten().map(|life| life.node) }
     }
 
-    /// Shows `view` to all listeners for its type. Does not call `view` if there are none.
+    /// Passes the result of `view` to all listeners for its type. Does not call `view` if there are none.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
         if let Some(first) = find_listener(TypeId::of::<V>(), 0) {
             self.show(first, &view());
@@ -136,14 +136,14 @@ impl Watch {
     }
 }
 
-/// A listener that is taken out of its table, so that the table is free while the listener runs.
+/// A listener's handle, cloned from the table of listeners so that the table is not locked while it runs.
 struct FoundListener {
     listener: Listener,
     /// The position of the next listener for the same type.
     next: Option<usize>,
 }
 
-/// The first listener for the type `wanted`, from the position `from` on.
+/// Finds the first listener for the type `wanted` at or after the index `from`.
 fn find_listener(wanted: TypeId, from: usize) -> Option<FoundListener> {
     let among = |listeners: &[(TypeId, Listener)]| {
         let mut found = (from..listeners.len()).filter(|at| listeners[*at].0 == wanted);
@@ -152,24 +152,24 @@ fn find_listener(wanted: TypeId, from: usize) -> Option<FoundListener> {
     dispatch::with_world(|world| among(&world.watchers.lock().listeners)).unwrap_or_else(|| among(&OUTSIDE.lock()))
 }
 
-/// What the threads of `node` wait for, a line each, except those whose wait has a time-out. Costs
-/// no step; empty outside of simulations.
+/// Returns a line for each thread of `node` that waits without a time-out, saying what it waits for. Takes no step, and
+/// is empty outside of simulations.
 pub fn waiting_threads(node: NodeId) -> Vec<String> {
     waiting_thread_infos(node).iter().map(ToString::to_string).collect()
 }
 
-/// The threads of `node` whose wait has no time-out. Costs no step; empty outside of simulations.
+/// Returns the threads of `node` that wait without a time-out. Takes no step, and is empty outside of simulations.
 pub fn waiting_thread_infos(node: NodeId) -> Vec<WaitingThread> {
     dispatch::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
 }
 
-/// True if a thread of `node` is in a critical section. Costs no step; None outside of simulations.
+/// Returns whether a thread of `node` holds a lock, or `None` outside of simulations. Takes no step.
 pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
 }
 
-/// Asks `listener` about each [`Hazard`] of this simulation from now on. If it returns true, the run goes on; if it
-/// returns false, the run fails as it does without a listener. Does nothing on OS threads, where no hazard is noticed.
+/// Lets `listener` decide from now on whether each [`Hazard`], such as a wait under a lock, is tolerated (true) or
+/// fails the run as usual (false). Does nothing on OS threads, where no hazard is noticed.
 ///
 /// The listener runs on the thread at fault, and must not wait, lock, or fail. Once a wait under a lock is tolerated, a
 /// thread that waits long for a lock is stuck only if the holder's own wait has no end in sight.
@@ -188,7 +188,7 @@ pub fn tolerate(listener: impl FnMut(&Hazard) -> bool + 'static) {
     let _former = dispatch::in_simulation(|core| core.hazard_listener.replace(Some(Box::new(listener))));
 }
 
-/// Fails the run: for code that watches it and has found an error.
+/// Fails the run with `message`. It is meant for checkers that watch the run and have found an error.
 ///
 /// The outcome carries `message`, and `payload` for a caller that knows its type. The failure's
 /// place is where the calling thread took the lock that it holds, if it holds one. Only the first
@@ -196,7 +196,7 @@ pub fn tolerate(listener: impl FnMut(&Hazard) -> bool + 'static) {
 ///
 /// # Panics
 ///
-/// Outside of a world.
+/// If the caller is in no run, simulated or real.
 #[track_caller]
 pub fn fail(message: impl Into<String>, payload: impl Any + Send) {
     let place = std::panic::Location::caller();

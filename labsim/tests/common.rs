@@ -1,4 +1,4 @@
-//! What both test programs, `main.rs` and `interposed.rs`, need.
+//! Helpers shared by the two test binaries, `main.rs` and `interposed.rs`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::{Command, Output};
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 pub(crate) const MS: Duration = Duration::from_millis(1);
 
-/// Runs the calling test again in a process of its own, and returns that process's output. Returns None in that process.
+/// Reruns the calling test in a child process, and returns the child's output. In the child, returns `None`.
 pub(crate) fn in_own_process() -> Option<Output> {
     const IS_ALONE: &str = "LABSIM_TEST_IS_ALONE";
     std::env::var_os(IS_ALONE).is_none().then(|| {

@@ -1,4 +1,4 @@
-//! The pages quote the real output of programs, real code, and existing source locations.
+//! Tests that the documentation quotes real program output, real code and existing source locations.
 //!
 //! A block of text below a line `<!-- prints: EXAMPLE -->` is output of that example. It consists
 //! of paragraphs, and each must be one of those that the example prints; the page as a whole must
@@ -26,7 +26,7 @@ const PAGES: [&str; 9] = [
     "labsim/docs/systems.md",
 ];
 
-/// The examples that pages quote, with the crate that each belongs to.
+/// The example programs whose output the documentation quotes, each with its crate.
 const EXAMPLES: [(&str, &str); 9] = [
     ("fairness", "labsim"),
     ("crash", "labsim"),
@@ -47,7 +47,7 @@ fn page(name: &str) -> String {
     std::fs::read_to_string(workspace().join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// The paragraphs that an example prints.
+/// Runs an example program, and returns its output split into paragraphs.
 fn paragraphs_of(package: &str, example: &str) -> Vec<String> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["run", "-q", "--offline", "-p", package, "--example", example]).current_dir(workspace());
@@ -64,7 +64,7 @@ fn paragraphs(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// The quoted paragraphs of a page, by the example that prints them.
+/// Returns the paragraphs of output that a documentation page quotes, keyed by the example that prints them.
 fn quotes(page: &str) -> BTreeMap<String, Vec<String>> {
     let mut quotes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for part in page.split("<!-- prints: ").skip(1) {
@@ -162,15 +162,15 @@ fn two_dots_match_any_text() {
     }
 }
 
-/// A source location that a page names.
+/// A source location (`FILE:LINE`) that a documentation page mentions.
 struct Named<'a> {
-    /// The text before it in its line, `at` included.
+    /// The text of the page's line up to the source location, including the word `at`.
     before: &'a str,
     file: PathBuf,
     line: usize,
 }
 
-/// The source locations in a line, if they are files of the workspace.
+/// Returns the source locations in a line of text that refer to files of the workspace.
 fn places(line: &str) -> Vec<Named<'_>> {
     let mut places = Vec::new();
     for (at, _) in line.match_indices(".rs:") {
@@ -187,8 +187,8 @@ fn places(line: &str) -> Vec<Named<'_>> {
     places
 }
 
-/// The function at the end of a path such as `raft::peer::Raft::new::{{closure}}`,
-/// with what a debugger writes around it.
+/// Extracts the function's name from the start of a stack-trace line, such as `new` from
+/// `raft::peer::Raft::new::{{closure}} at `.
 fn function(before: &str) -> Option<String> {
     let before = before.strip_suffix(" at ")?.trim();
     let before = before.rsplit_once(" (").map_or(before, |(path, _arguments)| path);

@@ -1,4 +1,4 @@
-//! The hashes of one program under a seed for each scheduler.
+//! Tests that a fixed program keeps its recorded run hashes, under one seed for each scheduler.
 //!
 //! Seeds are published, in reports and in grades. Debug and release builds on every machine must
 //! produce these numbers. They change whenever a step of the simulator changes: then check that
@@ -12,7 +12,7 @@ use labsim::sync::atomic::{AtomicU64, Ordering};
 use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::{Config, channel, links, rand, simulate, thread, time};
 
-/// A bit of everything that depends on the scheduler.
+/// A program that uses many scheduler-dependent features (locks, channels, links, a crash), and returns a checksum.
 fn program() -> u64 {
     let shared = Arc::new((Mutex::new(0u64), Condvar::new(), AtomicU64::new(0)));
     let (tx, rx) = channel::bounded(2);

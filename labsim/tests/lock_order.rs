@@ -1,5 +1,4 @@
-//! Locks that are taken in opposite orders: reported though no deadlock happens, and not reported
-//! if none can.
+//! Tests that opposite lock orders are reported even if no deadlock happens, and are not reported if none can.
 //!
 //! The threads of these scenarios run some milliseconds apart, so that they never wait for each
 //! other.
@@ -220,7 +219,7 @@ fn a_tried_lock_is_not_reported() {
     });
 }
 
-/// A wait on a condition takes its lock again, whatever is held by then.
+/// Shows that the lock-order check counts a `Condvar` wait as taking its lock again, under the other locks then held.
 #[test]
 fn a_wait_takes_its_lock_again() {
     assert_reported(|| {
@@ -292,7 +291,7 @@ fn a_guard_lock_that_both_read_does_not_count() {
     });
 }
 
-/// The main thread takes the locks again when the other thread exists.
+/// Shows that a lock order counts again if the main thread repeats it after the other thread was spawned.
 #[test]
 fn a_repeated_acquisition_counts_again() {
     assert_reported(|| {
@@ -307,7 +306,7 @@ fn a_repeated_acquisition_counts_again() {
     });
 }
 
-/// Of many acquisitions, the one that matters is neither the first nor the last.
+/// Shows that the lock-order check remembers an acquisition that is recent but not the latest of many.
 #[test]
 fn the_latest_acquisitions_are_remembered() {
     assert_reported(|| {
@@ -328,7 +327,7 @@ fn the_latest_acquisitions_are_remembered() {
     });
 }
 
-/// Locks of former threads are forgotten; those that are still in use are remembered again.
+/// Shows that the lock-order check still finds a cycle among live locks after forgetting thousands of old ones.
 #[test]
 fn old_locks_and_threads_are_forgotten() {
     fn many(opposite: bool) {

@@ -1,8 +1,7 @@
-//! Simulations that are started inside others: the outer one is stopped meanwhile, and does not
-//! notice, however the inner one ends.
+//! Tests nested simulations: the outer one is suspended, and is unaffected by how the inner one ends.
 //!
-//! This program is interposed, so that std's clock, threads and chance are those of a
-//! simulation where there is one, and of the machine while one waits for another.
+//! This program uses `interpose!`, so std's clock, threads and randomness are simulated inside a simulation. They are
+//! the real ones while one simulation waits for another.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -45,8 +44,8 @@ fn an_inner_run_equals_the_same_run_alone() {
     }
 }
 
-/// Twenty writes, each of which ends in `inner`: called by observers of disks and of
-/// locks, and once by a thread.
+/// Returns the body of an outer simulation, which calls `inner` from a disk observer and a lock observer during twenty
+/// writes, and once from its main thread.
 fn outer(inner: fn()) -> impl FnOnce() -> (Vec<u32>, Duration) {
     move || {
         let node = Node::new("S");
@@ -74,10 +73,10 @@ fn outer(inner: fn()) -> impl FnOnce() -> (Vec<u32>, Duration) {
     }
 }
 
-/// The kind of failure that an inner run ends with, and the run.
+/// A case of a nested simulation: the expected kind of failure, if any, and a function that runs it.
 type Inner = (Option<FailureKind>, fn() -> Outcome<()>);
 
-/// Inner runs that end in different ways.
+/// Nested simulations that end in different ways, each with its expected kind of failure.
 const INNER: [Inner; 9] = [
     (None, || simulate(Config::seed(1), || drop(busy()))),
     (None, || simulate(Config { thread_limit: 1, stack_bytes: 64 << 10, ..Config::seed(1) }, || ())),
@@ -128,7 +127,7 @@ fn the_outer_run_does_not_notice() {
     }
 }
 
-/// The inner run takes no step for longer than the outer one may.
+/// An outer simulation does not count as stalled while it waits for an inner one, even beyond its `stall_limit`.
 #[test]
 fn a_wait_for_an_inner_run_is_no_stall() {
     alone(|| {
@@ -151,7 +150,7 @@ fn a_wait_for_an_inner_run_is_no_stall() {
     });
 }
 
-/// The wait does not count as sleep, but the CPU time of the inner run counts.
+/// The CPU time of an inner simulation counts for the outer one, and the wait for it does not count as sleep.
 #[test]
 fn cpu_time_of_an_inner_run_counts_for_the_outer_one() {
     fn works() {
@@ -225,7 +224,7 @@ fn each_world_has_its_own_record_and_watchers() {
     assert_eq!((is_on, inner), (true, (false, 0)));
 }
 
-/// A panic after the inner run has ended fails the outer run.
+/// After an inner simulation ends, the calling thread is simulated again, so its panic fails the outer run.
 #[test]
 fn the_outer_thread_is_simulated_again_afterwards() {
     let outcome = simulate(Config::seed(1), || {

@@ -1,4 +1,4 @@
-//! Programs that bypass labsim: they call std or the machine, or loop without any call.
+//! Tests how labsim reports programs that bypass it by calling std or the OS, or by looping without a labsim call.
 //!
 //! Each gets a report that names the thread and the place, and the process goes
 //! on: these tests share one, and run at the same time.
@@ -16,8 +16,8 @@ use labsim::{Config, Failure, FailureKind, Outcome, simulate, thread};
 
 use crate::common::{alone, in_own_process};
 
-/// Short enough for a test, and long enough that a busy machine raises no alarm:
-/// it is the thread's own CPU time that counts.
+/// Returns a configuration with a short stall limit. It counts the thread's own CPU time, so a busy machine causes no
+/// false alarm.
 fn short_stall_limit(seed: u64) -> Config {
     Config { stall_limit: Duration::from_millis(300), ..Config::seed(seed) }
 }
@@ -27,7 +27,7 @@ fn failure<T: std::fmt::Debug>(outcome: Outcome<T>) -> Failure {
     outcome.result.expect_err("the program is a bad one")
 }
 
-/// Checks the kind, the message, the thread and the node, and that the place is in this file.
+/// Asserts that `failure` has this `kind`, mentions `part`, and blames thread `culprit` of S1 at a line of this file.
 fn assert_names(failure: &Failure, kind: FailureKind, part: &str) {
     assert_eq!(failure.kind, kind, "{failure}");
     assert!(failure.message.contains(part), "{failure}");
@@ -37,7 +37,7 @@ fn assert_names(failure: &Failure, kind: FailureKind, part: &str) {
     assert!(place.contains("tests/outside.rs"), "{place}: {failure}");
 }
 
-/// Runs `program` on a node's thread, beside one that sleeps.
+/// Simulates `program` on the thread `culprit` of node S1, next to a thread that only sleeps.
 fn run(config: Config, program: impl FnOnce() + Send + 'static) -> Outcome<()> {
     simulate(config, move || {
         let node = Node::new("S1");
@@ -76,7 +76,7 @@ fn an_abort_is_named_and_survived() {
     assert_names(&failure, FailureKind::Panic, "aborted the program");
 }
 
-/// Spins when it is dropped, with or without calls into labsim.
+/// A value whose destructor loops for ever. It calls into labsim in the loop if the flag is true.
 struct SpinsInDrop(bool);
 impl Drop for SpinsInDrop {
     fn drop(&mut self) {
@@ -89,7 +89,7 @@ impl Drop for SpinsInDrop {
     }
 }
 
-/// The report names std's type, and labsim's to use instead.
+/// When a thread blocks on one of std's sync types, the report names that type and labsim's replacement.
 #[test]
 fn waits_for_std_are_distinguished() {
     let programs: [(fn(), &str); 3] = [
@@ -116,7 +116,7 @@ fn initialises_recursively() {
     println!("{}", *TWICE);
 }
 
-/// The thread is dead, and the report still names it.
+/// If a destructor loops for ever while a crash unwinds its thread, the report still names that thread.
 #[test]
 fn a_destructor_that_spins_while_its_thread_is_crashed_is_named() {
     alone(|| {
@@ -189,7 +189,7 @@ fn a_panic_that_a_destructor_catches_is_no_abort() {
     assert!(outcome.result.unwrap_err().message.contains("the cause"));
 }
 
-/// The loop keeps a little memory, which is no reason to report a memory failure.
+/// A loop that never calls labsim is reported as a busy loop, and not as a memory failure for the little that it holds.
 #[test]
 fn a_loop_without_a_call_is_named() {
     alone(|| {
@@ -252,7 +252,7 @@ fn growth_between_steps_is_stopped_and_freed() {
     assert!(failure.message.contains("MiB of memory"), "{failure}");
 }
 
-/// Values of std that a careless program may depend on.
+/// Returns values that normally differ between runs: a hash set's order, a random number, a duration and a hash.
 fn careless() -> (Vec<u32>, u64, Duration, u64) {
     use rand::Rng;
     let set: HashSet<u32> = (0..50).collect();
@@ -307,7 +307,8 @@ fn std_is_unchanged_outside_of_simulations() {
     assert_ne!(RandomState::new().hash_one(7), RandomState::new().hash_one(7));
 }
 
-/// Without a call of `labsim::exit`, the process ends after some seconds, with the code that the program gave.
+/// After a simulated program calls `process::exit`, the process ends with that code within some seconds, even if
+/// nothing calls `labsim::exit`.
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn a_process_ends_by_itself_after_a_fatal_outcome() {
@@ -318,7 +319,7 @@ fn a_process_ends_by_itself_after_a_fatal_outcome() {
     assert_eq!(inner.status.code(), Some(3));
 }
 
-/// The memory limit is out of reach, so it is the missing steps that fail the run.
+/// A loop that keeps allocating and never calls labsim is a fatal memory failure, even far below the memory limit.
 #[test]
 #[cfg(target_os = "linux")]
 fn a_loop_that_takes_memory_is_named_and_fatal() {
@@ -341,7 +342,7 @@ fn a_loop_that_takes_memory_is_named_and_fatal() {
     });
 }
 
-/// Works for about a millisecond before each step, in one line.
+/// Loops for ever, and computes for about a millisecond before each sleep. All the work is on one source line.
 fn works_slowly(work: u64) {
     loop {
         (0..work).for_each(|number| _ = std::hint::black_box(number));
@@ -349,7 +350,7 @@ fn works_slowly(work: u64) {
     }
 }
 
-/// Returns a configuration with a short CPU limit, which is still long enough that a late sample does not matter.
+/// Returns a configuration with a CPU limit of one second, which is long enough that a late stack sample does no harm.
 fn short_cpu_limit(seed: u64) -> Config {
     Config { cpu_limit: Duration::from_secs(1), ..Config::seed(seed) }
 }
@@ -408,7 +409,7 @@ fn destructors_that_are_too_slow_are_given_up() {
     assert_eq!(obeys.kind, FailureKind::CpuLimit, "{obeys}");
 }
 
-/// Each wait is short enough for the stall limit, and each is followed by a step.
+/// A thread that blocks in the OS again and again is reported, although each wait stays below the stall limit.
 #[test]
 #[cfg(target_os = "linux")]
 fn repeated_waits_for_the_machine_are_named() {
@@ -427,7 +428,7 @@ fn repeated_waits_for_the_machine_are_named() {
     assert!(failure.message.contains(" samples show thread `culprit` at labsim/tests/outside.rs:"), "{failure}");
 }
 
-/// The destructor runs after the run is over, and keeps the run's OS thread from ending.
+/// A thread-local's destructor that blocks after the run, and so keeps the OS thread alive, is reported.
 #[test]
 fn a_thread_local_whose_destructor_does_not_end_is_named() {
     struct Waits;
@@ -453,7 +454,7 @@ fn a_thread_local_whose_destructor_does_not_end_is_named() {
     assert!(broken.abandoned && broken.result.unwrap_err().message.contains("the cause"));
 }
 
-/// The run gets close enough to its limit to be sampled, and still passes.
+/// A run passes if it stays within its CPU limit, even if it gets so close that its stacks are sampled.
 #[test]
 fn a_run_within_its_cpu_limit_passes() {
     let outcome = run(Config { cpu_limit: Duration::from_secs(2), ..Config::seed(1) }, || {
@@ -467,7 +468,7 @@ fn a_run_within_its_cpu_limit_passes() {
     assert!(outcome.cpu > Duration::from_millis(1650), "{:?}", outcome.cpu);
 }
 
-/// Faults that the processor itself reports.
+/// Tests how labsim reports hardware faults, such as a bad memory access or an illegal instruction.
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod faults {
     use super::*;
@@ -494,7 +495,7 @@ mod faults {
         });
     }
 
-    /// No valid address at all, which the processor reports in another way.
+    /// A write to a non-canonical address is reported too, although the processor signals it in another way.
     #[test]
     fn an_invalid_address_is_named() {
         is_named("was killed by SIG", || {
@@ -527,7 +528,7 @@ mod faults {
         });
     }
 
-    /// A fault on an OS thread without a simulation keeps its usual effect.
+    /// A segmentation fault on an OS thread that runs no simulation ends the process as usual.
     #[test]
     #[cfg(target_os = "linux")]
     fn a_fault_of_another_os_thread_ends_the_process() {
@@ -541,8 +542,7 @@ mod faults {
     }
 }
 
-/// A program has to start with a glibc from before 2.30, which has no `gettid`. std can do without it
-/// too, so its reference is a weak one.
+/// The binary has no strong reference to `gettid`, so it starts with a glibc before 2.30. std's reference is weak.
 #[test]
 fn no_recent_function_of_glibc_is_needed() {
     let program = std::env::current_exe().expect("it runs");
@@ -552,7 +552,7 @@ fn no_recent_function_of_glibc_is_needed() {
     assert_eq!(needed, None);
 }
 
-/// The kernel puts the heap of such a program far from its statics. Needs the static C library.
+/// labsim resets statics also in a static PIE, whose heap the kernel puts far from them. Needs the static C library.
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn statics_are_reset_in_a_static_pie() {

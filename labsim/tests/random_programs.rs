@@ -1,13 +1,12 @@
-//! Random programs of everything at once: the same seed is the same run.
+//! Tests that the same seed gives the same run, with random programs that mix all features of labsim.
 //!
 //! Each program is drawn from its seed. Threads of three nodes and of none lock, wait, select,
 //! scope, sleep, write to disks and send over links, while others crash, restart and pause nodes
 //! and change their clocks; and destructors do some of it again. Most of these programs fail, which
 //! is no problem: each must end, and twice in the same way.
 //!
-//! `LABSIM_MIXTURE_SEEDS` sets how many there are. The digest that a run with
-//! `--nocapture` prints is that of every outcome: a debug build and a release
-//! build must print the same.
+//! `LABSIM_MIXTURE_SEEDS` sets the number of programs. With `--nocapture` the test prints a digest of all outcomes,
+//! which must be the same in a debug and a release build.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -25,7 +24,7 @@ use crate::common::MS;
 const STEPS_MAX: u64 = 60_000;
 const DEPTH_MAX: u32 = 3;
 
-/// What all threads of a program share.
+/// The nodes, locks and channels that all threads of a random program share.
 struct Shared {
     nodes: [Node; 3],
     locks: [Mutex<u64>; 3],
@@ -37,7 +36,7 @@ struct Shared {
     queues: [(Sender<Owned>, Receiver<Owned>); 3],
 }
 
-/// A value whose destructor does something.
+/// A value whose destructor performs a labsim operation, such as a send or a spawn, chosen by its number.
 struct Owned(Option<Arc<Shared>>, u64);
 
 impl Drop for Owned {
@@ -64,7 +63,7 @@ fn some_time() -> Duration {
     rand::between(Duration::ZERO..20 * MS)
 }
 
-/// One random step of a thread.
+/// Performs one random operation on the current thread.
 fn act(shared: &Arc<Shared>, depth: u32) {
     let node = shared.nodes[below(3)];
     let (tx, rx) = &shared.queues[below(3)];
@@ -224,7 +223,7 @@ fn run(seed: u64) -> Outcome<u64> {
     simulate(config, program)
 }
 
-/// The parts of an outcome that depend on the seed alone.
+/// Formats the parts of an outcome that depend on the seed alone.
 fn summary(outcome: &Outcome<u64>) -> String {
     let notes: Vec<String> = outcome.notes.iter().map(|note| format!("{note:?}")).collect();
     let Outcome { result, elapsed, steps, timer_events, threads, hash, abandoned, .. } = outcome;

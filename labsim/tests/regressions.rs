@@ -1,6 +1,6 @@
-//! Programs that were written to break the simulator.
+//! Regression tests with programs that were written to break the simulator.
 //!
-//! Each is a regression test: the simulator must not hang, abort, or report something false.
+//! In each of them, the simulator must not hang, abort, or report something false.
 
 use std::panic::resume_unwind;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
-//! A program with statics. `outside.rs` links it statically, and runs it.
+//! Tests that statics are reset between seeds. A test in `outside.rs` links this file statically and runs it.
 
-/// The linker puts statics that begin as zeros into a section of their own.
+/// Statics are reset before each seed, both zero-initialised ones and others, which the linker keeps in separate
+/// sections.
 #[cfg(target_os = "linux")]
 #[test]
 fn statics_of_both_sections_are_reset() {

@@ -1,5 +1,5 @@
-//! Programs that take steps but make no progress: locks that never open, lost wake-ups beside a
-//! ticking timer, loops that poll. And busy or idle programs that are correct.
+//! Tests that labsim reports programs that run but make no progress, and accepts correct ones that are busy or idle.
+//! The bugs are locks that are never released, lost wake-ups and polling loops.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ fn failure<T: std::fmt::Debug>(outcome: Outcome<T>) -> Failure {
     outcome.result.expect_err("the program is a bad one")
 }
 
-/// A heartbeat: there is always another timer.
+/// Spawns a thread that wakes every 100 ms, so that a timer is always pending and no deadlock is reported.
 fn heartbeat() {
     thread::spawn("heartbeat", || {
         loop {
@@ -29,7 +29,7 @@ fn heartbeat() {
     });
 }
 
-/// Runs `body` on a node's thread beside a heartbeat, for a virtual minute.
+/// Simulates `body` on a node for one virtual minute, next to a thread that keeps a timer pending.
 fn beside_heartbeat(config: Config, body: impl Fn() + Send + 'static) -> Outcome<()> {
     simulate(config, move || {
         heartbeat();
@@ -73,7 +73,7 @@ fn the_report_follows_the_chain_of_waits() {
     assert!(!failure.message.contains("heartbeat"), "{failure}");
 }
 
-/// A queue whose producer notifies, or forgets to.
+/// Returns a program in which a consumer waits for a queue item. The producer wakes it only if `notifies` is true.
 fn queue_of(notifies: bool) -> impl Fn() + Send + 'static {
     move || {
         let queue = Arc::new((Mutex::new(Vec::new()), Condvar::new()));

@@ -1,4 +1,4 @@
-//! What the simulator costs: steps, timers, spawns, locks, and heartbeats.
+//! Benchmarks the CPU cost of the simulator's steps, timers, spawns, locks and Raft-like heartbeats.
 //!
 //! `cargo bench -p labsim-tests` prints nanoseconds of CPU time for one operation, the
 //! median of several runs, and operations per CPU-second. CPU time and medians,
@@ -65,14 +65,15 @@ fn main() {
     bench("crash and restart, 3 blocked threads", &crashes);
 }
 
-/// The CPU time of the whole process, since a run involves two OS threads.
+/// Has `make` run 10,000 simulations, and returns that count and the CPU time. It is the whole process's time, since
+/// each simulation uses two OS threads.
 fn runs(make: fn(u64)) -> (u64, Duration) {
     let begun = cpu_time::ProcessTime::now();
     make(10_000);
     (10_000, begun.elapsed())
 }
 
-/// Runs one simulation and returns its CPU time with `operations`.
+/// Runs one simulation, and returns the count that `operations` derives from its outcome, and its CPU time.
 fn measure<T: Send + 'static>(
     rate: Preemption,
     operations: impl FnOnce(&Outcome<T>) -> u64,
@@ -246,9 +247,9 @@ fn decode<T: for<'de> Deserialize<'de>>(bytes: &[u8]) -> T {
     bincode::serde::decode_from_slice(bytes, bincode::config::legacy()).expect("encoded above").0
 }
 
-/// Each node calls its next `peers`, again and again, until about 180,000 calls are made, at
-/// moments of its own. Many nodes call less often: every step costs virtual time, and a world that
-/// is never idle falls behind its timers.
+/// Benchmarks about 180,000 heartbeat RPCs, which each node sends periodically to its next `peers` nodes, at its own
+/// offset. Large clusters send less often, because each step costs virtual time and a simulation that is never idle
+/// falls behind its timers.
 fn heartbeats(nodes: u64, peers: u64, rate: Preemption) -> (u64, Duration) {
     let period_ms = if nodes > 100 { 1000 } else { 10 };
     let virtual_ms = 180_000 * period_ms / (nodes * peers);
@@ -289,7 +290,7 @@ fn heartbeats(nodes: u64, peers: u64, rate: Preemption) -> (u64, Duration) {
     measured
 }
 
-/// One call: a thread of the receiver, a delay on each way, bytes in between.
+/// Simulates one RPC: encodes the request, handles it on a thread of `receiver`, and delays both directions.
 fn call(receiver: &(Node, Arc<Mutex<Server>>), leader: u32, term: u64) -> Option<Reply> {
     let entries = vec![(1, vec![0; 64])];
     let request = encode(Request { term, leader, prev: 7, prev_term: 1, entries, commit: 3 });

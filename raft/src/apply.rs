@@ -1,4 +1,4 @@
-//! How the service learns what is committed (Figure 2, AllServers.1).
+//! Delivers committed entries to the service through the apply channel (Figure 2, AllServers.1).
 
 use labsim::channel::Sender;
 
@@ -23,7 +23,8 @@ impl Raft {
         }
     }
 
-    /// Waits until the commit index is ahead of the last applied entry. None if this server was killed.
+    /// Waits for newly committed entries, and returns them as messages for the service. Returns `None` if this server
+    /// was killed.
     fn wait_for_commits(&self) -> Option<Vec<ApplyMsg>> {
         let mut state = self.lock();
         // AllServers.1.

@@ -1,4 +1,4 @@
-//! Leader election (§5.2), and who may be elected (§5.4.1).
+//! Leader election (§5.2), with the restriction that a candidate's log must be up to date (§5.4.1).
 //!
 //! A follower that hears from no leader for an election timeout becomes a candidate: it raises its term, votes for
 //! itself and asks all other servers for their votes. The candidate that gets the votes of a majority is the leader.
@@ -7,7 +7,7 @@
 //! Read from [`Raft::run_elections`] on: the timer fires, an election begins, the other servers handle its requests,
 //! and the candidate counts their replies.
 //!
-//! What a leader does is in `replication.rs`.
+//! `replication.rs` holds what a leader does after the election.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use crate::peer::Raft;
 use crate::state::{Role, State};
 
 impl Raft {
-    /// Starts an election whenever no leader was heard for too long. Ends when this server is killed.
+    /// Starts an election each time the election timer expires. Returns when this server is killed.
     pub(crate) fn run_elections(self: &Arc<Self>) {
         while self.wait_for_election_deadline() {
             if self.extensions.pre_vote {
@@ -83,15 +83,15 @@ impl Raft {
         }
     }
 
-    /// Replies to a candidate, once the vote and the term in the reply are on disk.
+    /// Handles a RequestVote RPC, and returns the reply once this server's term and vote are on disk.
     pub(crate) fn answer_request_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         self.persist(|state| state.handle_request_vote(args)) // Followers.1
     }
 }
 
 impl State {
-    /// True if the election timer has fired: for a whole timeout this server has heard no leader, granted no vote and
-    /// won no election.
+    /// Returns true if the election timer has expired, which means that for a whole timeout this server has heard from
+    /// no leader, granted no vote and won no election.
     pub(crate) fn is_election_due(&self) -> bool {
         // Followers.2, Candidates.4.
         !self.killed && self.election_deadline.is_some_and(|deadline| Instant::now() >= deadline)
@@ -110,7 +110,7 @@ impl State {
         note!("election", "{} becomes a candidate in term {}", self.me, self.current_term);
     }
 
-    /// A candidate's own vote counts when it is on disk, like every other vote. In a cluster of one it is a majority.
+    /// Counts the candidate's vote for itself, once that vote is on disk. In a cluster of one, this wins the election.
     pub(crate) fn count_own_vote(&mut self, asked: &RequestVoteArgs) {
         self.handle_vote_reply(self.me, asked, &RequestVoteReply { term: asked.term, granted: true });
     }
@@ -119,7 +119,7 @@ impl State {
         RequestVoteArgs { term: self.current_term, candidate: self.me, last: self.log.last() }
     }
 
-    /// RequestVote RPC, receiver implementation (Figure 2).
+    /// Decides whether to grant a candidate's request for a vote (Figure 2, RequestVote RPC, receiver implementation).
     pub(crate) fn handle_request_vote(&mut self, args: &RequestVoteArgs) -> RequestVoteReply {
         if self.ignores(args.candidate) {
             return RequestVoteReply { term: self.current_term, granted: false }; // §6, Membership.6
@@ -144,7 +144,8 @@ impl State {
         RequestVoteReply { term: self.current_term, granted }
     }
 
-    /// Counts a vote in the election that asked for it, if that election is still going on.
+    /// Handles a RequestVote reply. Counts the vote if its election is still going on, and becomes leader on a
+    /// majority.
     ///
     /// The lock was released while the request `asked` was on its way. The reply counts only if this server is still
     /// a candidate in the term of that request (StaleReply).
@@ -191,8 +192,7 @@ mod tests {
         RequestVoteReply { term, granted: true }
     }
 
-    /// RequestVote.1 and .2, on an empty log: who gets the vote, and what the
-    /// receiver's term and vote are then.
+    /// A server grants at most one vote per term, and none to a candidate of an older term (RequestVote.1 and .2).
     #[test]
     fn the_vote_rule_2a() {
         //   own term, own vote, asked term, by  -> granted, term, vote
@@ -217,8 +217,7 @@ mod tests {
         }
     }
 
-    /// RequestVote.2, its second half: the voter's log ends with an entry of term
-    /// 3, its fifth (§5.4.1).
+    /// A server votes only for a candidate whose log is at least as up to date as its own (RequestVote.2, §5.4.1).
     #[test]
     fn a_vote_is_for_a_log_that_lacks_nothing_2b() {
         let rows = [(3, 5, true), (3, 6, true), (4, 1, true), (3, 4, false), (2, 9, false), (0, 0, false)];
@@ -232,7 +231,7 @@ mod tests {
         }
     }
 
-    /// Followers.2: only a vote that is given restarts the timer.
+    /// Refusing a vote does not restart the election timer. Only granting one does (Followers.2).
     #[test]
     fn a_refusal_does_not_restart_the_timer_2a() {
         let mut state = server(3, Some(B));
@@ -292,7 +291,7 @@ mod tests {
         assert!(!state.is_leader());
     }
 
-    /// §5.2: timeouts are drawn from a range, so that not all begin at once.
+    /// Election timeouts are random within their range, so that servers do not all start elections at once (§5.2).
     #[test]
     fn timeouts_are_in_their_range_and_differ_2a() {
         let mut state = server_of(3);
@@ -307,7 +306,7 @@ mod tests {
         assert!(drawn.len() > 10, "{drawn:?}");
     }
 
-    /// StaleReply: a vote counts in the election it was given in.
+    /// A vote from an earlier election does not count in the current one (StaleReply).
     #[test]
     fn a_vote_of_an_earlier_election_is_no_vote_2a() {
         let mut state = server_of(3);
@@ -324,7 +323,7 @@ mod tests {
         assert!(state.is_leader());
     }
 
-    /// AllServers.2: any higher term, in whatever message, makes a follower.
+    /// A leader becomes a follower when a message carries a higher term (AllServers.2).
     #[test]
     fn a_higher_term_deposes_2a() {
         let mut state = server_of(3);

@@ -1,5 +1,4 @@
-//! The interface besides `Raft` itself: its settings, its errors, and what a
-//! service receives.
+//! The settings and errors of a Raft server, and the messages that it sends to its service.
 
 use std::fmt;
 
@@ -7,11 +6,10 @@ use bytes::Bytes;
 
 use crate::message::{Index, Term};
 
-/// What may be chosen when a peer is started.
+/// The settings with which a Raft server is started.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The most entries in one AppendEntries; at least 1. A lower limit keeps
-    /// messages short, a higher one their number low.
+    /// The maximum number of entries in one AppendEntries, at least 1. A higher limit means fewer but larger messages.
     pub batch_entries: usize,
 }
 
@@ -21,12 +19,12 @@ impl Default for Settings {
     }
 }
 
-/// Why a command was not taken. No variant is a bug; bugs panic.
+/// The reason why `Raft::start` did not accept a command. These are normal conditions, since bugs panic instead.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StartError {
-    /// This server does not lead, as far as it knows. Try another.
+    /// This server is not the leader, as far as it knows. Try another server.
     NotLeader,
-    /// `Raft::kill` was called. This server will never take anything again.
+    /// `Raft::kill` was called, so this server will never accept a command again.
     Killed,
 }
 
@@ -41,15 +39,15 @@ impl fmt::Display for StartError {
 
 impl std::error::Error for StartError {}
 
-/// Why a read cannot be answered from what this server has. Nothing was executed.
+/// The reason why `Raft::read_index` cannot let this server serve a read from its own state. Nothing was executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadError {
-    /// This server does not lead, or was deposed meanwhile. Try another.
+    /// This server is not the leader, or was deposed during the read. Try another server.
     NotLeader,
-    /// This server leads, and has committed nothing in its term yet: it cannot tell
-    /// which entries are committed. Send the read through the log.
+    /// This leader has committed nothing in its term yet, so it cannot tell which entries are committed. Send the read
+    /// through the log instead.
     NothingCommitted,
-    /// No majority has answered in time. Another server may lead.
+    /// No majority confirmed this server's leadership in time. Another server may be the leader.
     TimedOut,
     /// `Raft::kill` was called.
     Killed,
@@ -68,35 +66,34 @@ impl fmt::Display for ReadError {
 
 impl std::error::Error for ReadError {}
 
-/// What a service receives, in the order of the log.
+/// A committed command or a snapshot, which Raft delivers to the service in log order.
 ///
-/// A service starts empty, in each life anew. If this server has a snapshot, then
-/// that comes first. Each command's index is one more than that of the message
-/// before, and a snapshot's is greater.
+/// A service starts with an empty state, also after each restart. If this server has a snapshot, that comes first. Each
+/// command's index is one more than that of the previous message, and a snapshot's index is greater.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApplyMsg {
-    /// An entry was committed: do what it says.
+    /// A committed command, which the service must execute.
     Command {
-        /// Its place in the log.
+        /// The log index of the command.
         index: Index,
-        /// The term that wrote it.
+        /// The term in which a leader received the command.
         term: Term,
-        /// What to do.
+        /// The command, as it was passed to `Raft::start`.
         command: Bytes,
     },
-    /// Forget everything, and take this state over.
+    /// A snapshot, with which the service must replace its whole state.
     Snapshot {
-        /// The last entry whose effect is in it.
+        /// The index of the last entry that the snapshot includes.
         index: Index,
-        /// The term of that entry.
+        /// The term of the last entry that the snapshot includes.
         term: Term,
-        /// What a service once gave to `Raft::snapshot`.
+        /// The service's encoded state, as it was passed to `Raft::snapshot` on this or another server.
         data: Bytes,
     },
 }
 
 impl ApplyMsg {
-    /// The last entry of which this tells.
+    /// Returns the log index of the command, or of the last entry that the snapshot includes.
     pub fn index(&self) -> Index {
         match self {
             Self::Command { index, .. } | Self::Snapshot { index, .. } => *index,

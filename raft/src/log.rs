@@ -1,4 +1,4 @@
-//! The log (§5.3), and the snapshot that stands for its beginning (§7).
+//! The in-memory Raft log (§5.3), whose prefix may have been replaced by a snapshot (§7).
 //!
 //! Indexes are 1-based, as in the paper. Index 0, of term 0, stands for the empty beginning that all logs have in
 //! common. Once a prefix of the log is in a snapshot, its entries are dropped. The last dropped entry becomes the log's
@@ -6,35 +6,34 @@
 
 use crate::message::{Entry, EntryId, Index, Term};
 
-/// A server's log. It begins right after the entry `base`.
+/// A server's log, which holds the entries that follow its snapshot.
 ///
 /// Invariant: terms never fall from one entry to the next, `base` included.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Log {
-    /// The last entry that is in the snapshot; the empty beginning if there is
-    /// no snapshot.
+    /// The last entry that the snapshot includes. Its index and term are 0 if there is no snapshot.
     base: EntryId,
     entries: Vec<Entry>,
 }
 
 impl Log {
-    /// A log as it was read from the disk.
+    /// Creates a log of `entries` that follow the entry `base`, as read from the disk.
     pub(crate) fn new(base: EntryId, entries: Vec<Entry>) -> Self {
         Self { base, entries }
     }
 
-    /// The last entry that is in the snapshot.
+    /// Returns the id of the last entry that the snapshot includes.
     pub(crate) fn base(&self) -> EntryId {
         self.base
     }
 
-    /// The last entry; `base` if there is none after it.
+    /// Returns the id of the last entry, or `base` if the log has no entries after the snapshot.
     pub(crate) fn last(&self) -> EntryId {
         let index = self.base.index + self.entries.len() as Index;
         EntryId { term: self.entries.last().map_or(self.base.term, |entry| entry.term), index }
     }
 
-    /// The term of the entry at `index`. None beyond the end, and before `base`.
+    /// Returns the term of the entry at `index`, or `None` if `index` is past the end or before `base`.
     pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -42,13 +41,13 @@ impl Log {
         self.entries.get(self.slot(index)?).map(|entry| entry.term)
     }
 
-    /// The term and the index of the entry at `index`, if the log knows the term.
+    /// Returns the id of the entry at `index`, or `None` if `index` is past the end or before `base`.
     pub(crate) fn id_at(&self, index: Index) -> Option<EntryId> {
         self.term_at(index).map(|term| EntryId { term, index })
     }
 
-    /// True if the log has an entry with this index and term. Then, by the Log Matching Property (Figure 3), it agrees
-    /// up to that entry with every other log that has the entry.
+    /// Returns true if the log has an entry with this index and term. If so, it matches every other log with that entry
+    /// up to that index (Log Matching Property, Figure 3).
     ///
     /// The entries in the snapshot are committed, so every later leader has them (Leader Completeness). An entry before
     /// `base` that a leader asks for is therefore an entry that this log has had.
@@ -56,14 +55,14 @@ impl Log {
         id.index < self.base.index || self.term_at(id.index) == Some(id.term)
     }
 
-    /// Adds an entry at the end.
+    /// Appends an entry to the log, and returns its id.
     pub(crate) fn append(&mut self, entry: Entry) -> EntryId {
         self.entries.push(entry);
         self.last()
     }
 
-    /// Stores a leader's entries, which follow the entry at `prev`. Returns the first index at which the log has
-    /// changed, if any.
+    /// Stores a leader's entries after index `prev`, replacing conflicting ones. Returns the first changed index, if
+    /// any.
     pub(crate) fn merge(&mut self, prev: Index, entries: &[Entry]) -> Option<Index> {
         let end = self.last().index;
         assert!(prev <= end, "entries after {prev} leave a gap: the log ends at {end}");
@@ -84,18 +83,19 @@ impl Log {
         Some(first)
     }
 
-    /// All entries after `base`.
+    /// Returns all entries that follow the snapshot.
     pub(crate) fn entries(&self) -> &[Entry] {
         &self.entries
     }
 
-    /// At most `max` entries from `first` on. There are none if `first` is in the snapshot.
+    /// Returns up to `max` entries starting at index `first`, or none if `first` is in the snapshot.
     pub(crate) fn entries_from(&self, first: Index, max: usize) -> &[Entry] {
         let from = self.slot(first).unwrap_or(self.entries.len()).min(self.entries.len());
         &self.entries[from..self.entries.len().min(from.saturating_add(max))]
     }
 
-    /// At most `max` entries from `first` on, with at most `bytes_max` of commands. A larger command goes by itself.
+    /// Returns up to `max` entries starting at index `first`, whose commands total at most `bytes_max`. A command that
+    /// is larger than that is returned alone.
     pub(crate) fn batch_from(&self, first: Index, max: usize, bytes_max: usize) -> &[Entry] {
         let (entries, mut bytes) = (self.entries_from(first, max), 0);
         let too_much = entries.iter().position(|entry| {
@@ -105,7 +105,7 @@ impl Log {
         &entries[..too_much.map_or(entries.len(), |slot| slot.max(1))]
     }
 
-    /// The index of the first entry after `base` that has the same term as the entry at `index`.
+    /// Returns the index of the first entry after `base` that has the same term as the entry at `index`.
     pub(crate) fn first_of_term_at(&self, index: Index) -> Index {
         let Some(term) = self.term_at(index) else { return index };
         let before = self.entries.partition_point(|entry| entry.term < term);
@@ -127,7 +127,7 @@ impl Log {
         std::mem::replace(&mut self.entries, kept)
     }
 
-    /// The position in `entries` for `index`. None for `base` and the indexes before it.
+    /// Converts a log index to a position in `entries`. Returns `None` for `base` and earlier indexes.
     fn slot(&self, index: Index) -> Option<usize> {
         let slot = index.checked_sub(self.base.index + 1)?;
         Some(usize::try_from(slot).expect("a log fits in memory"))
@@ -166,7 +166,7 @@ mod tests {
         assert!(!log.contains(id(1, 0)), "the beginning is of term 0");
     }
 
-    /// The edges of what is left when a prefix of [1, 1, 4, 4, 5] is dropped.
+    /// Compacting the log keeps the entries after the snapshot, but only if the log has the snapshot's last entry.
     #[test]
     fn what_follows_a_snapshot_stays_2d() {
         let whole = [1, 1, 4, 4, 5];
@@ -197,12 +197,12 @@ mod tests {
         assert_eq!(first(&log)[2..], [4, 4, 5, 6], "as far back as the log goes");
     }
 
-    /// What is done to a log, and to the model: a list that forgets nothing.
+    /// An operation that the property test applies both to a `Log` and to a plain list that serves as its model.
     #[derive(Clone, Debug)]
     enum Step {
-        /// A leader's entries: these terms, after the entry that is so far back.
+        /// Merges entries with these `terms` into the log, starting `back` entries before its end.
         Merge { back: usize, terms: Vec<Term> },
-        /// A snapshot up to the entry that is so far back.
+        /// Compacts the log, keeping its last `back` entries.
         Compact { back: usize },
     }
 
@@ -214,7 +214,7 @@ mod tests {
     }
 
     proptest! {
-        /// A log and the model give the same answers, whatever was done to them.
+        /// After any sequence of merges and compactions, a `Log` agrees with a plain list of all entries.
         #[test]
         fn a_log_is_a_list_that_forgets_its_beginning_2d(steps in prop::collection::vec(step(), 0..40)) {
             let mut log = Log::default();

@@ -21,9 +21,9 @@ use crate::message::{Index, ServerId};
 use crate::quorum::majority;
 use crate::state::{Role, State};
 
-/// The configurations that one server knows.
+/// The cluster configurations (sets of members) that one server knows.
 pub(crate) struct Members {
-    /// The configuration with which the cluster began. It is in no log: each server is started with it.
+    /// The cluster's initial configuration. It is not in the log, but is given to each server when it starts.
     first: Configuration,
     /// The configuration of the snapshot, and the configurations in the log.
     history: Configurations,
@@ -45,17 +45,18 @@ pub(crate) enum SnapshotConfiguration {
 }
 
 impl State {
-    /// Membership.1: a server uses the latest configuration in its log, committed or not.
+    /// Returns the configuration in force, which is the latest one in the log, committed or not (Membership.1).
     pub(crate) fn configuration(&self) -> &Configuration {
         self.members.history.latest().1
     }
 
-    /// The other members. Membership.2: the servers that are catching up get entries too.
+    /// Returns all other members, including those that are still catching up, since they get entries too
+    /// (Membership.2).
     pub(crate) fn peers(&self) -> Vec<ServerId> {
         self.configuration().members().map(|(id, _)| ServerId(id)).filter(|server| *server != self.me).collect()
     }
 
-    /// The sets of servers of which a decision needs a majority each.
+    /// Returns the sets of voters. An election or a commit needs a majority in each set.
     ///
     /// Membership.3: a joint configuration has two sets. Membership.2, Membership.5: a server that is no voter does
     /// not count, even if it is the leader itself.
@@ -63,7 +64,7 @@ impl State {
         self.configuration().voters()
     }
 
-    /// The log has changed from index `first` on. Looks for configurations among its new entries.
+    /// Updates the known configurations after the log has changed from index `first` on.
     pub(crate) fn read_configurations(&mut self, first: Index) {
         self.members.history.truncate(first); // Membership.1: a configuration that is overwritten no longer holds.
         let mut is_new = false;
@@ -76,7 +77,7 @@ impl State {
         }
     }
 
-    /// Membership.7: a snapshot has the configuration as of its last entry, which is at `index`.
+    /// Returns the configuration to store with a snapshot whose last entry is at `index` (Membership.7).
     pub(crate) fn configuration_at(&self, index: Index) -> SnapshotConfiguration {
         match self.members.history.at(index) {
             configuration if *configuration == self.members.first => SnapshotConfiguration::Initial,
@@ -84,7 +85,7 @@ impl State {
         }
     }
 
-    /// The log begins with a snapshot that has this configuration.
+    /// Rebuilds the known configurations from the snapshot's configuration and the log entries after the snapshot.
     pub(crate) fn restore_configurations(&mut self, of_snapshot: SnapshotConfiguration) {
         let base = self.log.base().index;
         let configuration = match of_snapshot {
@@ -95,7 +96,7 @@ impl State {
         self.read_configurations(base + 1);
     }
 
-    /// Whether a leader takes this command. It takes any command that is no configuration.
+    /// Returns true if a leader may append this command. Only a configuration command can be refused.
     ///
     /// Membership.4: a change has to begin with the present voters, so none begins during a joint configuration. A new
     /// change may replace a change whose servers are still catching up, since those servers may never catch up.
@@ -107,7 +108,7 @@ impl State {
         present.voters().eq([old]) && !new.is_empty() && new.iter().all(is_same)
     }
 
-    /// A leader takes the next step of a change of members, if a step is due.
+    /// Takes the leader's next step in a membership change, if one is due.
     pub(crate) fn advance_membership(&mut self) {
         let (index, configuration) = self.members.history.latest();
         let (is_member, next) = (configuration.is_member(self.me.0), configuration.next());
@@ -129,8 +130,8 @@ impl State {
         }
     }
 
-    /// Membership.2: each added server lacks one batch at most, and so does a majority of the new configuration.
-    /// Otherwise the joint configuration could commit nothing for a long time.
+    /// Returns true if every added server, and a majority of the new configuration, lacks at most one batch
+    /// (Membership.2). Otherwise the joint configuration could commit nothing for a long time.
     fn have_caught_up(&self) -> bool {
         let (index, Configuration::CatchingUp { old, new }) = self.members.history.latest() else { return true };
         let needed = index.max(self.commit_index.saturating_sub(self.tuning.batch_entries as Index));
@@ -139,8 +140,9 @@ impl State {
             && new.keys().filter(|id| is_close(id)).count() >= majority(new)
     }
 
-    /// Membership.2: only a member becomes a candidate. That includes a member that is no voter yet, and a server whose
-    /// removal may not be committed. Such a server may have the newest log, and then no other server can get its vote.
+    /// Returns true if this server is a member, and so may become a candidate (Membership.2). That includes a member
+    /// that is not a voter yet, and a server whose removal may be uncommitted. Such a server may have the newest log,
+    /// and would then vote for no other.
     pub(crate) fn may_campaign(&self) -> bool {
         self.members.history.since(self.commit_index).any(|configuration| configuration.is_member(self.me.0))
     }
@@ -152,7 +154,8 @@ impl State {
         !self.configuration().is_voter(candidate.0) && self.has_working_leader()
     }
 
-    /// True if, within the shortest election timeout, this server has heard a leader, or as the leader a majority.
+    /// Returns true if this server has heard from a leader within the shortest election timeout. If this server is the
+    /// leader, it must have heard from a majority instead.
     pub(crate) fn has_working_leader(&self) -> bool {
         let timeout = self.tuning.timeouts.election.start;
         if self.is_leader() {

@@ -1,6 +1,6 @@
-//! A server: one lock, and the threads that take it.
+//! The `Raft` server type, with the lock around its state and the startup of its threads.
 //!
-//! What is decided under the lock is in `state.rs` and the `impl State` blocks.
+//! The logic that runs under the lock is in `state.rs` and the `impl State` blocks.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -33,20 +33,19 @@ use crate::state::State;
 /// [`raft_config::Timeouts`] replace both constants.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(250)..Duration::from_millis(500);
 
-/// How often an idle leader sends to each peer: ten times a second, which is as
-/// often as the labs allow.
+/// The time between an idle leader's heartbeats to each peer. Ten per second is the most that the labs allow.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The numbers that a server is started with.
+/// The timeouts and limits that a server is started with.
 pub(crate) struct Tuning {
-    /// The most entries in one AppendEntries.
+    /// The maximum number of entries in one AppendEntries.
     pub(crate) batch_entries: usize,
     pub(crate) timeouts: Timeouts,
     pub(crate) limits: Limits,
 }
 
 impl Tuning {
-    /// The constants of the labs, unless the program around this server has set other values.
+    /// Returns the timeouts and limits that the host program has set, or else the defaults of the labs.
     pub(crate) fn from_environment(Settings { batch_entries }: Settings) -> Self {
         assert!(batch_entries >= 1, "a batch has at least one entry");
         let of_labs = Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL };
@@ -60,19 +59,19 @@ impl Tuning {
 
 /// One server of a Raft cluster.
 pub struct Raft {
-    /// Publishes a [`View`](crate::View) at each unlock.
+    /// The server's mutable state. Each unlock publishes a [`View`](crate::View) of it for the tests.
     state: Mutex<State>,
 
     // Each Condvar is named for what has become true. All of them are also notified when this server is killed.
-    /// This server has become the leader, or has ceased to lead.
+    /// Notified when this server becomes the leader or stops being the leader.
     pub(crate) role_changed: Condvar,
-    /// A request is due before the replicator would wake.
+    /// Wakes the replicator thread when a request is due earlier than it had planned.
     pub(crate) something_to_send: Condvar,
-    /// A reply or a leader's new entry waits for the saver.
+    /// Wakes the saver thread when a reply or a leader's new entry waits for a disk sync.
     pub(crate) something_to_save: Condvar,
-    /// There is more to apply.
+    /// Wakes the applier thread when the commit index has advanced.
     pub(crate) commit_advanced: Condvar,
-    /// A follower has replied in a round of reads (§8), or this server has ceased to lead.
+    /// Wakes the waiting reads when a follower confirms this server's leadership (§8), or when the leadership is lost.
     pub(crate) leadership_confirmed: Condvar,
 
     // Fixed when the server starts, or with a lock of its own.
@@ -86,7 +85,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Starts server `me` of the cluster that `ends` lead to, with the state that is on its disk.
+    /// Starts server `me` from the state on `disk`. `ends` are the RPC endpoints of the cluster's servers.
     ///
     /// `ends[i]` calls server `i`, and `ends[me]` is never used. The caller has to offer [`service`](Self::service) to
     /// the other servers, and to receive what is sent on `apply`. The threads belong to the calling thread's node, and
@@ -97,7 +96,7 @@ impl Raft {
     ///
     /// # Panics
     ///
-    /// If there are no ends, or a batch has no entries.
+    /// Panics if `ends` is empty, or if `settings.batch_entries` is 0.
     pub fn new(
         ends: Vec<ClientEnd>,
         me: ServerId,
@@ -133,7 +132,7 @@ impl Raft {
         raft
     }
 
-    /// What this server offers to the other servers: the RPCs of Figures 2 and 13.
+    /// Returns the RPC handlers that this server offers to the other servers, including those of Figures 2 and 13.
     pub fn service(self: &Arc<Self>) -> Service {
         let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
         self.extension_service()
@@ -142,8 +141,8 @@ impl Raft {
             .method_later("InstallSnapshot", move |args, responder| snapshots.answer_install_snapshot(args, responder))
     }
 
-    /// The server's term, and whether it leads that term. Both may have changed by the time the caller reads them, but
-    /// it stays true that the server *did* lead that term.
+    /// Returns the server's current term, and whether it is the leader of that term. Both may change right after the
+    /// call.
     pub fn status(&self) -> (Term, bool) {
         let state = self.lock();
         (state.current_term, state.is_leader())
@@ -162,12 +161,12 @@ impl Raft {
         self.something_to_save.notify_all();
     }
 
-    /// The end that calls `peer`.
+    /// Returns the RPC endpoint for calling `peer`.
     pub(crate) fn end(&self, state: &State, peer: ServerId) -> ClientEnd {
         self.ends.get(peer.0, state.configuration().address(peer.0).expect("a peer is a member"))
     }
 
-    /// All other servers, each with the end that calls it.
+    /// Returns the id and the RPC endpoint of every other server.
     pub(crate) fn peer_ends(&self, state: &State) -> Vec<(ServerId, ClientEnd)> {
         state.peers().into_iter().map(|peer| (peer, self.end(state, peer))).collect()
     }
@@ -218,7 +217,7 @@ mod tests {
     use labsim::node::Node;
     use labsim::{Config, simulate};
 
-    /// Starts the first of as many servers as there are nodes.
+    /// Starts server 0 of a cluster of `nodes`, and returns it with its apply channel.
     fn start(network: &Network, nodes: &[Node]) -> (Arc<Raft>, Receiver<ApplyMsg>) {
         let (me, disk) = (nodes[0], nodes[0].disk());
         let ends = nodes.iter().map(|peer| network.end(me, *peer)).collect();
@@ -227,7 +226,7 @@ mod tests {
         (raft.join().expect("it starts"), rx)
     }
 
-    /// A cluster of one needs nobody, and says so to itself at once.
+    /// A cluster of one server elects itself and commits commands, also after a restart.
     #[test]
     fn a_single_server_leads_and_commits_2b() {
         let outcome = simulate(Config::seed(1), || {
@@ -250,7 +249,7 @@ mod tests {
         assert_eq!(outcome.result.unwrap(), (1, vec![1, 2]));
     }
 
-    /// Persistent: a candidate of a term still knows that term after a crash.
+    /// A candidate still has the same term after a crash and restart (rule Persistent).
     #[test]
     fn a_restarted_server_keeps_its_term_2c() {
         let outcome = simulate(Config::seed(1), || {
@@ -267,7 +266,7 @@ mod tests {
         assert!(before >= 1 && after == before, "in term {before} before the crash, in {after} after it");
     }
 
-    /// Persistent: what a server has answered, it knows after a crash.
+    /// A vote, an entry or a snapshot that a server has acknowledged survives a crash (rule Persistent).
     #[test]
     fn an_answer_outlives_a_crash_2c() {
         use crate::message::{AppendEntriesArgs, Entry, EntryId, InstallSnapshotArgs, RequestVoteArgs};
@@ -300,7 +299,7 @@ mod tests {
         outcome.result.unwrap();
     }
 
-    /// A service that restarts is told its snapshot first, and then what follows.
+    /// After a restart, the service receives its snapshot first, and then the commands that follow it.
     #[test]
     fn a_restarted_service_begins_with_its_snapshot_2d() {
         let outcome = simulate(Config::seed(1), || {
@@ -323,7 +322,7 @@ mod tests {
         assert_eq!(outcome.result.unwrap(), [4, 5, 6]);
     }
 
-    /// A service that makes a snapshot whenever the size has reached its limit makes few, also with a backlog.
+    /// `state_bytes` leaves out the entries that the service has not received yet, so these cause no extra snapshots.
     #[test]
     fn the_size_of_the_state_leaves_out_a_backlog_2d() {
         const LIMIT: usize = 1000;

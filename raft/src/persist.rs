@@ -1,4 +1,4 @@
-//! What survives a crash: Figure 2's "Persistent state on all servers", and the snapshot of §7.
+//! Writes and loads the state that survives a crash, which is Figure 2's persistent state and the snapshot of §7.
 //!
 //! There are four files. The term and the vote take a few bytes, so their file is replaced at each change. New entries
 //! are appended to the log's file, and conflicting entries are cut off its end, so a save costs only what has changed.
@@ -7,7 +7,7 @@
 //!
 //! Real clusters have stored these files. A new format needs a reader for this format.
 //!
-//! When to save is decided in `save.rs`.
+//! `save.rs` decides when to save.
 
 use bytes::Bytes;
 use labsim::disk::Disk;
@@ -20,20 +20,20 @@ use crate::state::State;
 
 /// The file that holds the term and the vote.
 const HARD_STATE_FILE: &str = "promises";
-/// The file that holds the entries, one after the other, each after its length.
+/// The file that holds the log entries in order, each prefixed with its length.
 const LOG_FILE: &str = "log";
-/// The file that holds the last entry in the snapshot, and the configuration as of that entry.
+/// The file that holds the id of the snapshot's last entry, and the configuration as of that entry.
 const BASE_FILE: &str = "base";
 /// The file that holds the snapshot. The tests of part 2D know this name, and limit the size of all other files.
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// Why decoding a file cannot fail.
+/// The `expect` message for decoding a file, which says why that cannot fail.
 const WHOLE: &str = "a synced file is whole, and only this program writes it";
 
-/// The length that stands before each entry in the log's file.
+/// The type of the length prefix of each entry in the log file.
 type EntryLen = u32;
 
-/// The term and the vote. On first boot the term is 0, and there is no vote.
+/// A server's current term and vote, as stored on disk. On first boot the term is 0, and there is no vote.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct HardState {
     pub(crate) current_term: Term,
@@ -53,39 +53,39 @@ pub(crate) struct PersistentState {
 /// The parts of the persistent state that have changed since they were written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Unsaved {
-    /// The term or the vote.
+    /// True if the term or the vote has changed since it was last written.
     pub(crate) hard_state: bool,
-    /// The log, from this index on.
+    /// The first log index that has changed since the log was last written, if any.
     pub(crate) log_from: Option<Index>,
-    /// The snapshot, and with it the beginning of the log.
+    /// True if the snapshot, and with it the start of the log, has changed since it was last written.
     pub(crate) snapshot: bool,
 }
 
 impl Unsaved {
-    /// The log has changed from `first` on.
+    /// Marks the log as unsaved from index `first` on.
     pub(crate) fn note_log(&mut self, first: Index) {
         self.log_from = Some(self.log_from.map_or(first, |known| known.min(first)));
     }
 }
 
-/// Where each entry ends in the log's file.
+/// The byte offsets at which the entries end in the log file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LogFile {
-    /// The index before the file's first entry.
+    /// The log index just before the file's first entry.
     base: Index,
     /// For each entry, the length of the file up to the end of that entry.
     ends: Vec<usize>,
 }
 
 impl LogFile {
-    /// Forgets the entries from `first` on, and returns how long the file is without them.
+    /// Drops the offsets of the entries from index `first` on, and returns the length to truncate the file to.
     fn cut(&mut self, first: Index) -> usize {
         let kept = usize::try_from(first - self.base - 1).expect("a log fits in memory");
         self.ends.truncate(kept);
         self.len()
     }
 
-    /// Returns the bytes to append for `entries`, and counts them as written.
+    /// Encodes `entries` for appending to the log file, and records their offsets.
     fn add(&mut self, entries: &[Entry]) -> Vec<u8> {
         let before = self.len();
         let mut bytes = Vec::new();
@@ -99,20 +99,20 @@ impl LogFile {
         bytes
     }
 
-    /// How long the file is up to the end of the entry at `index`, or of the last entry before it.
+    /// Returns the number of bytes that the entries up to and including `index` take in the log file.
     pub(crate) fn len_up_to(&self, index: Index) -> usize {
         let count = usize::try_from(index.saturating_sub(self.base)).unwrap_or(usize::MAX).min(self.ends.len());
         self.ends[..count].last().copied().unwrap_or(0)
     }
 
-    /// How long the file is.
+    /// Returns the length of the log file in bytes.
     fn len(&self) -> usize {
         self.ends.last().copied().unwrap_or(0)
     }
 }
 
 impl PersistentState {
-    /// Reads the four files. A new disk has none of them, and yields the state of the first boot.
+    /// Loads the term, the vote, the log and the snapshot from `disk`. An empty disk yields the state of a first boot.
     pub(crate) fn load(disk: &Disk) -> Self {
         let (base, configuration): (EntryId, _) = read(disk, BASE_FILE);
         let snapshot = disk.read(SNAPSHOT_FILE).into();
@@ -140,7 +140,7 @@ fn read<T: Default + serde::de::DeserializeOwned>(disk: &Disk, file: &str) -> T 
 }
 
 impl State {
-    /// Writes what has changed. The writes are durable after the next sync.
+    /// Writes the changed parts of the persistent state to `disk`. The writes become durable with the next sync.
     pub(crate) fn write_unsaved(&mut self, disk: &Disk) {
         let unsaved = std::mem::take(&mut self.unsaved);
         if unsaved.hard_state {
@@ -170,7 +170,7 @@ mod tests {
     use labsim::node::Node;
     use labsim::{Config, simulate};
 
-    /// Whatever is done to the state, what is read back is the same.
+    /// After each kind of change to the persistent state, loading it from the disk gives back what was saved.
     #[test]
     fn what_is_saved_is_read_back_2c() {
         let outcome = simulate(Config::seed(1), || {

@@ -1,6 +1,7 @@
-//! What a leader knows of one follower (Figure 2, "Volatile state on leaders"), and when the follower is due a request.
+//! Tracks a leader's progress with one follower (Figure 2, "Volatile state on leaders"), and when to send it the next
+//! request.
 //!
-//! The requests are made in `replication.rs`.
+//! `replication.rs` builds the requests.
 
 use labsim::time::Instant;
 
@@ -24,21 +25,24 @@ pub(crate) struct Progress {
     pub(crate) heard_at: Instant,
 
     // For `extensions/` and §8.
-    /// Remembers the requests that are on their way, so that an entry is not sent again while a reply may still come.
+    /// The requests in flight to the follower. They are tracked so that no entry is resent while a reply may still
+    /// come.
     pub(crate) flow: Flow,
     pub(crate) loss_detector: LossDetector,
     pub(crate) reads: ReadRounds,
 }
 
-/// What a follower is to be sent.
+/// The kind of request that the leader should send to a follower next.
 pub(crate) enum Due {
     Heartbeat,
-    /// The entries from this index on. The index is `next`, or a later one if the entries between are on their way.
+    /// Send the entries from this index on. It is the follower's `next`, or later if some entries are already in
+    /// flight.
     EntriesFrom(Index),
 }
 
 impl State {
-    /// Brings a leader's map of [`Progress`] in line with its peers: upon election, and when the members change.
+    /// Adds and removes [`Progress`] records so that a leader has one per peer. It runs on election and when the
+    /// members change.
     ///
     /// A new leader knows nothing of its followers. It guesses that they have all of its entries, and their refusals
     /// correct the guess.
@@ -64,8 +68,8 @@ impl Progress {
         PeerProgress { server: *server, next: progress.next, matched: progress.matched }
     }
 
-    /// When the next request is due: as soon as entries can be sent, and with the next heartbeat at the latest. Any
-    /// moment in the past, such as `heard_at`, means at once.
+    /// Returns when the next request to this follower is due. That is as soon as entries can be sent, or else at the
+    /// next heartbeat. A time in the past, such as `heard_at`, means at once.
     pub(crate) fn due_at(&self, leader: &State) -> Instant {
         if self.reads.is_waiting(leader.read_round) {
             return self.heard_at; // §8
@@ -73,7 +77,8 @@ impl Progress {
         self.entries_due_at(leader).map_or(self.heartbeat_due, |due| due.min(self.heartbeat_due))
     }
 
-    /// When the follower is due more entries. None if it lacks no entry that is not on its way already.
+    /// Returns when more entries may be sent to the follower. Returns `None` if there are no unsent entries, or if a
+    /// reply must come first.
     fn entries_due_at(&self, leader: &State) -> Option<Instant> {
         // Leaders.3: "If last log index ≥ nextIndex for a follower: send AppendEntries RPC".
         if leader.log.last().index < self.first_unsent() {
@@ -83,12 +88,12 @@ impl Progress {
         self.flow.ready_at(self.heard_at, leader.tuning.limits.window)
     }
 
-    /// The follower's next index, or the index after the entries that are on their way.
+    /// Returns the index of the first entry to send, which is `next` or the index after the entries in flight.
     pub(crate) fn first_unsent(&self) -> Index {
         self.flow.last_in_flight().map_or(self.next, |last| last + 1)
     }
 
-    /// What the follower gets, now that a request is due.
+    /// Decides whether the request that is now due for the follower carries entries or is only a heartbeat.
     pub(crate) fn what_is_due(&mut self, leader: &State, now: Instant) -> Due {
         if now >= self.heartbeat_due {
             self.flow.stop_waiting(); // Entries without a reply may be lost, so they go again with the heartbeat.
@@ -100,7 +105,7 @@ impl Progress {
         }
     }
 
-    /// A request leaves for the follower.
+    /// Records that `request` is being sent to the follower, and schedules the next heartbeat.
     pub(crate) fn note_request(&mut self, request: &Request, leader: &State, now: Instant) {
         if matches!(request, Request::Chunk(_)) {
             return; // Extension: a chunk of a snapshot does not restart the follower's election timer.
@@ -114,7 +119,7 @@ impl Progress {
         self.reads.note_request(leader.read_round); // §8
     }
 
-    /// The follower has all entries up to `stored`. Returns whether that is news.
+    /// Records that the follower has all entries up to `stored`. Returns true if this advances its match index.
     pub(crate) fn advance(&mut self, stored: Index) -> bool {
         if stored <= self.matched {
             return false; // The reply to a later request has come first.
@@ -125,8 +130,8 @@ impl Progress {
         true
     }
 
-    /// The follower does not have the entry at `refused`, and proposes to go on at `retry_at`. Returns whether that is
-    /// news.
+    /// Moves `next` back to `retry_at`, because the follower lacks the entry at `refused`. Returns false, and leaves
+    /// `next` as it is, if the refusal is stale.
     pub(crate) fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
         // StaleReply: only the refusal of the present guess says that the guess is wrong.
         if refused + 1 != self.next || refused <= self.matched {

@@ -1,27 +1,27 @@
-//! What a majority is (§5.2, §5.3). Any two majorities share a server, and all of Raft's safety rests on that fact.
+//! Computes majorities for elections and commits (§5.2, §5.3). Raft is safe because any two majorities share a server.
 //!
 //! In parts 2A to 2D there is one set of voters: all servers. While the members change (§6) there are two sets, and a
 //! decision needs a majority of each.
 //!
-//! Which servers are voters is decided in `membership.rs`.
+//! `membership.rs` decides which servers are voters.
 
 use raft_config::Servers;
 
 use crate::message::{Index, ServerId};
 use crate::state::State;
 
-/// How many of the voters are a majority.
+/// Returns the smallest number of `voters` that is a majority.
 pub(crate) fn majority(voters: &Servers) -> usize {
     voters.len() / 2 + 1
 }
 
 impl State {
-    /// True if a majority agrees.
+    /// Returns true if `agrees` holds for a majority of each set of voters.
     pub(crate) fn is_majority(&self, agrees: impl Fn(ServerId) -> bool) -> bool {
         self.voter_sets().all(|voters| voters.keys().filter(|id| agrees(ServerId(**id))).count() >= majority(voters))
     }
 
-    /// The highest index that a majority has stored, as far as this leader knows.
+    /// Returns the highest log index that a majority has stored, as far as this leader knows.
     pub(crate) fn majority_match_index(&self) -> Index {
         let stored_on_majority = self.voter_sets().map(|voters| {
             let mut stored: Vec<Index> = voters.keys().map(|id| self.stored_on(ServerId(*id))).collect();

@@ -1,4 +1,4 @@
-//! Reads that need no entry of their own (§8, "read-only operations"). Part 3A may use them; 2A to 2D do not.
+//! Linearizable reads that need no log entry (§8, "read-only operations"). Part 3A may use them, and 2A to 2D do not.
 //!
 //! A leader may have been deposed without knowing it, and would then answer a read with stale data. The paper takes
 //! two precautions. First, a leader knows which entries are committed only once it has committed an entry of its own
@@ -16,18 +16,18 @@ use crate::message::{Index, ServerId, Term};
 use crate::peer::Raft;
 use crate::state::{Role, State};
 
-/// How far one follower has come in the rounds of reads.
+/// Tracks one follower's part in the heartbeat rounds with which a leader confirms its leadership for reads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ReadRounds {
-    /// The round in which the follower was last sent a request.
+    /// The latest heartbeat round in which the leader sent this follower a request.
     asked: u64,
-    /// The last round in which the follower has replied.
+    /// The latest heartbeat round in which this follower replied.
     replied: u64,
 }
 
 impl ReadRounds {
-    /// True if a read of `round` needs this follower's reply, and the follower should be asked now. It is asked for one
-    /// round at a time.
+    /// Returns true if the follower should get a request now, because a read in `round` needs its reply. It is asked
+    /// for only one round at a time.
     pub(crate) fn is_waiting(self, round: u64) -> bool {
         self.asked < round && self.asked == self.replied
     }
@@ -42,14 +42,14 @@ impl ReadRounds {
 }
 
 impl Raft {
-    /// Waits until it is certain that this server leads, and returns an index. A service that has applied the log up to
-    /// that index knows the effect of every command that was committed when this was called.
+    /// Confirms with a majority that this server is the leader, and returns the index that the service must apply
+    /// before it serves a read. That index covers every command that was committed when this was called.
     ///
     /// Takes a round trip to a majority, and no write to a disk.
     ///
     /// # Errors
     ///
-    /// See [`ReadError`]. [`ReadError::TimedOut`] if it is not certain by `deadline`.
+    /// See [`ReadError`]. The error is [`ReadError::TimedOut`] if the leadership is not confirmed by `deadline`.
     pub fn read_index(&self, deadline: Instant) -> Result<Index, ReadError> {
         let (term, round, index) = self.with_state(State::begin_read)?;
         let mut state = self.lock();
@@ -68,7 +68,7 @@ impl Raft {
 }
 
 impl State {
-    /// Opens a round. Returns the term, the round, and the commit index.
+    /// Starts a heartbeat round to confirm the leadership for a read. Returns the term, the round and the commit index.
     pub(crate) fn begin_read(&mut self) -> Result<(Term, u64, Index), ReadError> {
         if self.killed {
             return Err(ReadError::Killed);
@@ -89,8 +89,8 @@ impl State {
         self.is_majority(|server| progress.get(&server).map_or(server == self.me, |peer| peer.reads.has_replied(round)))
     }
 
-    /// `from` has replied to a request that was made in `round`. A refusal counts too: any reply in this leader's term
-    /// shows that the follower has accepted no later leader. Returns whether that is news.
+    /// Records that `from` has replied in heartbeat round `round`, and returns true if it had not yet. A refusal counts
+    /// too, since any reply in this term shows that the follower has accepted no later leader.
     pub(crate) fn count_read_reply(&mut self, from: ServerId, asked: Term, round: u64) -> bool {
         let Some(progress) = self.progress_if_current(from, asked) else { return false };
         let is_news = !progress.reads.has_replied(round);
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
     use crate::testing::{A, B, leader_in, stored};
 
-    /// A leader of term 3 among three, which has committed an entry of that term.
+    /// Returns the leader of term 3 in a cluster of three, which has committed an entry of that term.
     fn leader() -> State {
         let mut leader = leader_in(3, 3, &[1]);
         leader.append_command(Vec::new().into()).expect("it leads");

@@ -1,4 +1,4 @@
-//! How entries get from the leader's log into every server's log (§5.3), and when they are committed (§5.4.2).
+//! Replicates the leader's log entries to the followers (§5.3), and decides when they are committed (§5.4.2).
 //!
 //! Read from [`Raft::start`] on: the leader appends a command to its log; the replicator sends each follower the
 //! entries that it lacks; the follower stores them and replies; and the leader commits what a majority has stored.
@@ -28,7 +28,7 @@ pub(crate) enum Request {
     Chunk(SnapshotChunk),
 }
 
-/// What a leader remembers of a request until the reply comes.
+/// The details of a sent request that a leader keeps in order to handle its reply.
 #[derive(Clone, Copy)]
 pub(crate) struct RequestInfo {
     pub(crate) to: ServerId,
@@ -72,7 +72,8 @@ impl Raft {
         }
     }
 
-    /// Waits until a request is due to any follower, and returns all that are due. None if this server was killed.
+    /// Waits until a request to some follower is due, and returns all due requests. Returns `None` if this server was
+    /// killed.
     fn wait_for_requests(&self) -> Option<Vec<(ClientEnd, Request, RequestInfo)>> {
         let mut state = self.lock();
         while !state.killed {
@@ -119,7 +120,8 @@ impl Raft {
         }
     }
 
-    /// Handles a follower's reply. `handle` returns whether the leader has learned anything about the follower's log.
+    /// Handles a follower's reply with `handle`, and tries to commit if that returns true, meaning the follower's
+    /// indexes moved.
     fn on_reply(&self, sent: RequestInfo, handle: impl FnOnce(&mut State) -> bool) {
         let concerns_reads = self.with_state(|state| {
             if handle(state) {
@@ -134,15 +136,15 @@ impl Raft {
         }
     }
 
-    /// Replies to a leader (Followers.1), once the entries and the term are on disk.
+    /// Handles an AppendEntries RPC, and replies once the entries and the term are on disk (Followers.1).
     pub(crate) fn answer_append_entries(&self, args: &AppendEntriesArgs, responder: Responder<AppendEntriesReply>) {
         self.persist_then(|state| state.handle_append_entries(args), |reply| responder.send(reply));
     }
 }
 
 impl State {
-    /// Leaders.2, its first half: the leader appends a client's command. The service does the second half: it replies
-    /// to the client when it has applied the command.
+    /// Appends a client's command to the log if this server is the leader (first half of Leaders.2). The service does
+    /// the second half, and replies to the client after it applies the command.
     pub(crate) fn append_command(&mut self, command: Bytes) -> Result<EntryId, StartError> {
         if self.killed {
             return Err(StartError::Killed);
@@ -156,7 +158,8 @@ impl State {
         Ok(self.append_own(command))
     }
 
-    /// Appends an entry of this leader's term. The saver and the replicator wake when the critical section ends.
+    /// Appends an entry of this leader's term to its log. The saver and replicator threads wake when the lock is
+    /// released.
     pub(crate) fn append_own(&mut self, command: Bytes) -> EntryId {
         let id = self.log.append(Entry { term: self.current_term, command });
         self.unsaved.note_log(id.index);
@@ -164,18 +167,18 @@ impl State {
         id
     }
 
-    /// When the next request to any follower is due. None while this server does not lead.
+    /// Returns when the next request to any follower is due, or `None` if this server is not the leader.
     pub(crate) fn first_request_due(&self) -> Option<Instant> {
         let Role::Leader { progress } = &self.role else { return None };
         progress.values().map(|progress| progress.due_at(self)).min()
     }
 
-    /// True if the replicator would wake too late for the next request.
+    /// Returns true if a request is due before the replicator thread plans to wake up.
     pub(crate) fn is_sending_due_sooner(&self) -> bool {
         self.first_request_due().is_some_and(|due| self.sending_due.is_none_or(|known| due < known))
     }
 
-    /// The request that is due to `peer` now, if any. It counts as sent.
+    /// Returns the request to send to `peer` now, if one is due, and records it as sent.
     pub(crate) fn next_request(&mut self, peer: ServerId, now: Instant) -> Option<Request> {
         let Role::Leader { progress } = &self.role else { return None };
         // A copy, which is written back below: making the request borrows the whole state.
@@ -196,8 +199,8 @@ impl State {
         Some(request)
     }
 
-    /// An AppendEntries with `entries`, which begin at index `first`. If the entry before a heartbeat's `first` is in
-    /// the snapshot, the heartbeat names the snapshot's last entry.
+    /// Builds an AppendEntries request with `entries`, which begin at index `first`. If the previous entry is already
+    /// compacted, which happens only for heartbeats, `prev` is the snapshot's last entry.
     fn append_request(&self, first: Index, entries: &[Entry]) -> Request {
         Request::Append(AppendEntriesArgs {
             term: self.current_term,
@@ -208,7 +211,8 @@ impl State {
         })
     }
 
-    /// AppendEntries RPC, receiver implementation (Figure 2).
+    /// Checks a leader's request against the log, and stores its entries (Figure 2, AppendEntries RPC, receiver
+    /// implementation).
     pub(crate) fn handle_append_entries(&mut self, args: &AppendEntriesArgs) -> AppendEntriesReply {
         self.observe_term(args.term); // AllServers.2
 
@@ -239,14 +243,15 @@ impl State {
         AppendEntriesReply { term: self.current_term, success: true, retry_at: 0 }
     }
 
-    /// Where the leader should go on, since this log does not have the leader's entry at `refused`. The leader skips
-    /// the other entries of the conflicting term, which saves one request for each of them (§5.3, at its end).
+    /// Returns the index at which the leader should retry, given that this log lacks its entry at `refused`. This skips
+    /// the whole conflicting term, which saves a request per entry (end of §5.3).
     fn first_index_to_retry(&self, refused: Index) -> Index {
         let last = self.log.last().index;
         if refused > last { last + 1 } else { self.log.first_of_term_at(refused) }
     }
 
-    /// Handles the reply of `from` to the request `asked`. Returns whether the follower's indexes have moved.
+    /// Handles a follower's reply to the AppendEntries request `asked`. Returns true if its next or match index
+    /// changed.
     pub(crate) fn handle_append_reply(
         &mut self,
         from: ServerId,
@@ -264,7 +269,7 @@ impl State {
         }
     }
 
-    /// The leader's record of `from`, if that follower's reply still counts.
+    /// Returns the leader's `Progress` for follower `from`, or `None` if a reply to a request of term `asked` is stale.
     ///
     /// The lock was released while the request was on its way. The reply counts only if this server still leads the
     /// term `asked`, in which it sent the request (StaleReply).
@@ -291,8 +296,8 @@ impl State {
         self.advance_membership(); // §6
     }
 
-    /// The last entry of this leader's log that is known to be on the disk of `server`. The leader's own copy counts
-    /// only as far as it is synced.
+    /// Returns the highest log index that this leader knows to be on the disk of `server`. The leader's own entries
+    /// count only once they are synced.
     pub(crate) fn stored_on(&self, server: ServerId) -> Index {
         match &self.role {
             Role::Leader { progress } if server != self.me => progress.get(&server).map_or(0, |peer| peer.matched),
@@ -300,7 +305,7 @@ impl State {
         }
     }
 
-    /// Raises the commit index, which never moves back. The applier wakes when the critical section ends.
+    /// Raises the commit index to `index`, and never lowers it. The applier thread wakes when the lock is released.
     pub(crate) fn advance_commit(&mut self, index: Index) {
         self.commit_index = self.commit_index.max(index);
     }

@@ -1,4 +1,4 @@
-//! When the persistent state is saved: before any other server can rely on it (Figure 2, "Persistent state").
+//! Decides when to save the persistent state, which must be on disk before another server relies on it (Figure 2).
 //!
 //! One thread, the saver, writes the changes under the lock and syncs them with the lock released. A reply waits until
 //! the sync is done. A leader sends its new entries while it saves them, and counts its own copy afterwards.
@@ -17,7 +17,8 @@ use crate::persist::Unsaved;
 use crate::state::State;
 
 impl Raft {
-    /// Runs `body` as `with_state` does, and passes its result to `then` when the persistent state is on disk.
+    /// Runs `body` on the locked state like `with_state`, and passes its result to `then` once the persistent state is
+    /// on disk.
     ///
     /// Figure 2 wants the persistent state "updated on stable storage before responding to RPCs" (Persistent). The
     /// result waits even if `body` has changed nothing, since it may rely on an earlier change that is not synced yet.
@@ -46,7 +47,7 @@ impl Raft {
         }
     }
 
-    /// Runs `body` as `with_state` does, waits until the persistent state is on disk, and returns the result of `body`.
+    /// Runs `body` on the locked state like `with_state`, and returns its result once the persistent state is on disk.
     #[track_caller]
     pub(crate) fn persist<T: Send + 'static>(&self, body: impl FnOnce(&mut State) -> T) -> T {
         let (saved_tx, saved_rx) = channel::bounded(1);
@@ -55,7 +56,8 @@ impl Raft {
         labsim::sync::brief_wait(|| saved_rx.recv()).expect("the saver ends only when no callback waits")
     }
 
-    /// Saves whenever a reply or a leader's new entry waits for that. Ends when this server is killed.
+    /// Runs the saver thread, which writes and syncs whenever a reply or a leader's new entry needs it, until the
+    /// server is killed.
     pub(crate) fn run_saver(&self) {
         while let Some((last, mut callbacks)) = self.wait_and_write() {
             self.disk.sync();
@@ -70,8 +72,8 @@ impl Raft {
         }
     }
 
-    /// Waits until there is something to save, and writes it. Returns the last entry that is written, and the
-    /// callbacks of `persist_then` that wait for the sync. None if this server was killed.
+    /// Waits for unsaved state, and writes it without syncing. Returns the last written entry and the `persist_then`
+    /// callbacks to run after the sync, or `None` if this server was killed.
     fn wait_and_write(&self) -> Option<(EntryId, Vec<AfterSync>)> {
         let mut state = self.lock();
         self.something_to_save.wait_while(&mut state, |state| !state.killed && !state.is_saving_due());
@@ -86,7 +88,7 @@ impl Raft {
 }
 
 impl State {
-    /// True if the saver is idle, and a callback or a leader's new entry waits for it.
+    /// Returns true if the saver thread is idle, and a callback or a leader's new entry waits for a sync.
     pub(crate) fn is_saving_due(&self) -> bool {
         let has_new_entry = self.is_leader() && self.unsaved.log_from.is_some();
         self.group_commit.is_idle() && (self.group_commit.has_callbacks() || has_new_entry)

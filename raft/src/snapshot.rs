@@ -1,4 +1,4 @@
-//! Log compaction (§7, Figure 13): the service writes down its state, and the log drops the entries that led there.
+//! Log compaction (§7, Figure 13). It replaces a prefix of the log with a snapshot of the service's state.
 //!
 //! A follower that lacks entries which the leader has dropped gets the leader's snapshot instead.
 
@@ -17,11 +17,11 @@ use crate::progress::Progress;
 use crate::replication::Request;
 use crate::state::State;
 
-/// The state of a service, as the service wrote it.
+/// A snapshot of the service's state, as the service encoded it.
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(crate) data: Bytes,
-    /// A copy of `data` that is on the disk already, and only has to become the snapshot's file.
+    /// A copy of `data` that was written to the disk in advance, and only has to replace the snapshot file.
     pub(crate) staged: Option<Staged>,
 }
 
@@ -36,15 +36,15 @@ impl From<Bytes> for Snapshot {
 type Garbage = (Vec<Entry>, Snapshot);
 
 impl Raft {
-    /// The service has written down its state as of the entry at `index`, the effect of that entry included. The log
-    /// drops the entries up to there. The snapshot is on disk when this returns.
+    /// Replaces the log up to and including `index` with `data`, the service's snapshot of its state at that index. The
+    /// snapshot is on disk when this returns.
     ///
     /// A snapshot is ignored if this server has a newer one. A leader may also ignore
     /// [a few snapshots](raft_config::Limits::snapshots_skipped) while a follower catches up.
     ///
     /// # Panics
     ///
-    /// If the entry at `index` was not sent to the service yet.
+    /// Panics if the entry at `index` was not sent to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         if self.with_state(|state| state.skips_snapshot(index)) {
             return; // Extension
@@ -53,8 +53,8 @@ impl Raft {
         self.persist(|state| state.take_snapshot(index, snapshot));
     }
 
-    /// The bytes that the log takes on disk, from the snapshot up to the entry that the service is at. A service
-    /// compares this size with its limit after each command, and may hold its own lock meanwhile.
+    /// Returns the size on disk of the log entries that the service has received since the last snapshot. A service
+    /// compares it with its snapshot limit after each command, and may hold its own lock meanwhile.
     ///
     /// Later entries do not count, since no snapshot can drop them yet. Otherwise a service with a backlog would
     /// stay above its limit, and make a snapshot after every command.
@@ -63,12 +63,13 @@ impl Raft {
         state.log_file.len_up_to(received).saturating_sub(state.log_file.len_up_to(state.log.base().index))
     }
 
-    /// Writes a snapshot's bytes before the lock is taken, so that a large snapshot does not hold up the log.
+    /// Writes a snapshot's bytes to the disk in advance and without the lock, so that a large snapshot does not block
+    /// the log.
     pub(crate) fn stage(&self, data: Bytes) -> Snapshot {
         Snapshot { staged: Some(self.disk.stage(&[&data])), data }
     }
 
-    /// Replies to a leader (Followers.1), once the snapshot and the term are on disk.
+    /// Handles an InstallSnapshot RPC, and replies once the snapshot and the term are on disk (Followers.1).
     pub(crate) fn answer_install_snapshot(
         self: &Arc<Self>,
         args: InstallSnapshotArgs,
@@ -96,7 +97,7 @@ impl State {
         Some(self.replace_prefix(last_included, snapshot))
     }
 
-    /// The InstallSnapshot for a follower that needs the snapshot (Figure 13).
+    /// Builds the request that sends the snapshot, or its next chunk, to a follower (Figure 13).
     pub(crate) fn snapshot_request(&self, progress: &mut Progress, now: Instant) -> Request {
         let (last_included, data) = (self.log.base(), self.snapshot.data.clone());
         let args = InstallSnapshotArgs { term: self.current_term, leader: self.me, last_included, data };
@@ -104,7 +105,7 @@ impl State {
         self.chunk_request(&args, progress, now).unwrap_or(Request::Install(args))
     }
 
-    /// InstallSnapshot RPC, receiver implementation (Figure 13).
+    /// Installs a leader's snapshot unless it is outdated (Figure 13, InstallSnapshot RPC, receiver implementation).
     pub(crate) fn handle_install_snapshot(
         &mut self,
         args: &InstallSnapshotArgs,
@@ -140,7 +141,7 @@ impl State {
         (entries, std::mem::replace(&mut self.snapshot, snapshot)) // InstallSnapshot.5: the old snapshot is discarded.
     }
 
-    /// Handles the reply of `from` to the request `asked`. Returns whether the follower's indexes have moved.
+    /// Handles a follower's reply to the InstallSnapshot request `asked`. Returns true if its match index advanced.
     pub(crate) fn handle_install_reply(
         &mut self,
         from: ServerId,
@@ -166,8 +167,8 @@ mod tests {
         InstallSnapshotArgs { term, leader: A, last_included, data: Bytes::from(vec![9]) }
     }
 
-    /// InstallSnapshot.1, .5, .6, .7 on a log with entries of terms 1, 1, 2, 2, of
-    /// which the first is committed and applied.
+    /// A follower ignores an outdated snapshot and installs a newer one. It keeps its later entries only if its log has
+    /// the snapshot's last entry (InstallSnapshot.1, .5, .6, .7).
     #[test]
     fn the_receivers_rules_2d() {
         // term, last -> base, last entry, commit
@@ -219,8 +220,8 @@ mod tests {
         }
     }
 
-    /// StaleReply: the follower refused it in a later term. That this server leads
-    /// that term by now does not make it an answer.
+    /// A leader ignores the reply to an InstallSnapshot that it sent in an earlier term, even if the reply carries its
+    /// current term (StaleReply).
     #[test]
     fn a_late_answer_to_a_snapshot_moves_nothing_2d() {
         let mut leader = leader_of(3, &[1, 1, 1, 1]);
@@ -234,7 +235,7 @@ mod tests {
         assert_eq!(progress[&A], before);
     }
 
-    /// AllServers.2: also where a snapshot brings the term, or its answer.
+    /// A leader steps down when an InstallSnapshot request or reply carries a higher term (AllServers.2).
     #[test]
     fn a_snapshot_of_a_higher_term_deposes_2d() {
         let mut leader = leader_of(3, &[1]);
@@ -246,8 +247,8 @@ mod tests {
         assert_eq!((leader.is_leader(), leader.current_term), (false, 9));
     }
 
-    /// A follower that is behind the base gets the snapshot, and its answer moves
-    /// both indexes; one that is not gets entries.
+    /// A leader sends its snapshot only to a follower that needs compacted entries, and the reply advances that
+    /// follower's indexes. Other followers get entries.
     #[test]
     fn the_snapshot_is_for_those_who_lack_what_is_in_it_2d() {
         for next in 1..=5 {

@@ -1,4 +1,4 @@
-//! What a server knows (Figure 2, "State"), and the rules that hold for all servers.
+//! The state of a Raft server (Figure 2, "State"), and the rules that hold for all servers.
 //!
 //! A method that takes `&mut State` always runs inside a critical section. Such a method never locks, sends or waits.
 //! So this file, and the `impl State` blocks of the other files, can be tested without any thread.
@@ -21,7 +21,7 @@ use crate::publish::StateView;
 use crate::snapshot::Snapshot;
 use crate::view::RoleName;
 
-/// Everything that one server knows, behind one lock.
+/// The whole mutable state of one Raft server, which one lock guards.
 ///
 /// The groups follow the box "State" of Figure 2 from top to bottom.
 ///
@@ -43,30 +43,30 @@ pub(crate) struct State {
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
-    /// The service's state as of the log's base (§7).
+    /// The latest snapshot of the service's state, which covers the log up to its base (§7).
     pub(crate) snapshot: Snapshot,
 
     // Volatile state on all servers.
     pub(crate) commit_index: Index,
-    /// The last entry that was sent to the service, or is being sent. While this index is
-    /// before the log's base, the service has yet to receive the snapshot.
+    /// The index of the last entry that was sent, or is being sent, to the service. If it is below the log's base, the
+    /// service has yet to receive the snapshot.
     pub(crate) last_applied: Index,
 
     // Follower, candidate or leader. The volatile state on leaders is part of the role.
     pub(crate) role: Role,
 
     // Not in Figure 2: timers, and how much is saved.
-    /// When to become a candidate. A leader has no election timer.
+    /// When the election timer expires and this server becomes a candidate. It is `None` on a leader.
     pub(crate) election_deadline: Option<Instant>,
     /// When this server last heard from a leader.
     pub(crate) leader_heard_at: Option<Instant>,
-    /// When the replicator wakes without being notified.
+    /// When the replicator thread plans to wake up, unless it is notified earlier.
     pub(crate) sending_due: Option<Instant>,
     /// The parts of the persistent state that have changed since they were written.
     pub(crate) unsaved: Unsaved,
-    /// Where the written entries lie in the log's file.
+    /// The byte offsets of the written entries in the log file.
     pub(crate) log_file: LogFile,
-    /// The log's last entry as of the last sync since the server started.
+    /// The last log entry that a sync has made durable since the server started.
     pub(crate) last_saved: EntryId,
     /// The replies that wait for a sync, and whether a sync is under way.
     pub(crate) group_commit: GroupCommit,
@@ -75,13 +75,14 @@ pub(crate) struct State {
     // Parts 2A to 2D need none of the remaining fields.
     /// The cluster configurations in the snapshot and the log (§6).
     pub(crate) members: Members,
-    /// How many reads have asked whether this server still leads (§8).
+    /// The number of the latest heartbeat round that confirms the leadership for a read (§8). Each read starts a new
+    /// round.
     pub(crate) read_round: u64,
     pub(crate) skipped_snapshots: SkippedSnapshots,
     pub(crate) leadership_transfer: Option<LeadershipTransfer>,
 }
 
-/// What a server is in its current term, with the state that only this role needs.
+/// A server's role in its current term, with the state that only this role needs.
 ///
 /// A candidate's votes are in its variant, so leaving the role forgets them: a vote counts only in the election in
 /// which it was given. The same goes for a leader's indexes, which Figure 2 wants "reinitialized after election".
@@ -93,7 +94,7 @@ pub(crate) enum Role {
 }
 
 impl State {
-    /// Every server starts as a follower (§5.2), with the state that it has read from its disk.
+    /// Creates the state of a starting server, which is a follower (§5.2) with the persistent state `stored`.
     pub(crate) fn new(me: ServerId, members: Members, tuning: Tuning, stored: PersistentState) -> Self {
         let mut state = Self {
             me,
@@ -149,7 +150,7 @@ impl State {
         }
     }
 
-    /// Gives up the present role, and waits to hear from a leader.
+    /// Makes this server a follower, and starts its election timer if that is not running.
     ///
     /// An election timer that is running is not restarted: a higher term alone is no reason to wait longer.
     pub(crate) fn become_follower(&mut self) {
@@ -159,7 +160,7 @@ impl State {
         }
     }
 
-    /// A request has come from the leader of the current term.
+    /// Accepts `leader` as the leader of the current term, and restarts the election timer.
     ///
     /// If this server led the term too, Election Safety (Figure 3) would be violated already, and going on would hide
     /// the violation.
@@ -178,7 +179,7 @@ impl State {
         self.election_deadline = Some(Instant::now() + rand::between(self.tuning.timeouts.election.clone()));
     }
 
-    /// What this server shows to the tests at each unlock.
+    /// Returns the view of this state that is published for the tests at each unlock.
     pub(crate) fn view(&self) -> StateView<'_> {
         let (role, progress) = match &self.role {
             Role::Follower => (RoleName::Follower, Vec::new()),

@@ -1,4 +1,4 @@
-//! States to begin a test with.
+//! Helpers that build `State` values for the unit tests.
 
 use bytes::Bytes;
 use raft_config::{Configuration, Servers};
@@ -15,7 +15,7 @@ pub(crate) const ME: ServerId = ServerId(0);
 pub(crate) const A: ServerId = ServerId(1);
 pub(crate) const B: ServerId = ServerId(2);
 
-/// Entries of these terms.
+/// Returns one entry with an empty command for each of `terms`.
 pub(crate) fn entries_of(terms: &[Term]) -> Vec<Entry> {
     terms.iter().map(|term| Entry { term: *term, command: Bytes::default() }).collect()
 }
@@ -29,30 +29,28 @@ fn restarted(me: ServerId, count: u32, stored: PersistentState) -> State {
     State::new(me, members, Tuning::from_environment(Settings::default()), stored)
 }
 
-/// Server `me` of `count`, as it starts the first time.
+/// Returns the state of server `me` on its first boot, in a cluster of `count` servers.
 pub(crate) fn server_named(me: u32, count: u32) -> State {
     restarted(ServerId(me), count, PersistentState::default())
 }
 
-/// One of `count` servers, as it starts the first time.
+/// Returns the state of server 0 on its first boot, in a cluster of `count` servers.
 pub(crate) fn server_of(count: u32) -> State {
     server_named(ME.0, count)
 }
 
-/// One of three servers, with the term and the vote that its disk had.
+/// Returns the state of server 0 in a cluster of three, restarted with this term and vote.
 pub(crate) fn server(current_term: Term, voted_for: Option<ServerId>) -> State {
     let stored = PersistentState { hard_state: HardState { current_term, voted_for }, ..PersistentState::default() };
     restarted(ME, 3, stored)
 }
 
-/// One of `count` servers, which has entries of these terms and was elected in
-/// the term after them.
+/// Returns a leader of `count` servers whose log has entries of these `terms`, elected in the following term.
 pub(crate) fn leader_of(count: u32, terms: &[Term]) -> State {
     leader_in(terms.last().copied().unwrap_or(0) + 1, count, terms)
 }
 
-/// One of `count` servers, which has entries of these terms and was elected in
-/// `term`.
+/// Returns a leader of `count` servers whose log has entries of these `terms`, elected in `term`.
 pub(crate) fn leader_in(term: Term, count: u32, terms: &[Term]) -> State {
     let mut state = server_of(count);
     state.log.merge(0, &entries_of(terms));
@@ -67,7 +65,7 @@ pub(crate) fn leader_in(term: Term, count: u32, terms: &[Term]) -> State {
     state
 }
 
-/// Lets a leader know that `peer` has stored its log up to `matched`.
+/// Makes `leader` record that `peer` has stored the log up to `matched`, and returns that record.
 pub(crate) fn stored(leader: &mut State, peer: ServerId, matched: Index) -> Progress {
     let Role::Leader { progress } = &mut leader.role else { panic!("it does not lead") };
     let progress = progress.get_mut(&peer).expect("it is a peer");

@@ -1,5 +1,5 @@
-//! Lists the sources that a crate is compiled from, so that `lab` can tell whether it runs the Raft that lies
-//! around it: `tests/runner/src/run/sources.rs` says how it could be another one.
+//! A build script that lists a crate's source files with their digests, so that `lab` can check that it was built from
+//! the current workspace. `tests/runner/src/run/sources.rs` says how the two can differ.
 //!
 //! Most crates of the workspace share this script, and `tests` gets the lists of the others through their `links`
 //! keys. It runs when cargo finds its crate changed, as the compiler does. So a list says what was compiled, also

@@ -9,9 +9,9 @@ use std::time::UNIX_EPOCH;
 /// Makes cargo run this script again in another workspace that shares the target folder (`.cargo/config.toml`).
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
-/// The packages whose lists `tests` gets, besides its own.
+/// The packages whose source lists are compiled into the `tests` crate, in addition to its own list.
 const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
-/// Packages without this script, each with one that uses it and lists it.
+/// Maps a package that has this build script to packages without it, whose sources it lists as well.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
     ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface"]),
     ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
@@ -36,7 +36,7 @@ fn main() {
     println!("cargo::metadata=SOURCES={}", sources.join("\t"));
 }
 
-/// The package with the time, and each file with its digest. There is a tab between any two of these.
+/// Returns a package's source list, separated by tabs: its name and the current time, then each file's digest and path.
 fn list(root: &Path, package: &str) -> String {
     let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
     let mut files = BTreeMap::new();
@@ -60,8 +60,8 @@ fn list(root: &Path, package: &str) -> String {
     list
 }
 
-/// Reads the sources in a folder of the workspace, and other files that a source names, for `include_str!` and the
-/// like. What an editor keeps beside them is neither. Programs are not part of the library.
+/// Reads the `.rs` files below `folder` into `files`, and other files that they name, as for `include_str!`. Skips
+/// editors' files, and `src/bin`, which is not part of the library.
 fn read_below(root: &Path, folder: &str, files: &mut BTreeMap<String, Vec<u8>>) {
     let mut folders = vec![folder.to_owned()];
     let mut others = Vec::new();
@@ -87,7 +87,7 @@ fn read(root: &Path, path: &str, files: &mut BTreeMap<String, Vec<u8>>) {
     }
 }
 
-/// A digest that does not depend on how lines end: the compiler does not see that.
+/// Hashes a file's bytes without carriage returns, since line endings make no difference to the compiler.
 fn digest(bytes: &[u8]) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write(&bytes.iter().copied().filter(|byte| *byte != b'\r').collect::<Vec<_>>());

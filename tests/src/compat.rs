@@ -1,10 +1,10 @@
-//! The names that earlier releases exported, and that a test of today does not need. Programs that use them go on
-//! working. They are hidden from the docs, and the lists do not grow.
+//! Keeps the names that earlier releases exported, so that programs which use them still compile. New tests do not need
+//! them. They are hidden from the docs, and the lists do not grow.
 //!
 //! A renamed struct has a deprecated alias. A renamed enum is exported under both names instead, since `use` cannot
 //! import variants through an alias.
 
-/// Declares the former name of a struct.
+/// Declares a deprecated alias with the former name of a renamed struct.
 macro_rules! renamed {
     ($($former:ident $(<$parameter:tt>)? = $module:ident :: $present:ident;)*) => {$(
         #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! The tests of the labs, with the Raft and the service of this workspace.
+//! Links the tests of the labs with the Raft and the key-value service of this workspace.
 //!
 //! The tests themselves are in the crate [`grading`], the code that runs them in [`runner`], and the check of histories
 //! in [`linear`]. Here they meet the student's programs (`student.rs`). `cargo lab` and `cargo test 2a` start here.
@@ -23,7 +23,7 @@ pub mod linear {
 }
 
 pub mod adversary {
-    //! Runs that search for a bug, with faults that are drawn from the seed.
+    //! Randomized tests that search for bugs by injecting faults, which are drawn from the seed.
     pub use crate::compat::adversary::*;
     pub use grading::adversary::{
         Allowed, FaultAction, FaultProfile, Moment, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A,
@@ -32,7 +32,7 @@ pub mod adversary {
 }
 
 pub mod check {
-    //! What a watcher or a test has found, and which rule that breaks.
+    //! The findings of tests and invariant checks, and the rules that they break.
     pub use crate::compat::check::*;
     pub use grading::check::{Class, Code, Finding, Kind, ResourceUsage, Rule, Violation};
 }
@@ -55,7 +55,7 @@ pub mod harness {
 }
 
 pub mod run {
-    //! Runs a test under seeds.
+    //! Runs a lab test under seeds from a `#[test]` function.
     pub use crate::compat::run::*;
     pub use runner::cargo_test::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
 }
@@ -71,7 +71,7 @@ pub mod suites {
 }
 
 pub mod watch {
-    //! The messages that watchers see, and the events that a test is meant to produce.
+    //! The Raft messages that a test can observe, and the coverage goals that it is meant to reach.
     pub use crate::compat::watch::*;
     pub use crate::observed::{MessageEvent, RaftMessage};
     pub use grading::watch::Goal;

@@ -1,4 +1,4 @@
-//! What [`Lab::observe`] shows to a test of one's own: messages with the types of this workspace's Raft.
+//! Defines the events that [`Lab::observe`] passes to a custom test, with the message types of this workspace's Raft.
 
 use std::time::Duration;
 
@@ -11,67 +11,67 @@ use raft::{
     RequestVoteReply, ServerId, Term,
 };
 
-/// Something that a server does.
+/// An action of a server that a test can observe.
 #[derive(Clone, Copy, Debug)]
 pub enum ServerEvent<'a> {
     /// A server sends a message, or receives one.
     Message(&'a MessageEvent<'a>),
     /// A server has accepted a command.
     Takes {
-        /// The server.
+        /// The number of the server that accepted the command.
         server: usize,
     },
     /// A server's service has applied a command.
     Applies {
-        /// The server.
+        /// The number of the server that applied the command.
         server: usize,
-        /// No server has applied that index before.
+        /// True if no server has applied that log index before.
         is_first: bool,
     },
     /// A server's service has received a snapshot to install.
     SnapshotTold {
-        /// The server.
+        /// The number of the server whose service received the snapshot.
         server: usize,
     },
     /// A server has saved a snapshot of its service.
     SnapshotSaved {
-        /// The server.
+        /// The number of the server that saved the snapshot.
         server: usize,
     },
     /// A server has written to its disk, or synced it.
     Writes {
-        /// The server.
+        /// The number of the server that wrote to its disk.
         server: usize,
-        /// A file has become shorter.
+        /// True if the write made a file shorter.
         is_cut: bool,
     },
 }
 
-/// A message at one end of its path.
+/// A Raft message at the moment when it is sent or received.
 #[derive(Clone, Copy, Debug)]
 pub struct MessageEvent<'a> {
     /// When the message leaves or arrives.
     pub at: Duration,
-    /// The number of its call: a reply has the number of its request.
+    /// The number of the RPC that the message belongs to. A reply has the same number as its request.
     pub call: u64,
-    /// The server that sends it.
+    /// The server that sends the message.
     pub from: ServerId,
-    /// The server that receives it.
+    /// The server that the message is addressed to.
     pub to: ServerId,
-    /// True when it leaves, false when it arrives.
+    /// True if the message is being sent, and false if it is being received.
     pub leaves: bool,
     /// The contents of the message.
     pub said: RaftMessage<'a>,
 }
 
-/// The messages of Figures 2 and 13.
+/// A request or a reply of one of the RPCs in Figures 2 and 13 of the Raft paper.
 #[derive(Clone, Copy, Debug)]
 pub enum RaftMessage<'a> {
     /// A candidate asks for a vote.
     RequestVote(&'a RequestVoteArgs),
     /// The reply to a RequestVote.
     Vote(&'a RequestVoteReply),
-    /// A leader sends entries, or none.
+    /// A leader sends entries, or a heartbeat without any.
     AppendEntries(&'a AppendEntriesArgs),
     /// The reply to an AppendEntries.
     Appended(&'a AppendEntriesReply),
@@ -93,7 +93,7 @@ impl<'a> RaftMessage<'a> {
 }
 
 impl<'a> MessageEvent<'a> {
-    /// The message that an observer of the network received. None if it is not one of Raft's.
+    /// Converts a message that was observed on the network. Returns `None` if it is not a Raft message.
     pub fn read(at: Duration, message: &ObservedMessage<'a>) -> Option<Self> {
         let said = RaftMessage::read(message.value)?;
         let topology = Topology::current();
@@ -102,7 +102,7 @@ impl<'a> MessageEvent<'a> {
         Some(Self { at, call: message.call, from, to, leaves: message.leaves(), said })
     }
 
-    /// The term in the message, which is its sender's when it was made.
+    /// Returns the term in the message, which is the sender's term at the time when it built the message.
     pub fn term(&self) -> Term {
         match self.said {
             RaftMessage::RequestVote(args) => args.term,
@@ -114,7 +114,8 @@ impl<'a> MessageEvent<'a> {
         }
     }
 
-    /// True for a reply to a leader. A vote is a reply to a candidate, and may arrive when the candidate leads.
+    /// True for a reply to AppendEntries or InstallSnapshot. A vote does not count, even if its candidate leads by
+    /// then.
     pub fn answers_a_leader(&self) -> bool {
         matches!(self.said, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }
@@ -125,7 +126,7 @@ impl<'a> MessageEvent<'a> {
     }
 }
 
-/// The events of this workspace's Raft.
+/// A marker type that makes `Lab::observe` report events with the message types of this workspace's Raft.
 #[derive(Debug)]
 pub enum Own {}
 

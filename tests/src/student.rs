@@ -1,4 +1,4 @@
-//! The Raft and the service of this workspace, as the tests call them.
+//! Adapts the Raft and the key-value service of this workspace to the traits through which the tests call them.
 //!
 //! Only this file, beside the programs themselves, is compiled anew when one of them has changed. A student may have
 //! added fields to the types here, so each is translated by the fields that the tests know.
@@ -94,13 +94,13 @@ impl Student for Own {
     }
 }
 
-/// A client of the service.
+/// The student's key-value clerk, adapted for the tests.
 struct Client(kvraft::Clerk);
 
-/// A server without a service of the student's.
+/// The student's Raft peer without a key-value service on top, adapted for the tests.
 struct Alone(Arc<raft::Raft>);
 
-/// A server with the key-value service.
+/// The student's key-value server with its Raft peer, adapted for the tests.
 struct UnderService(Arc<kvraft::KvServer>);
 
 impl Server for Alone {
@@ -169,7 +169,8 @@ fn applied(message: raft::ApplyMsg) -> known::ApplyMsg {
     }
 }
 
-/// Translates a view. `buffers` are the lists of the last view, whose memory is used again.
+/// Converts the state that the student's Raft publishes to the tests' own `View`. `buffers` are the last view's
+/// vectors, for reuse.
 fn published(view: &raft::View, buffers: (Vec<known::Shown>, Vec<known::PeerProgress>)) -> known::View {
     let (mut changed, mut progress) = buffers;
     changed.clear();

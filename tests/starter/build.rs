@@ -1,4 +1,4 @@
-//! Puts the files that students' workspaces are made from into an archive, which the installed program carries.
+//! Packs the files for students' workspaces into an archive, which is embedded in the installed `lab` program.
 //!
 //! In a clone of the repository they are read from there. A package has them in `course.tar.gz`.
 
@@ -9,7 +9,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use starter::Sources;
 
-/// The archive of a package.
+/// The file name of the archive of course files that a published package contains.
 const PACKED: &str = "course.tar.gz";
 
 fn main() {

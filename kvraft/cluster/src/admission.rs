@@ -1,8 +1,8 @@
-//! The admission control of a server: which processes it talks to, and what each caller may call.
+//! A server's access control, which decides which processes may connect and which RPC methods each may call.
 //!
 //! Two servers compare what they know of the cluster when a connection opens, and each saves what it has learned. Only
-//! then do Raft's calls travel. A server that learns more later tells its peers before its next call to them. So no vote
-//! or acknowledgment of an emptied server reaches a server that knows of its former folder.
+//! then do Raft's calls travel. A server that learns more later tells its peers before its next call to them. So a
+//! server whose data folder was wiped gets no vote or acknowledgment through to a server that knew its former folder.
 //!
 //! | caller | may call |
 //! |---|---|
@@ -22,33 +22,33 @@ use parking_lot::Mutex;
 use crate::cluster_id::{ClusterId, Introduction};
 use crate::identity::{LearnError, REPLACE, StoredIdentity};
 
-/// The method that offers a configuration to a leader.
+/// The name of the RPC method that proposes a new configuration to the leader.
 pub(crate) const CHANGE: &str = "cluster.Change";
-/// The method that gives a joining server its number.
+/// The name of the RPC method that reserves a server id for a joining server.
 pub(crate) const RESERVE: &str = "cluster.Reserve";
 
 pub(crate) struct ServerGate {
     id: u32,
     stored: Arc<StoredIdentity>,
     raft_methods: OnceLock<Arc<[&'static str]>>,
-    /// The term that this server leads, and how often that has changed.
+    /// The term in which this server is the leader, or `None` if it is not. `leads_changes` counts the changes to it.
     leads: Mutex<Option<u64>>,
     leads_changes: AtomicU64,
-    /// True if this server's Raft is past term 0.
+    /// True if this server's Raft term is above 0, which means that an election has begun.
     has_term: AtomicBool,
     heard: Arc<Mutex<Option<LeaderContact>>>,
-    /// A leader is followed for this long after its last call.
+    /// How long after a leader's last call this server still reports that it follows that leader.
     election_timeout: Duration,
-    /// The reason why this server has to exit, once there is one.
+    /// The reason why this server has to exit, which is set when a peer knows it by a different data folder.
     verdict: OnceLock<String>,
 }
 
-/// The last call of a server that says that it leads.
+/// A record of the latest call from a server that claims to be the leader.
 struct LeaderContact {
     leader: u32,
     term: u64,
     at: Instant,
-    /// A reference that dies when the leader's connection ends.
+    /// A weak reference that stays alive only as long as the leader's connection is open.
     connection: Weak<()>,
 }
 
@@ -67,12 +67,13 @@ impl ServerGate {
         }
     }
 
-    /// Allows only peers to call the methods of this service. Call it before the server listens.
+    /// Restricts the methods of the service `raft` to the servers of this cluster. Call it before the server listens.
     pub(crate) fn protect(&self, raft: &Service) {
         self.raft_methods.get_or_init(|| raft.names().collect());
     }
 
-    /// Takes note of Raft's status, and tells the peers, with the next call to each, whether this server leads.
+    /// Records Raft's term and whether this server is the leader. Each peer learns of a change with the next call to
+    /// it.
     pub(crate) fn set_status(&self, (term, is_leader): (u64, bool)) {
         self.has_term.store(term > 0, Ordering::SeqCst);
         let term = is_leader.then_some(term);
@@ -81,7 +82,7 @@ impl ServerGate {
         }
     }
 
-    /// Returns the leader of this term, if that leader still calls this server.
+    /// Returns the id of the leader of `term`, if that leader is connected and has called within the election timeout.
     pub(crate) fn follows(&self, term: u64) -> Option<u32> {
         let is_current = |heard: &&LeaderContact| {
             heard.term == term && heard.at.elapsed() < self.election_timeout && heard.connection.strong_count() > 0
@@ -89,15 +90,16 @@ impl ServerGate {
         self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
     }
 
-    /// Fails if a peer is known to remember another folder of this server.
+    /// Fails if this server must exit, because a peer knows its id with a different data folder.
     pub(crate) fn check(&self) -> Result<(), String> {
         self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
     }
 
-    /// Handles a peer that remembers another folder of this server.
+    /// Checks whether `peer` knows this server's id with a different data folder, which means that its data was lost.
     ///
-    /// This server then ends, unless a majority of the first servers has accepted its folder and an election has
-    /// begun. In that case there are two clusters, and only the operator knows which of them is meant: both go on, apart.
+    /// If so, this server exits, unless a majority of the first servers has accepted its folder and an election has
+    /// begun. In that case there are two clusters, and only the operator knows which is meant, so both keep running
+    /// separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let (id, own) = (self.id, self.stored.get().cluster());
         let is_established = own.is_formed() && self.has_term.load(Ordering::SeqCst);
@@ -109,7 +111,7 @@ impl ServerGate {
         }
     }
 
-    /// Compares cluster ids with a peer, and saves the tokens that are new.
+    /// Checks that a peer belongs to this cluster, and saves the data folder tokens that only the peer knew.
     fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;

@@ -1,4 +1,4 @@
-//! `backup`: copies the disk of a running server into a file, with every write that was acknowledged before.
+//! The `backup` subcommand, which copies a running server's data to a file, including all writes acknowledged so far.
 //!
 //! The copy is the disk as one of its syncs left it. It is complete if its log is at least as up-to-date (§5.4.1) as the
 //! current term and the leader's commit index. Until that is so, the disk is copied again.
@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(200);
 
 #[derive(Args)]
 pub(crate) struct Backup {
-    /// The file to make
+    /// The backup file to create
     file: PathBuf,
     /// The folder of a server that runs on this machine
     #[arg(long, value_name = "FOLDER")]
@@ -28,7 +28,7 @@ pub(crate) struct Backup {
 }
 
 impl Backup {
-    /// Makes the backup. Each step is retried for as long as `patience`.
+    /// Creates the backup file. Each step is retried until the timeout `patience` expires.
     pub(crate) fn run(self, patience: Duration) -> Result<()> {
         let shown = self.file.display();
         ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");
@@ -68,7 +68,7 @@ impl Backup {
     }
 }
 
-/// Fails unless the server of the folder answers this client.
+/// Fails unless the server that `identity` describes responds to this client.
 fn reach(identity: &Identity) -> Result<()> {
     let Identity { id, address, .. } = identity;
     match discovery::probe(&[identity.named_address()]).pop() {
@@ -78,8 +78,8 @@ fn reach(identity: &Identity) -> Result<()> {
     }
 }
 
-/// Returns the current term and its leader's commit index, which cover every acknowledged write. Returns None if the
-/// Raft publishes no view.
+/// Returns the current term and the leader's commit index, which cover every acknowledged write. Returns `None` if the
+/// Raft implementation does not publish its state.
 fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     let own = [identity.named_address()];
     // A new leader has no entry of its term until a client calls.
@@ -93,8 +93,8 @@ fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     Ok(leader.log.map(|log| (leader.term, log.committed)))
 }
 
-/// Repeats `attempt` until it succeeds or `patience` is over. It tries at least twice, since one try with a large store
-/// may take longer than `patience`.
+/// Repeats `attempt` until it succeeds or the timeout `patience` expires. A failure is retried at least once, since one
+/// attempt on a large store may outlast the timeout.
 fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
     let (deadline, mut result) = (Instant::now() + patience, attempt());
     while result.is_err() {
@@ -112,7 +112,7 @@ pub(crate) fn parent(path: &Path) -> Result<PathBuf> {
     Ok(std::path::absolute(path)?.parent().context("it is the root of the file system")?.to_owned())
 }
 
-/// Makes the names in a folder durable. Only Unix has a way to ask for that.
+/// Syncs a directory, so that its file names survive a crash. Does nothing on systems other than Unix.
 pub(crate) fn sync_folder(folder: &Path) -> Result<()> {
     if cfg!(unix) {
         std::fs::File::open(folder)?.sync_all()?;

@@ -13,10 +13,10 @@ use std::io::{self, Write};
 use anyhow::{Context, Result, ensure};
 
 const MAGIC: &str = "RAFTLAB BACKUP ";
-/// The version of the format that this release writes. It reads all versions up to this.
+/// The version of the backup format that this release writes. It can also read all earlier versions.
 const VERSION: u32 = 1;
 
-/// The files of a disk, by their names.
+/// The contents of the files of a server's disk, keyed by file name.
 pub(crate) type Files = BTreeMap<String, Vec<u8>>;
 
 pub(crate) fn write(files: &Files, mut to: impl Write) -> io::Result<()> {

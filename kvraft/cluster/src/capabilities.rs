@@ -1,4 +1,4 @@
-//! Finds out which optional features this workspace's Raft and service have, by a simulation of a few milliseconds.
+//! Detects which optional features this workspace's Raft and service support, by running a short simulation.
 //!
 //! A service that does not know configurations panics at the first one in its log, on every server and after every
 //! restart. So none is offered to real servers before simulated ones have survived it.
@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use raft::ServerId;
 use raft_config::{Configuration, Latest, Servers, Timeouts};
 
-/// A virtual time that is long enough for several elections.
+/// A span of simulated time that is long enough for several elections.
 const PAUSE: Duration = Duration::from_secs(5);
 const FIRST: usize = 3;
 
@@ -33,7 +33,7 @@ fn start(network: &Network, count: usize) -> (Vec<Node>, Vec<Arc<KvServer>>) {
     (nodes, servers)
 }
 
-/// True if servers wait as long as [`Timeouts`] say.
+/// Returns true if this workspace's Raft honours the election timeout that is configured in [`Timeouts`].
 pub(crate) fn reads_timeouts() -> bool {
     let outcome = simulate(Config::seed(1), || {
         environment::set(Timeouts { election: 2 * PAUSE..4 * PAUSE, heartbeat: PAUSE });
@@ -42,7 +42,7 @@ pub(crate) fn reads_timeouts() -> bool {
     outcome.result.unwrap_or(false)
 }
 
-/// Fails unless a simulated cluster survives the replacement of all its servers.
+/// Checks that this workspace supports membership changes, by replacing all servers of a simulated cluster.
 pub(crate) fn changes_members() -> Result<()> {
     let outcome = simulate(Config::seed(1).time_limit(10 * PAUSE), || {
         let (network, shown) = (Network::new(), Arc::new(Mutex::new(Vec::new())));

@@ -1,4 +1,4 @@
-//! The command `certs`, which makes a folder of certificates, and the flag `--tls`, which reads that folder.
+//! The `certs` subcommand, which creates a folder of TLS certificates, and the `--tls` flag, which reads that folder.
 //!
 //! | file | is |
 //! |---|---|
@@ -18,7 +18,7 @@ use labrpc::tcp::{Host, Role};
 #[derive(Args)]
 #[command(after_help = "The manual: kvraft/cluster/docs/security.md")]
 pub(crate) struct Certs {
-    /// The folder of the authority. A new one also gets a certificate for servers and one for clients
+    /// The folder of the certificate authority. A new one also gets a certificate for servers and one for clients
     dir: PathBuf,
     /// Make a further certificate for a server, in this folder
     #[arg(long, value_name = "FOLDER")]
@@ -37,7 +37,7 @@ impl Certs {
     }
 }
 
-/// Returns the connection settings for a process that needs the rights of `role`.
+/// Returns the connection settings for a process in `role`, with the certificates of the folder `tls` if it is given.
 pub(crate) fn host(tls: Option<&Path>, role: Role) -> Result<Host> {
     tls.map_or_else(|| Ok(Host::default()), |dir| folder::read(dir, role))
 }

@@ -1,4 +1,4 @@
-//! The requests of a client, from the command line or the shell.
+//! Runs a client's requests, such as put, get and status, from the command line or the interactive shell.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,9 +18,9 @@ use crate::member::Member;
 use crate::value_argument::Value;
 use crate::{say, status};
 
-/// The most bytes of a key and a value in one call. A larger entry would hold up heartbeats.
+/// The maximum size of the key and the value of one call together. A larger log entry would delay heartbeats.
 pub(crate) const BYTES_MAX: usize = 4 << 20;
-/// The least time between two lookups of the members.
+/// The minimum time between two lookups of the cluster's members.
 const FRESH: Duration = Duration::from_millis(500);
 
 #[derive(Args)]
@@ -65,20 +65,20 @@ pub(crate) enum Request {
     },
     /// Print a line for each server
     Status {
-        /// As JSON
+        /// Print the status as JSON
         #[arg(long)]
         json: bool,
     },
     /// Add a server to the cluster, or remove one
     #[command(subcommand)]
     Member(Member),
-    /// Make many calls at once, and measure them
+    /// Run many clients at once, and measure throughput and latency
     Load(Load),
 }
 
 pub(crate) struct Client {
     shared: Arc<Shared>,
-    /// The clerk, with its client number in the history. After a call without a reply, a new clerk gets a new number.
+    /// The clerk, with the client number under which the history file records it. A failed call discards both.
     clerk: Option<(u64, Clerk)>,
 }
 
@@ -88,7 +88,7 @@ struct Shared {
     known: Mutex<ClusterAddresses>,
 }
 
-/// The addresses of the cluster and the ends that lead to them, which all clients of one process share.
+/// The addresses of the cluster's servers and their RPC endpoints, shared by all clients of one process.
 #[derive(Default)]
 struct ClusterAddresses {
     given: Vec<String>,
@@ -115,7 +115,7 @@ impl Client {
         })
     }
 
-    /// Creates another client of the same cluster, with the same history.
+    /// Creates another client of the same cluster, which records its calls in the same history file.
     pub(crate) fn sibling(&self) -> Self {
         Self { shared: Arc::clone(&self.shared), clerk: None }
     }
@@ -134,7 +134,7 @@ impl Client {
         self.shared.history.is_on()
     }
 
-    /// Returns an end for each member. Fails only if no server has ever replied.
+    /// Returns an RPC endpoint for each member of the cluster. Fails only if no server has ever replied.
     pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
         let mut known = self.shared.known.lock();
         let begun = Instant::now();
@@ -163,7 +163,8 @@ impl Client {
         Ok(known.ends.clone())
     }
 
-    /// Returns the value of a get. After the inner error, another call may succeed.
+    /// Performs a get, put or append, and returns the value if it is a get. The inner error means that a retry may
+    /// succeed.
     pub(crate) fn call(&mut self, key: &str, call: Call<'_>) -> Result<Result<Option<String>, ClerkError>> {
         let bytes = key.len() + if let Call::Put(value) | Call::Append(value) = call { value.len() } else { 0 };
         ensure!(

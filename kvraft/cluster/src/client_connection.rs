@@ -1,7 +1,7 @@
-//! The outgoing connections of this process as a client: its certificate, and the one cluster that it is pinned to.
+//! Sets up this process's connections as a client. It holds the TLS certificate, and pins the process to one cluster.
 //!
-//! The first survey pins the process. From then on, each connection is checked on both sides when it opens, so a shell
-//! or a `load` never goes on with another cluster that has taken the same addresses.
+//! The first query of the servers' statuses pins the process. From then on, both sides check each connection when it
+//! opens, so a shell or a `load` never goes on with another cluster that has taken the same addresses.
 //!
 //! A server's calls to its peers pass `admission.rs` instead.
 
@@ -17,7 +17,7 @@ use crate::cluster_id::{ClusterId, Introduction};
 static CONTACT: OnceLock<Contact> = OnceLock::new();
 
 struct Contact {
-    /// A host with the TLS settings of this process, and without a gate.
+    /// The connection settings with this process's TLS certificate, but without the check of the server's cluster.
     bare: Host,
     pinned: Host,
     pin: Arc<Pin>,
@@ -29,7 +29,7 @@ struct Pin {
     revision: AtomicU64,
 }
 
-/// Sets how this process connects. Call it before the first RPC.
+/// Sets the connection settings of this process, such as TLS. Call it before the first RPC.
 pub(crate) fn open(bare: Host) {
     let pin = Arc::new(Pin::default());
     CONTACT.get_or_init(|| Contact { pinned: bare.clone().with_gate(Arc::clone(&pin) as _), bare, pin });
@@ -39,12 +39,12 @@ fn contact() -> &'static Contact {
     CONTACT.get().expect("`main` has opened it")
 }
 
-/// Returns a client's end, which accepts only a server of the pinned cluster.
+/// Returns an RPC endpoint for `address` that connects only to a server of the cluster this process is pinned to.
 pub(crate) fn end(address: impl Into<String>) -> ClientEnd {
     contact().pinned.end(address)
 }
 
-/// Returns a host that is not pinned, so that its ends accept a server of any cluster.
+/// Returns connection settings that accept a server of any cluster, not only of the one this process is pinned to.
 pub(crate) fn bare_host() -> Host {
     contact().bare.clone()
 }
@@ -53,7 +53,8 @@ pub(crate) fn pinned() -> Option<ClusterId> {
     contact().pin.cluster.lock().clone()
 }
 
-/// Pins the process to a cluster, or learns more of the cluster that it is pinned to. Another cluster is ignored.
+/// Pins this process to `cluster`, so that it talks to no other, and merges its tokens. Does nothing if the process is
+/// pinned to a different cluster.
 pub(crate) fn pin(cluster: &ClusterId) {
     let _ = contact().pin.hold(cluster);
 }

@@ -1,4 +1,5 @@
-//! The identity of a cluster: the addresses that it began with, and the folders of its first servers.
+//! The identity of a cluster, which consists of its initial addresses and the random tokens of its servers' data
+//! folders.
 //!
 //! Each folder has a random token. A server knows the tokens of the servers that it has met, and of the servers that
 //! those have met. Two processes are of the same cluster unless they know different tokens of one first server.
@@ -19,25 +20,26 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ClusterId {
-    /// The addresses of the first configuration.
+    /// The addresses of the servers with which the cluster began.
     pub(crate) first: Vec<String>,
-    /// The token of each server that is known.
+    /// The random token of each known server's data folder, by server id.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl ClusterId {
-    /// True if the tokens of a majority of the first servers are known. Before that, no entry can have been taken.
+    /// Returns true if a majority of the cluster's initial servers have known folder tokens. No entry can exist before
+    /// that.
     pub(crate) fn is_formed(&self) -> bool {
         2 * self.first_tokens().count() > self.first.len()
     }
 
-    /// Returns the first servers for which the two ids have different tokens.
+    /// Returns the initial servers for which the two cluster ids record different data folders.
     pub(crate) fn disputed(&self, other: &Self) -> Vec<u32> {
         let differs = |(id, token): &(&u32, &u32)| other.tokens.get(id).is_some_and(|known| known != *token);
         self.first_tokens().filter(differs).map(|(id, _)| *id).collect()
     }
 
-    /// Explains why the two ids are not of the same cluster. Returns None if they may be.
+    /// Explains why the two ids belong to different clusters, or returns `None` if they may belong to the same one.
     pub(crate) fn difference(&self, other: &Self) -> Option<String> {
         if self.first != other.first {
             let (own, other) = (self.first.join(","), other.first.join(","));
@@ -50,7 +52,7 @@ impl ClusterId {
         ))
     }
 
-    /// Learns the tokens that another process of the same cluster knows. Returns true if a token was new.
+    /// Adds the data folder tokens that `other`, an id of the same cluster, knows. Returns true if any was new.
     pub(crate) fn learn(&mut self, other: &Self) -> bool {
         let before = self.tokens.len();
         other.tokens.iter().for_each(|(id, token)| _ = self.tokens.entry(*id).or_insert(*token));
@@ -62,20 +64,21 @@ impl ClusterId {
     }
 }
 
-/// What each side says when a connection opens. It travels as JSON, so that a later release can add to it.
+/// The handshake message in which each side of a new connection identifies itself. It is JSON, so that later releases
+/// can add fields.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Introduction {
     /// The sender's cluster, or None for a client that has not found its cluster yet.
     pub(crate) cluster: Option<ClusterId>,
-    /// The sender's server number, or None for a client.
+    /// The sender's server id, or `None` for a client.
     pub(crate) server: Option<u32>,
-    /// The term that the server leads.
+    /// The term in which the sender is the leader, or `None` if it is not the leader.
     pub(crate) leads: Option<u64>,
 }
 
 impl Introduction {
-    /// Decodes an introduction. Empty bytes, from a program without a gate, stand for a client without a cluster.
+    /// Decodes a handshake message. An empty one, from a program that sends none, counts as a client without a cluster.
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, String> {
         if bytes.is_empty() {
             return Ok(Self::default());

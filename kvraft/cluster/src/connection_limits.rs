@@ -1,8 +1,8 @@
-//! How many connections a server takes, and how much memory its clients may hold.
+//! Sets the limits on a server's connections, and on the memory that its clients' requests may use.
 
 use labrpc::tcp;
 
-/// The bytes that a request may have in addition to its command.
+/// The bytes that a request may have in addition to its command, for framing.
 const FRAMING_BYTES: usize = 1024;
 const OPEN_BYTES: usize = 64 << 20;
 const UNREAD_BYTES: usize = 128 << 20;
@@ -19,7 +19,7 @@ pub(crate) fn limits() -> tcp::Limits {
     limits
 }
 
-/// Raises the soft limit towards `wanted`, and returns how many of these descriptors the process may have.
+/// Raises the soft limit on open files towards `wanted`, and returns the resulting limit, capped at `wanted`.
 #[cfg(unix)]
 fn raise_descriptors(wanted: u64) -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};

@@ -1,4 +1,4 @@
-//! Finds a cluster: asks the servers that were named, and then the members that those know.
+//! Discovers a cluster by asking the given servers for their status, and then the members that they report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
@@ -15,14 +15,15 @@ use crate::status::Status;
 
 /// How long a status request waits for a server that hangs.
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
-/// How long a client that has found a leader waits for a named member. A member that hangs delays each command by this.
+/// How much longer a client that has found the leader waits for a member listed in `--cluster`. A hung member delays
+/// each command by this time.
 const MEMBER_TIME: Duration = Duration::from_millis(300);
-/// The first port of `up`, unless it is given another.
+/// The default port of the first server that the `up` subcommand starts.
 pub(crate) const PORT: u16 = 7400;
-/// How many ports `up` uses for servers. The same number of ports for their metrics follows.
+/// The number of ports that `up` reserves for servers. As many ports for their metrics follow.
 pub(crate) const PORTS: u16 = 10;
 
-/// Checks the form of an address in a flag.
+/// Parses a command-line address, which must have the form `HOST:PORT`.
 pub(crate) fn address(text: &str) -> Result<String, String> {
     let (host, port) = text.trim().rsplit_once(':').unwrap_or_default();
     let is_host = !host.is_empty() && host.chars().all(|char| char.is_ascii_alphanumeric() || ".-_:[]%".contains(char));
@@ -42,14 +43,15 @@ impl std::fmt::Display for NoReplyError {
     }
 }
 
-/// The statuses of the servers of one cluster that have replied. There is at least one.
+/// The statuses collected from the servers of one cluster. It holds at least one status.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
-    /// The addresses at which something runs that is no server of this cluster, or refuses this client; and why.
+    /// For each address whose process belongs to another cluster or refuses this client, the reason.
     refusals: BTreeMap<String, String>,
 }
 
-/// The reply from one address. The error has the reason if a process has refused, and None if nothing has replied.
+/// The result of asking one address for its status. The error holds the reason for a refusal, or `None` if nothing
+/// replied.
 type Reply = Result<Status, Option<String>>;
 
 fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
@@ -64,7 +66,8 @@ fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
     });
 }
 
-/// Asks only these addresses, whatever clusters their servers are of. Returns the replies that come in time.
+/// Asks exactly these addresses for their status, whichever cluster they belong to. Returns the replies that arrive in
+/// time.
 pub(crate) fn probe(addresses: &[String]) -> Vec<Reply> {
     let (reply_tx, reply_rx) = mpsc::channel();
     addresses.iter().for_each(|address| ask(client_connection::bare_host().end(address), &reply_tx));
@@ -72,13 +75,14 @@ pub(crate) fn probe(addresses: &[String]) -> Vec<Reply> {
 }
 
 impl Survey {
-    /// Asks all servers of the cluster. Without addresses, it looks for a cluster that `up` has started.
+    /// Collects the status of every server of the cluster. Without addresses, it looks for a local cluster started by
+    /// `up`.
     pub(crate) fn all(addresses: &[String]) -> Result<Self> {
         Self::until(addresses, |_| false)
     }
 
-    /// Asks servers until a status satisfies `is_enough`. The first survey of a process also waits for the other named
-    /// servers, fails if they are of different clusters, and else pins the process to their cluster.
+    /// Collects the servers' statuses until one satisfies `is_enough`. The first time, it also waits for all of
+    /// `addresses`, fails if they belong to different clusters, and otherwise pins this process to their cluster.
     pub(crate) fn until(addresses: &[String], is_enough: impl Fn(&Status) -> bool) -> Result<Self> {
         let local = || (PORT..PORT + PORTS).map(|port| format!("127.0.0.1:{port}")).collect();
         let named: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
@@ -97,7 +101,8 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Keeps the replies of the pinned cluster, or else of the cluster that was named.
+    /// Builds a survey from the replies of one cluster, which is `pinned` if given, or else that of the `named`
+    /// addresses.
     fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
         let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
         for (address, reply) in replies {
@@ -129,12 +134,12 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Why the process at a member's address does not count as this member.
+    /// Returns why the process at a member's address was rejected as that member, or refused this client.
     pub(crate) fn refusal(&self, address: &str) -> Option<&str> {
         [tcp::split(address).1, address].iter().find_map(|address| self.refusals.get(*address)).map(String::as_str)
     }
 
-    /// False while too few of the first servers have met to elect a leader.
+    /// Returns true once enough of the cluster's initial servers have connected to each other to elect a leader.
     pub(crate) fn is_formed(&self) -> bool {
         self.answers.iter().any(|status| status.figures.is_leader || status.identity.cluster().is_formed())
     }
@@ -160,7 +165,7 @@ impl Survey {
         &self.leader().or(newest).expect("there is an answer").members.configuration
     }
 
-    /// A number that no server of this cluster has had.
+    /// Returns an id for a new server, which no server of this cluster has had.
     pub(crate) fn next_id(&self) -> Result<u32> {
         let configuration = self.configuration();
         let has_majority = configuration.voters().all(|voters| self.has_majority_of(voters));
@@ -170,7 +175,7 @@ impl Survey {
         Ok(used.map(|id| id + 1).fold(self.answers[0].identity.first.len() as u32, u32::max))
     }
 
-    /// An end for each member, the leader's first.
+    /// Returns an RPC endpoint for each member, with the leader first.
     pub(crate) fn ends(&self) -> Vec<ClientEnd> {
         let mut members: Vec<_> = self.configuration().members().collect();
         members.sort_by_key(|(id, _)| self.leader().is_none_or(|leader| leader.identity.id != *id));
@@ -178,7 +183,8 @@ impl Survey {
     }
 }
 
-/// Asks the named servers, and the members that they know. Also returns whether every address has replied.
+/// Collects the statuses of the `named` servers and the members they report. Also returns whether every address
+/// replied.
 fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool) -> (Vec<(String, Reply)>, bool) {
     let (reply_tx, reply_rx) = mpsc::channel();
     let (mut due, mut asked, mut replies) = (named.to_vec(), BTreeSet::new(), Vec::<(String, Reply)>::new());

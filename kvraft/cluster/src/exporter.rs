@@ -1,4 +1,4 @@
-//! Serves the page of metrics over HTTP, so that no reader can end, stall or exhaust the server.
+//! Serves the Prometheus metrics over HTTP, in such a way that no HTTP client can crash, stall or exhaust the server.
 //!
 //! All connections share one thread. Each connection gets one response, a small buffer and a limited time, and the body
 //! of a request is never read. When there are too many connections, the oldest is closed: so idle connections cannot
@@ -23,11 +23,11 @@ use tokio::task::JoinHandle;
 use crate::metrics::Metrics;
 
 const CONNECTIONS_MAX: usize = 32;
-/// The most bytes in the head of a request.
+/// The maximum size of an HTTP request's head, in bytes.
 const HEAD_BYTES_MAX: usize = 16 << 10;
 /// The longest time for which a connection stays open. Prometheus gives a scrape up after the same time.
 const LIFETIME_MAX: Duration = Duration::from_secs(10);
-/// The pause after the system has refused a connection, mostly for lack of file descriptors.
+/// How long to wait after `accept` fails, which is usually for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Answers `GET /metrics` at `address`, on a thread of its own.

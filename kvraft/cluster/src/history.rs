@@ -47,8 +47,8 @@ impl History {
         self.0.is_some()
     }
 
-    /// Makes a call of the client with that number, and returns the value of a get. The outer error means that the
-    /// history could not be written.
+    /// Performs one call with `clerk`, and records it under the id `client`. Returns the value if the call is a get.
+    /// The outer error means that the history file could not be written.
     pub(crate) fn call(
         &self,
         client: u64,

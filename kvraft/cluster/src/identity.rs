@@ -1,7 +1,8 @@
-//! The identity file of a server's folder: which server the folder belongs to, and which servers it knows.
+//! The identity file in a server's data folder, which says whose folder it is and which other servers that server
+//! knows.
 //!
-//! A server that has lost its data must not come back under its number: it has forgotten its votes and entries, and the
-//! others count on them. So the id of its disk is its token, and servers remember each other's.
+//! A server that has lost its data must not return under its old id, since it has forgotten votes and entries that the
+//! others count on. So the id of its disk serves as its token, and servers remember each other's tokens.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,9 +19,9 @@ use crate::cluster_id::ClusterId;
 
 const FOLDER: &str = "identity";
 const FILE: &str = "identity";
-/// The version of the folder's format: of the identity file, and of the files of raft and kvraft beside it.
+/// The format version of a server's data folder. It covers the identity file and the files of raft and kvraft.
 const VERSION: u64 = 1;
-/// How long a change of the file waits for another change, which a full disk may hold up without end.
+/// How long a write of the identity file waits for an earlier write, which a full disk can block forever.
 const WRITER_TIME: Duration = Duration::from_secs(1);
 
 /// The advice that is printed for a server whose data is lost.
@@ -32,14 +33,15 @@ pub(crate) struct Identity {
     pub(crate) id: u32,
     /// The server's `host:port`, as the other servers reach it.
     pub(crate) address: String,
-    /// The addresses of the first configuration.
+    /// The addresses of the servers with which the cluster began.
     pub(crate) first: Vec<String>,
-    /// The token of each server that this server knows of, including its own token.
+    /// The random token of each known server's data folder, by server id, including this server's own.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl Identity {
-    /// The identities of the servers of a new cluster, who know each other's tokens. Their numbers begin at `least`.
+    /// Returns the identities of the servers of a new cluster, with ids from `least` on. Each knows the folder tokens
+    /// of all.
     pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
         // The tokens of the first numbers identify the cluster, also if no server has those numbers.
         let tokens: BTreeMap<u32, u32> =
@@ -79,7 +81,8 @@ impl Identity {
         ClusterId { first: self.first.clone(), tokens: self.tokens.clone() }
     }
 
-    /// The name under which a server answers. So a call for a removed server never reaches a new one at its port.
+    /// Returns the RPC name of server `id`. Calls carry this name, so one for a removed server never reaches a new
+    /// server on the same port.
     pub(crate) fn name_of(&self, id: u32) -> String {
         let cluster = format!("S{id} of {}", self.first.join(","));
         // Without a member in common, two servers that join could choose the same number.
@@ -87,7 +90,7 @@ impl Identity {
         token.map_or(cluster, |token| format!("S{id} {token:08x}"))
     }
 
-    /// Returns the server's address as a configuration has it, with its name.
+    /// Returns the server's address in the form that a configuration stores, which is `name@host:port`.
     pub(crate) fn named_address(&self) -> String {
         format!("{}@{}", self.name_of(self.id), self.address)
     }
@@ -95,16 +98,17 @@ impl Identity {
 
 /// A server's identity, together with the disk that stores it.
 pub(crate) struct StoredIdentity {
-    /// The disk. A thread that changes the identity holds this lock until the change is synced.
+    /// The disk that stores the identity. A thread that changes the identity holds this lock until the change is
+    /// synced.
     disk: Mutex<Disk>,
     /// The identity as it was last synced.
     identity: Mutex<Identity>,
     revision: AtomicU64,
 }
 
-/// Why a server could not save the tokens that another server knows.
+/// The reason why a server could not save the data folder tokens that it received from a peer.
 pub(crate) enum LearnError {
-    /// The other server contradicts this cluster id.
+    /// The peer's cluster id conflicts with this server's own, which the variant holds.
     Differs(ClusterId),
     DiskIsBusy,
 }
@@ -131,7 +135,7 @@ impl StoredIdentity {
         Ok(Some(Self::new(disk, identity)))
     }
 
-    /// Gives a folder an identity.
+    /// Writes a new identity file into a server's data folder. `token` is the random id of that folder.
     pub(crate) fn create(folder: &Path, mut identity: Identity, token: u32) -> Result<Self> {
         identity.tokens.insert(identity.id, token);
         let disk = open_disk(&folder.join(FOLDER))?;
@@ -152,7 +156,7 @@ impl StoredIdentity {
         self.revision.load(Ordering::SeqCst)
     }
 
-    /// Takes in the tokens that another server knows. They are durable when this returns.
+    /// Adds the data folder tokens that a peer knows to this identity. They are on disk when this returns.
     pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), LearnError> {
         let merged = || {
             let mut own = self.get().cluster();
@@ -169,7 +173,7 @@ impl StoredIdentity {
         Ok(())
     }
 
-    /// Gives a joining server the first free number from `least` on. None if the disk is busy.
+    /// Reserves the first free server id from `least` on for a joining server. Returns `None` if the disk is busy.
     pub(crate) fn reserve(&self, least: u32, token: u32) -> Option<u32> {
         let disk = self.disk.try_lock_for(WRITER_TIME)?;
         let Identity { first, mut tokens, .. } = self.get();

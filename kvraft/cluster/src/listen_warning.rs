@@ -1,4 +1,4 @@
-//! The warnings about the address that a server listens on.
+//! Warns if a server listens on an address that is insecure, or that other members cannot reach.
 
 use std::net::{IpAddr, SocketAddr};
 

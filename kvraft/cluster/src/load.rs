@@ -1,4 +1,4 @@
-//! The command `load`, which measures a cluster with many clients, each making one call at a time.
+//! The `load` subcommand, which benchmarks a cluster with many clients, each making one call at a time.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -29,7 +29,7 @@ pub(crate) struct Load {
     /// How many keys the calls go through, one after the other
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = value_parser!(u32).range(1..))]
     keys: u32,
-    /// How the keys begin [default: load/, and with --history a new text each time]
+    /// The prefix of all keys [default: load/, and with --history a new text each time]
     #[arg(long, value_name = "TEXT")]
     prefix: Option<String>,
     /// The least length of a value; each one is different

@@ -1,4 +1,5 @@
-//! The Raft and the key-value service of this workspace as processes. `kvraft/cluster/README.md` is the manual.
+//! The `cluster` program, which runs this workspace's Raft and key-value service as real processes. Its manual is
+//! `kvraft/cluster/README.md`.
 //!
 //! | file | is |
 //! |---|---|
@@ -109,7 +110,7 @@ fn run(Arguments { command, options }: Arguments) -> Result<()> {
     }
 }
 
-/// Prints a line. A reader that has left is no error.
+/// Prints a line to stdout, and ignores a broken pipe.
 fn say(line: impl std::fmt::Display) -> Result<()> {
     match writeln!(std::io::stdout(), "{line}") {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
@@ -117,7 +118,7 @@ fn say(line: impl std::fmt::Display) -> Result<()> {
     }
 }
 
-/// Starts a thread with a name, which appears in its notes.
+/// Starts a named thread. The name appears in the thread's log messages.
 fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<()> {
     std::thread::Builder::new().name(name.to_owned()).spawn(body)?;
     Ok(())

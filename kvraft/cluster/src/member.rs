@@ -1,4 +1,4 @@
-//! `member add` and `member remove`: offers a configuration to the leader, and waits until the change is committed.
+//! The `member add` and `member remove` subcommands, which propose a new configuration and wait until it is committed.
 //!
 //! Either may be repeated after any failure. Removing a server that is still catching up takes its addition back.
 
@@ -15,7 +15,8 @@ use crate::status::Status;
 use crate::{admission, capabilities, client_connection, say};
 
 const POLL: Duration = Duration::from_millis(100);
-/// How long a change may be blocked before the command fails. A server that is catching up may take any time.
+/// How long a membership change may be blocked before the command fails. A new server's catching up does not count as
+/// blocked.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
@@ -27,7 +28,7 @@ pub(crate) enum Member {
     },
     /// Remove a server, whether it runs or not
     Remove {
-        /// Its name, such as S1
+        /// The server's name, such as S1
         #[arg(value_parser = server)]
         server: u32,
     },
@@ -41,7 +42,7 @@ pub(crate) fn server(text: &str) -> Result<u32, String> {
         .map_err(|_| "name a server as `status` does, such as S1".to_owned())
 }
 
-/// A change of members: a server, with its address if it is added, or None if it is removed.
+/// A membership change, given as a server id with an address to add that server, or with `None` to remove it.
 struct Change(u32, Option<String>);
 
 impl Member {
@@ -78,7 +79,7 @@ impl Member {
     }
 }
 
-/// The server at an address, if it can be added to that cluster.
+/// Returns the identity of the server at `address`. Fails if that server cannot be added to `cluster`.
 fn find(address: &str, cluster: &Survey) -> Result<Identity> {
     let start = format!("start one with `serve --join {address}` in a new folder");
     let added = match discovery::probe(&[address.to_owned()]).pop() {
@@ -96,7 +97,7 @@ fn find(address: &str, cluster: &Survey) -> Result<Identity> {
 }
 
 impl Change {
-    /// Carries the change out, and returns the new members.
+    /// Carries out the membership change, and returns the new members.
     fn make(&self, cluster: &[String]) -> Result<Servers> {
         let (begun, mut moved, mut has_told) = (Instant::now(), Instant::now(), false);
         loop {
@@ -115,8 +116,8 @@ impl Change {
         }
     }
 
-    /// Takes the next step of the change. Returns None while the change is under way, and an error if something blocks
-    /// it.
+    /// Takes the next step of the membership change. Returns the new members when it is done, `None` while it is in
+    /// progress, and an error if it is blocked.
     fn advance(&self, survey: &Survey) -> Result<Option<Servers>> {
         let (Self(id, address), leader) = (self, survey.leader().context("there is no leader")?);
         let Latest { index, configuration } = &leader.members;

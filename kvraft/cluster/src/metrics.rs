@@ -16,7 +16,7 @@ use raft_config::Latest;
 
 use crate::status::{Figures, Log};
 
-/// The most entries whose commit is timed at once.
+/// The maximum number of uncommitted entries whose commit latency is being measured at one time.
 const TIMED_MAX: usize = 10_000;
 
 pub(crate) struct Metrics {
@@ -33,7 +33,7 @@ struct ObservedState {
     members: Option<Latest>,
     /// The last term in which this server was a candidate.
     campaigned: u64,
-    /// A leader's entries that are not committed, and when they were appended.
+    /// The index and the append time of a leader's uncommitted entries, for measuring commit latency.
     appended: VecDeque<(u64, Instant)>,
     waiting_for_room: u32,
     waiting_snapshots: u32,
@@ -61,7 +61,7 @@ impl Metrics {
         metrics
     }
 
-    /// Tells the metrics which Raft runs here. `first` is its configuration until it publishes another.
+    /// Attaches the metrics to this server's Raft. `first` is reported as the configuration until Raft publishes one.
     pub(crate) fn watch(&self, raft: Arc<Raft>, first: Latest) {
         self.seen.lock().members.get_or_insert(first);
         self.raft.get_or_init(|| raft);
@@ -134,7 +134,7 @@ impl Metrics {
         }
     }
 
-    /// The text for Prometheus.
+    /// Renders the metrics in the Prometheus text format.
     pub(crate) fn page(&self) -> prometheus::Result<String> {
         let (registry, figures) = (Registry::new(), self.figures());
         let is_waiting = figures.is_disk_full || figures.is_snapshot_waiting;

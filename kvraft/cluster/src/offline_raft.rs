@@ -17,17 +17,17 @@ use raft_config::{Configuration, Latest, Servers};
 
 use crate::backup_format::Files;
 
-/// The virtual time for an election, or for a step of a change of members.
+/// The simulated time that is allowed for an election, or for one step of a membership change.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The number of pauses after which a change of members is given up.
+/// How many times to wait for `PAUSE` before giving up on a membership change.
 const PAUSES_MAX: usize = 60;
 
-/// What a Raft publishes about the files with which it starts.
+/// The log position and the configurations that Raft reports after it starts from a server's files.
 #[derive(Clone, Default)]
 pub(crate) struct Contents {
-    /// The term and the index of the last entry; None if the Raft publishes no view.
+    /// The term and the index of the last log entry, or `None` if the Raft implementation does not publish its state.
     pub(crate) last: Option<(u64, u64)>,
-    /// The configurations of the log, in their order; none if the Raft lacks part 2E.
+    /// The configurations in the log, in order. Empty if the Raft implementation lacks membership changes (part 2E).
     pub(crate) configurations: Vec<Latest>,
 }
 
@@ -35,17 +35,18 @@ pub(crate) struct Contents {
 struct SimulatedCluster {
     network: Network,
     image: Image,
-    /// The addresses of the first configuration.
+    /// The addresses of the servers with which the cluster began.
     first: Vec<String>,
     published: Arc<Mutex<Contents>>,
 }
 
-/// Reads what the files contain. `first` has the addresses of their cluster's first configuration.
+/// Returns the last log entry and the configurations in a server's `files`. `first` lists the cluster's initial
+/// addresses.
 pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> {
     run(files, first, |copies| copies.inspect())
 }
 
-/// Returns the files after a change of members, by which the `new` servers have replaced all others.
+/// Runs a simulated membership change that replaces all members by the `new` servers, and returns the resulting files.
 pub(crate) fn replace_members(files: &Arc<Files>, first: &[String], new: Servers) -> Result<Files> {
     let replaced = run(files, first, move |copies| {
         let present = copies.inspect().configurations.pop()?.configuration;
@@ -112,7 +113,7 @@ impl SimulatedCluster {
         Self { network: Network::new(), image: disk.image(), first, published }
     }
 
-    /// Starts one server by itself, for less time than an election takes.
+    /// Starts one server on the files, stops it before any election, and returns what its Raft has published.
     fn inspect(&self) -> Contents {
         let reader = Node::new("reader");
         let _raft = self.start(0, reader);
@@ -121,7 +122,8 @@ impl SimulatedCluster {
         self.published.lock().clone()
     }
 
-    /// Starts a Raft without a service: what it commits is dropped.
+    /// Starts a Raft server on node `own` with a copy of the files. It has no service, so committed commands are
+    /// dropped.
     fn start(&self, id: u32, own: Node) -> Arc<Raft> {
         own.disk().restore(&self.image);
         let ends = self.first.iter().map(|address| self.network.end(own, node(address))).collect();

@@ -1,4 +1,4 @@
-//! Notices that this server was removed from its cluster, says so, and ends it.
+//! Detects that this server was removed from its cluster, logs that, and shuts the server down.
 //!
 //! A leader sends nothing to a removed server, so the server's own log may never have the configuration that removes
 //! it. Instead the server asks the members for their status. It is removed if it has been a member, and a configuration
@@ -21,9 +21,10 @@ use crate::shutdown::Shutdown;
 use crate::spawn;
 use crate::status::Status;
 
-/// The file in the folder of a removed server. It has the message for later starts, when no member may be left to ask.
+/// The name of the file that marks a removed server's data folder. It holds the message for later starts, when no
+/// member may be left to ask.
 const FILE: &str = "removed";
-/// How often a server that commits nothing asks the members.
+/// How often a server whose commit index does not advance asks the members whether it was removed.
 const POLL: Duration = Duration::from_secs(1);
 
 /// Returns the message that the server of this folder left when it was removed, or None if it was not removed.
@@ -46,9 +47,10 @@ pub(crate) struct Removal {
 /// What the server's own log has shown about its membership since this process started.
 #[derive(Clone, Copy, Default)]
 struct Membership {
-    /// The highest index of a configuration that has this server.
+    /// The highest log index of a configuration that includes this server.
     index: u64,
-    /// True if its addition is known to be committed. Until then it waits to be added, whatever the others say.
+    /// True once this server's addition to the cluster is known to be committed. Before that, it never counts as
+    /// removed.
     is_certain: bool,
 }
 
@@ -88,7 +90,7 @@ impl Removal {
         })
     }
 
-    /// Returns the committed configuration that has removed this server, when there is one.
+    /// Waits until this server has been removed, and returns the committed configuration that removed it.
     fn wait(&self, status: impl Fn() -> Status) -> Latest {
         let (mut committed_before, mut found_before) = (None, None);
         loop {

@@ -1,4 +1,5 @@
-//! `restore`: makes the folders of a new cluster, from a backup or from the folder of one surviving server.
+//! The `restore` subcommand, which creates a new cluster's data folders from a backup or from one surviving server's
+//! folder.
 //!
 //! Every new server gets the same files and a new identity. If the files name members, Raft itself replaces them by the
 //! new servers first, and the new servers get numbers that no old server had.
@@ -21,7 +22,7 @@ use crate::{capabilities, offline_raft, say};
 #[derive(Args)]
 #[command(after_help = "--cluster has the addresses of the new servers:  restore FILE --cluster A,B,C --dir NEW")]
 pub(crate) struct Restore {
-    /// A file of `backup`, or the folder of a server
+    /// A backup file, or the data folder of a server
     source: PathBuf,
     /// The folder to make; it gets a folder for each new server
     #[arg(long, value_name = "FOLDER")]
@@ -69,7 +70,7 @@ impl Restore {
     }
 }
 
-/// Makes a folder in `folder` for the server at each address.
+/// Creates a data folder inside `folder` for each of `addresses`, with a copy of `files` and a new identity.
 fn make_servers(files: Arc<Files>, addresses: &[String], folder: &Path) -> Result<Vec<Identity>> {
     let places: Vec<_> = (0..addresses.len()).map(|place| folder.join(place.to_string())).collect();
     let disks = places.iter().map(Disk::open).collect::<Result<Vec<_>, _>>()?;
@@ -85,7 +86,7 @@ fn make_servers(files: Arc<Files>, addresses: &[String], folder: &Path) -> Resul
     Ok(servers)
 }
 
-/// Returns the identities of the new servers, and files that name no other members.
+/// Returns `files` with the new servers as the only members, together with the identities of those servers.
 fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(Arc<Files>, Vec<Identity>)> {
     let members = |servers: &[Identity]| Servers::from_iter(servers.iter().map(|new| (new.id, new.named_address())));
     let servers = Identity::of_new_cluster(addresses, 0, disk_ids);

@@ -1,4 +1,5 @@
-//! The command `serve`, which runs one server until it is stopped or removed. It is safe to end it in any way.
+//! The `serve` subcommand, which runs one server until it is stopped or removed. The process may safely be killed at
+//! any time.
 //!
 //! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Reserve` and `cluster.Change`.
 
@@ -26,7 +27,7 @@ use crate::status::Status;
 use crate::tuning::Tuning;
 use crate::{capabilities, client_connection, connection_limits, exporter, listen_warning};
 
-/// How often the server looks whether it leads, and whether it has to end.
+/// How often the server checks whether it is the leader, and whether it has to exit.
 const POLL: Duration = Duration::from_millis(100);
 
 #[derive(Args)]
@@ -37,19 +38,19 @@ pub(crate) struct Serve {
     /// The folder for this server's data
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
-    /// Its place in --cluster, from 0 on
+    /// This server's position in --cluster, counted from 0
     #[arg(long, value_name = "N", conflicts_with = "join")]
     id: Option<u32>,
-    /// Its own address, if it is to be added to the running --cluster
+    /// This server's own address, if it is to be added to the running --cluster
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     join: Option<String>,
-    /// Listen here, if the others reach its address through a proxy or NAT
+    /// The address to listen on, if the others reach this server through a proxy or NAT
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     listen: Option<String>,
     /// Serve a page for Prometheus here, at /metrics
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     metrics: Option<String>,
-    /// End when standard input is closed: with the process that started it, however that ends
+    /// Exit when standard input is closed, which happens when the parent process ends in any way
     #[arg(long)]
     attached: bool,
     #[command(flatten)]
@@ -161,7 +162,7 @@ impl Serve {
     }
 }
 
-/// The address at which this process reaches its own port.
+/// Returns the address at which this process can call its own port. A wildcard IP becomes the loopback address.
 fn reachable(mut bound: SocketAddr) -> SocketAddr {
     if bound.ip().is_unspecified() {
         bound.set_ip(if bound.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
@@ -194,7 +195,7 @@ fn service(
         })
 }
 
-/// Asks a member for the first free server number from `least` on. Servers that join at the same time ask the same
+/// Asks a member to reserve the first free server id from `least` on. Servers that join at the same time ask the same
 /// member.
 fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;

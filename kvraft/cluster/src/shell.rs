@@ -1,4 +1,4 @@
-//! The shell of `up`: a client's requests, and commands for the processes.
+//! The interactive shell of the `up` subcommand, which runs client requests and starts, stops or kills servers.
 
 use std::io::{BufRead, IsTerminal, Write, stdin, stdout};
 use std::ops::ControlFlow;
@@ -38,7 +38,7 @@ enum Line {
     Quit,
 }
 
-/// Reads commands to the end of the input. A script fails if one of its commands has.
+/// Runs the shell's commands until the input ends. If the input is a script, it fails when any command has failed.
 pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     let (is_typed, mut failed) = (stdin().is_terminal(), 0);
     if is_typed {
@@ -71,7 +71,7 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     Ok(())
 }
 
-/// Parses one line of input. Returns None if the line needs no further action.
+/// Parses one line of shell input. Returns `None` for an empty line, or for a help request, which it prints.
 fn parse(line: &[u8]) -> Result<Option<Line>> {
     let line = std::str::from_utf8(line)
         .ok()

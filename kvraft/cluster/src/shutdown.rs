@@ -1,6 +1,7 @@
-//! The clean end of a server: a leader hands over, the open requests are answered, and the process exits with 0.
+//! Shuts a server down gracefully. A leader transfers its leadership, open requests get replies, and the exit code
+//! is 0.
 //!
-//! Any other end is safe too. A clean end only spares the clients an election timeout.
+//! Any other way to end the process is safe too. A graceful shutdown only spares the clients an election timeout.
 //!
 //! Each wait here has a limit, and none takes a lock of Raft.
 
@@ -19,15 +20,16 @@ use crate::spawn;
 const TRANSFER_TIME: Duration = Duration::from_secs(3);
 /// The longest wait for the replies to open requests.
 const DRAIN_TIME: Duration = Duration::from_secs(1);
-/// The time that the last replies get to leave the process.
+/// How long the process waits before it exits, so that its last replies are sent.
 const FLUSH_TIME: Duration = Duration::from_millis(20);
 
-/// Ends the process cleanly on request. Before [`set_running`](Self::set_running), the process ends at once.
+/// A handle that shuts the process down gracefully. Before [`set_running`](Self::set_running), the process exits at
+/// once.
 #[derive(Clone, Default)]
 pub(crate) struct Shutdown(Arc<OnceLock<RunningServer>>);
 
 struct RunningServer {
-    /// An end that leads to this server's own Raft.
+    /// An RPC endpoint for calling this server's own Raft.
     raft: ClientEnd,
     metrics: Arc<Metrics>,
 }
@@ -54,12 +56,13 @@ impl Shutdown {
         Ok(shutdown)
     }
 
-    /// Records that the server now serves calls, and that `raft` leads to it.
+    /// Records that the server is now serving, so that a shutdown is graceful. `raft` is an RPC endpoint of this
+    /// server.
     pub(crate) fn set_running(&self, raft: ClientEnd, metrics: Arc<Metrics>) {
         self.0.get_or_init(|| RunningServer { raft, metrics });
     }
 
-    /// Asks Raft to give the leadership away, if it has it. A Raft that does not offer this RPC refuses at once.
+    /// Asks this server's Raft to transfer the leadership, if it leads. A Raft that lacks this RPC refuses at once.
     fn hand_over(&self) {
         let Some(RunningServer { raft, .. }) = self.0.get() else { return };
         let (reply_tx, reply_rx) = mpsc::channel();
@@ -83,8 +86,8 @@ impl Shutdown {
     }
 }
 
-/// Calls `first` on a thread of its own, with the name of the first SIGTERM or SIGINT. A second signal ends the process
-/// at once, with the exit code that a shell shows for it.
+/// Calls `first` on a new thread when the first SIGTERM or SIGINT arrives, and passes it the signal's name. A second
+/// signal exits at once, with the code 128 plus the signal's number.
 ///
 /// SIGXFSZ no longer kills the process: a write beyond `ulimit -f` fails instead, as on a full disk.
 #[cfg(unix)]
@@ -104,7 +107,7 @@ pub(crate) fn on_signal(first: impl FnOnce(&str) + Send + 'static) -> Result<()>
     })
 }
 
-/// Does nothing: systems other than Unix end a process without a signal.
+/// Does nothing, since systems other than Unix have no such signals.
 #[cfg(not(unix))]
 pub(crate) fn on_signal(_first: impl FnOnce(&str) + Send + 'static) -> Result<()> {
     Ok(())

@@ -29,11 +29,11 @@ pub(crate) struct Figures {
     pub(crate) term: u64,
     pub(crate) is_leader: bool,
     pub(crate) is_candidate: bool,
-    /// The leader from which this server gets calls.
+    /// The id of the leader that this server currently hears from, if any.
     pub(crate) follows: Option<u32>,
     /// The indexes of the server's log, or None if its Raft does not publish them.
     pub(crate) log: Option<Log>,
-    /// For each follower of a leader, how many entries it has not confirmed.
+    /// On a leader, each follower's id with the number of entries that it has not acknowledged.
     pub(crate) lag: Vec<(u32, u64)>,
     pub(crate) elections: u64,
     pub(crate) commit_ms: Option<f64>,
@@ -41,13 +41,13 @@ pub(crate) struct Figures {
     pub(crate) sync_ms: Option<f64>,
     pub(crate) synced_bytes: u64,
     pub(crate) open_requests: u64,
-    /// True while the server can make nothing durable.
+    /// True while the server's disk is full, so that it cannot persist anything.
     pub(crate) is_disk_full: bool,
     /// True while a snapshot does not fit on the disk. Entries may still fit.
     pub(crate) is_snapshot_waiting: bool,
 }
 
-/// The indexes that describe a server's log.
+/// The snapshot, applied, committed and last index of a server's log.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Log {
     pub(crate) snapshot: u64,
@@ -73,7 +73,7 @@ impl fmt::Display for Figures {
     }
 }
 
-/// Prints a line for each member, and for each other server that has answered. Fails if they can commit nothing.
+/// Prints a status line for each member, and for any other server that replied. Fails if the cluster cannot commit.
 pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     let configuration = survey.configuration();
     let answered = survey.answers.iter().map(|status| (status.identity.id, status.identity.address.as_str()));
@@ -115,7 +115,7 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     judge(survey)
 }
 
-/// True if a later term has a leader, or if most servers have gone on to later terms. An old leader commits nothing.
+/// Returns true if the leader of `term` is deposed, because a later term has a leader or a majority is in later terms.
 fn is_deposed(survey: &Survey, term: u64) -> bool {
     let later = || survey.answers.iter().filter(|status| status.figures.term > term);
     let is_most =
@@ -153,7 +153,7 @@ fn judge(survey: &Survey) -> Result<()> {
     Ok(())
 }
 
-/// Returns advice about the members that do not count towards a majority.
+/// Returns advice for the operator about the members that refuse calls, have a full disk, or do not reply.
 fn advice(survey: &Survey) -> String {
     let (mut refusing, mut full, mut silent) = (Vec::new(), Vec::new(), Vec::new());
     for (id, address) in survey.configuration().members() {

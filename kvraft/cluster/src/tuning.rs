@@ -16,13 +16,13 @@ const SESSIONS_MAX: usize = 10_000;
 #[derive(Args, Clone, Copy)]
 #[command(next_help_heading = "Tuning")]
 pub(crate) struct Tuning {
-    /// A server waits between this and twice as long for a leader
+    /// The shortest election timeout; the longest is twice this
     #[arg(long, value_name = "MS", default_value_t = 500, value_parser = value_parser!(u64).range(2..=600_000))]
     election_ms: u64,
-    /// How often an idle leader sends; longer than a round trip and a sync
+    /// The time between an idle leader's heartbeats; make it longer than a round trip and a sync
     #[arg(long, value_name = "MS", default_value_t = 100, value_parser = value_parser!(u64).range(1..=300_000))]
     heartbeat_ms: u64,
-    /// The most batches of entries on their way to one follower
+    /// The most batches of entries in flight to one follower
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=32))]
     window: u16,
     /// Make a snapshot when the log has this size, or a quarter of the last snapshot if that is more

@@ -23,14 +23,14 @@ use crate::tuning::Tuning;
 use crate::{complain, removal, say, shell, shutdown};
 
 const POLL: Duration = Duration::from_millis(30);
-/// A server that has not ended this long after it was asked to is killed.
+/// How long a server gets to shut down before it is killed.
 const STOP_TIME: Duration = Duration::from_secs(5);
-/// The file that says how the cluster began: its first port, and how many servers it had.
+/// The name of the file that records the cluster's first port and its initial number of servers.
 const PLAN: &str = "up.json";
 
 #[derive(Args)]
 pub(crate) struct Up {
-    /// The folder for the data; a cluster that is there already goes on
+    /// The folder for the data; a cluster that is already there is restarted
     #[arg(long, value_name = "FOLDER", default_value = "cluster-data")]
     dir: PathBuf,
     /// How many servers a new cluster has [default: 3]
@@ -57,10 +57,10 @@ struct Plan {
 pub(crate) struct LocalCluster {
     up: Up,
     plan: Plan,
-    /// The folder of certificates that the servers get.
+    /// The folder of TLS certificates that is passed to the servers, if any.
     tls: Option<PathBuf>,
     servers: BTreeMap<u32, Server>,
-    /// The locked plan file, which keeps a second `up` out of the folder.
+    /// The open `up.json`, whose file lock keeps a second `up` process out of the folder.
     _lock: File,
 }
 
@@ -146,7 +146,8 @@ impl LocalCluster {
         self.servers.keys().eq([&id])
     }
 
-    /// Starts the servers that are not removed. A server that fails is reported, and can be replaced in the shell.
+    /// Starts all servers that were not removed. A server that fails to start is reported, and can be replaced in the
+    /// shell.
     fn start_all(&mut self) -> Result<()> {
         let Plan { port, servers, .. } = self.plan;
         let mut ports: BTreeMap<u32, u16> = (0..).zip(port..port + servers).collect();
@@ -208,7 +209,7 @@ impl LocalCluster {
         Ok(())
     }
 
-    /// Waits until a server answers, or has ended.
+    /// Waits until server `id` replies to a status request. Fails if its process exits first.
     fn wait_for(&mut self, id: u32) -> Result<()> {
         let port = self.servers[&id].port;
         loop {
@@ -226,7 +227,8 @@ impl LocalCluster {
         }
     }
 
-    /// Returns the id of a server's process, if it runs. Fails once if the process has ended by itself.
+    /// Returns the process id of server `id`, or `None` if it is not running. The first call after an unexpected exit
+    /// fails.
     fn check(&mut self, id: u32) -> Result<Option<u32>> {
         let log = self.path(id, "log");
         let server = self
@@ -295,7 +297,7 @@ impl LocalCluster {
         self.wait_for(id).map(|()| address(port))
     }
 
-    /// Stops a server that was removed, and puts its folder aside.
+    /// Stops a server that was removed from the cluster, and renames its data folder to end in `.removed`.
     pub(crate) fn retire(&mut self, id: u32) -> Result<()> {
         let (folder, aside) = (self.path(id, ""), self.path(id, "removed"));
         if self.servers.remove(&id).is_none() && !folder.exists() {
@@ -341,7 +343,7 @@ impl Drop for Server {
     }
 }
 
-/// Makes a folder that only its owner can open, and the folders above it.
+/// Creates a folder that only its owner can open, and any missing parent folders.
 fn create_private_folder(folder: &Path) -> std::io::Result<()> {
     folder.parent().map_or(Ok(()), fs::create_dir_all)?;
     let mut builder = fs::DirBuilder::new();

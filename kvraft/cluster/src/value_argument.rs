@@ -1,4 +1,4 @@
-//! The value of a `put` or an `append`: a word of the command line, or the contents of a file or of standard input.
+//! The value argument of `put` and `append`, which comes from the command line, a file or standard input.
 
 use std::fs::File;
 use std::io::Read;
@@ -23,7 +23,8 @@ impl Value {
         self.file.as_deref() == Some(Path::new("-"))
     }
 
-    /// Reads no more than one byte beyond the limit, so an endless input is refused too.
+    /// Returns the value from the command line, the file or standard input. It reads at most one byte past the size
+    /// limit, so an endless input is refused too.
     pub(crate) fn read(self) -> Result<String> {
         let Some(path) = &self.file else { return Ok(self.value.unwrap_or_default()) };
         let (limit, mut bytes) = (BYTES_MAX as u64 + 1, Vec::new());

@@ -1,16 +1,15 @@
-//! The interface besides [`Clerk`](crate::Clerk) and [`KvServer`](crate::KvServer): settings and
-//! errors.
+//! The settings and the error types of [`Clerk`](crate::Clerk) and [`KvServer`](crate::KvServer).
 
 use std::fmt;
 
 /// The settings with which a server is started.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The server makes a snapshot when the log has about this many bytes, and never if this is `None`.
+    /// The approximate log size, in bytes, at which the server takes a snapshot. `None` turns snapshots off.
     pub max_raft_state: Option<usize>,
-    /// How a Get is answered.
+    /// Whether a Get goes through the log, or is served from the leader's store after a leadership check.
     pub reads: Reads,
-    /// The most clerks that the service remembers. It is at least 1, and the same on all servers.
+    /// The maximum number of client sessions that the store keeps. It must be at least 1, and the same on all servers.
     pub sessions_max: usize,
     /// The settings of the server's Raft peer.
     pub raft: raft::Settings,
@@ -22,13 +21,13 @@ impl Default for Settings {
     }
 }
 
-/// How a Get is answered. Both ways are linearizable.
+/// The way in which a server serves a Get, with or without a log entry. Both ways are linearizable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Reads {
     /// The Get goes through the log, like a write.
     #[default]
     Log,
-    /// The server confirms that it still leads, and answers from its store (§8), whenever that is possible.
+    /// The server confirms that it is still the leader, and serves the Get from its store (§8) whenever possible.
     Index,
 }
 
@@ -37,19 +36,19 @@ pub enum Reads {
 pub enum Why {
     /// The clerk has stopped trying before any server gave it the result.
     OutOfPatience,
-    /// The service has forgotten this clerk: too many other clerks have come since its
-    /// last call. The clerk's next call opens a new session.
+    /// The store has evicted this clerk's session, because too many other clerks were active since its last call. The
+    /// clerk's next write opens a new session.
     SessionExpired,
 }
 
-/// The error of a call that has no result.
+/// The error of a clerk's call, which says whether the command may still have been executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClerkError {
     /// The call has not been executed, and never will be. It is safe to call again, on a
     /// network that does not duplicate requests.
     NotExecuted(Why),
-    /// The call has been executed once, will be executed once, or will never be executed.
-    /// If you call again, the command may take effect twice.
+    /// The command may have been executed, or may still be executed, but at most once. If you call again, it may take
+    /// effect twice.
     MaybeExecuted(Why),
 }
 

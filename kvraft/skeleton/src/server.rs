@@ -1,4 +1,4 @@
-//! One server of the service.
+//! The server of the key-value service, which you write in labs 3A and 3B.
 
 use std::sync::Arc;
 
@@ -16,15 +16,15 @@ pub struct KvServer {
 }
 
 impl KvServer {
-    /// Starts server `me` of the cluster that `ends` lead to, with what is on its disk. The caller offers
-    /// [`service`](Self::service) to the other servers and to clients. The threads belong to the calling
-    /// thread's node.
+    /// Starts server `me` from the state on `disk`. `ends` are the RPC endpoints of the cluster's servers. The caller
+    /// offers [`service`](Self::service) to the other servers and to clients. The server's threads belong to the
+    /// calling thread's node.
     ///
     /// Evicting sessions is optional: you may ignore [`Settings::sessions_max`], and remember every clerk.
     ///
     /// # Panics
     ///
-    /// As [`Raft::new`].
+    /// Panics if [`Raft::new`] panics.
     pub fn new(ends: Vec<ClientEnd>, me: ServerId, disk: Disk, settings: Settings) -> Arc<Self> {
         let (apply_tx, apply_rx) = channel::unbounded();
         let raft = Raft::new(ends, me, disk, apply_tx, settings.raft);
@@ -36,17 +36,17 @@ impl KvServer {
         panic!("3A: not implemented yet: kvraft/docs/3a.md")
     }
 
-    /// The RPCs of this server: those for clients, and Raft's own for the other servers.
+    /// Returns the RPC methods of this server, both those for clients and Raft's own for the other servers.
     pub fn service(self: &Arc<Self>) -> Service {
         self.raft.service() // 3A: and the RPCs that a clerk calls.
     }
 
-    /// The Raft below this server.
+    /// Returns the Raft peer of this server.
     pub fn raft(&self) -> &Arc<Raft> {
         &self.raft
     }
 
-    /// Has this server's threads end, and does not wait for them.
+    /// Tells this server's threads to end, and does not wait for them.
     pub fn kill(&self) {
         self.raft().kill();
     }

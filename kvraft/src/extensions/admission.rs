@@ -1,4 +1,5 @@
-//! Admission control: a server with [`Limits`] bounds the size of a command, and the bytes that are not committed yet.
+//! Admission control. A server with [`Limits`] bounds the size of each command and the total size of its uncommitted
+//! commands.
 //!
 //! Without the bounds, one huge entry delays the heartbeats until the leader is deposed, and a leader that has lost its
 //! majority appends every retry of every clerk until its memory is full. So a command is examined before it is
@@ -32,23 +33,23 @@ use crate::pending_calls::Callback;
 use crate::replica::{Replica, SubmitError};
 use crate::store::{Answer, Store};
 
-/// A command of this size is *large*: sending it in vain costs much more than asking first.
+/// The size from which a command counts as *large*. A clerk asks the server for room before it sends such a command.
 pub(super) const LARGE_BYTES: usize = 64 << 10;
 
-/// The least time between two notes about dropped commands.
+/// The minimum time between two log messages about dropped commands.
 const NOTE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Identifies a write. All tries of the write have the same id.
+/// The id of a write, which stays the same when the clerk retries the write.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(super) struct WriteId {
     pub(super) session: SessionId,
     pub(super) number: u64,
 }
 
-/// What admission needs to know of a command. It is the argument of `Admit`.
+/// The size and id of a command, which are all that admission control needs. It is the argument of the `Admit` RPC.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct CommandSummary {
-    /// The size of the key and the value together.
+    /// The size of the command's key and value together.
     pub(super) bytes: usize,
     pub(super) write: Option<WriteId>,
 }
@@ -79,7 +80,7 @@ impl CommandSummary {
     }
 }
 
-/// The reply to `Admit`.
+/// A server's reply to the `Admit` RPC, which says whether it would accept a command now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Verdict {
     /// The leader has room for the command now.
@@ -87,7 +88,7 @@ pub(crate) enum Verdict {
     NotLeader,
     /// The leader has no room now. A large write keeps its place in the queue as long as its clerk keeps asking.
     Busy,
-    /// This server will never take the command.
+    /// The command exceeds this server's size limit, so the server will never accept it.
     TooLarge {
         limit_bytes: usize,
     },
@@ -96,7 +97,7 @@ pub(crate) enum Verdict {
 pub(crate) struct Admission {
     replica: Arc<Replica<Store>>,
     limits: Limits,
-    /// No other lock is taken while this lock is held.
+    /// The accounting of uncommitted bytes. No other lock is taken while this lock is held.
     budget: Mutex<Budget>,
     last_note: Mutex<Option<Instant>>,
 }
@@ -107,12 +108,12 @@ impl Admission {
         Self { replica, limits, budget, last_note: Mutex::new(None) }
     }
 
-    /// False in the labs, where commands go straight to the replica.
+    /// Returns true if any limit is set. The labs set none, so their commands go straight to the replica.
     pub(crate) fn has_limits(&self) -> bool {
         self.limits.command_bytes < usize::MAX || self.limits.uncommitted_bytes < usize::MAX
     }
 
-    /// Like [`Replica::submit_then`], within the limits. A dropped command ends with [`SubmitError::Lost`].
+    /// Submits a command like [`Replica::submit_then`], but drops it with [`SubmitError::Lost`] if it exceeds a limit.
     pub(crate) fn submit_then(&self, command: &Command, then: Callback<Answer>) {
         let summary = CommandSummary::of(command);
         if summary.bytes > self.limits.command_bytes {
@@ -147,7 +148,8 @@ impl Admission {
         }
     }
 
-    /// Handles `Admit`. The verdict is only advice: `submit_then` examines the command again when it arrives.
+    /// Handles the `Admit` RPC, which asks whether a command would be accepted now. The verdict is only advice, since
+    /// `submit_then` checks the command again when it arrives.
     pub(crate) fn verdict(&self, summary: CommandSummary) -> Verdict {
         if summary.bytes > self.limits.command_bytes {
             return Verdict::TooLarge { limit_bytes: self.limits.command_bytes };
@@ -171,14 +173,15 @@ impl Admission {
         (state.last_applied, is_executed)
     }
 
-    /// Returns whether this server leads, and releases the commands of earlier terms from the budget.
+    /// Returns true if this server is the leader. Also frees the bytes that commands of earlier terms hold in the
+    /// budget.
     fn check_leadership(&self) -> bool {
         let (term, is_leader) = self.replica.raft().status();
         self.budget.lock().release_terms_before(term);
         is_leader
     }
 
-    /// Tells the operator why a command was dropped, without flooding the log.
+    /// Logs why a command was dropped, at most once per `NOTE_INTERVAL`.
     fn note_drop(&self, cause: Cause) {
         let (now, mut last_note) = (Instant::now(), self.last_note.lock());
         if last_note.is_none_or(|last| now >= last + NOTE_INTERVAL) {

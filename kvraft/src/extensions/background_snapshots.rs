@@ -1,9 +1,10 @@
-//! Snapshots that are encoded and saved while the service goes on applying commands (§5.1.1 of Ongaro's thesis).
+//! Encodes and saves snapshots on a background thread, while the service keeps applying commands (§5.1.1 of Ongaro's
+//! thesis).
 //!
 //! Encoding a large store takes seconds, and every call would wait for it. So the service thread only freezes the
 //! machine's state, with [`Machine::snapshot_later`], and a thread of its own does the rest.
 //!
-//! When a snapshot is due is decided in `snapshot_policy.rs`.
+//! `snapshot_policy.rs` decides when a snapshot is due.
 
 use std::sync::Arc;
 

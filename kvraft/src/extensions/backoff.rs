@@ -9,7 +9,7 @@ use labsim::{rand, thread};
 
 const FIRST_PAUSE: Duration = Duration::from_millis(2);
 
-/// A clerk notices a new leader at most this late. It is a small part of an election timeout.
+/// The longest pause between retries. It is far below an election timeout, so a clerk soon finds a new leader.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
 
 pub(crate) struct Backoff {
@@ -21,7 +21,7 @@ impl Backoff {
         Self { next_pause: FIRST_PAUSE }
     }
 
-    /// Sleeps for between half of the next pause and all of it.
+    /// Sleeps for a random time between 50 and 100 % of `next_pause`, then doubles that pause up to `PAUSE_MAX`.
     pub(crate) fn sleep(&mut self) {
         thread::sleep(rand::between(self.next_pause / 2..self.next_pause));
         self.next_pause = PAUSE_MAX.min(2 * self.next_pause);

@@ -1,10 +1,10 @@
-//! Batched reads: one confirmation of the leadership serves many reads (§6.4 of Ongaro's thesis).
+//! Batches reads, so that one check that this server is still the leader serves many reads (§6.4 of Ongaro's thesis).
 //!
 //! [`Replica::read`] blocks its thread for a round trip to a majority. Here a read is queued instead. The reader thread
 //! takes the whole queue, and serves it with a single `Replica::read`. Every read of the batch arrived before that
 //! call began, so each read still sees all commands that were answered before it arrived.
 //!
-//! When the machine may be read is decided in `replica.rs`.
+//! `replica.rs` decides when the state machine may be read.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use raft::ReadError;
 
 use crate::replica::{Machine, Replica};
 
-/// The first step of a read, which runs under the replica's lock: it looks at the machine, or learns why it may not.
+/// A queued read. It runs under the replica's lock, and gets the state machine or the error that forbids reading it.
 type QueuedRead<M> = Box<dyn FnOnce(Result<&M, ReadError>) -> Delivery + Send>;
 
-/// The second step of a read, which runs without the lock: it passes the result to the caller's callback.
+/// A closure that passes the result of a read to the caller's callback. It runs without the replica's lock.
 type Delivery = Box<dyn FnOnce()>;
 
 /// The reads that wait for the reader thread.
@@ -27,14 +27,15 @@ impl<M> ReadQueue<M> {
         Self(Vec::new())
     }
 
-    /// Empties the queue, runs the first step of each read, and returns the second steps.
+    /// Runs and removes all queued reads. Returns the closures that deliver their results.
     fn evaluate(&mut self, machine: Result<&M, ReadError>) -> Vec<Delivery> {
         self.0.drain(..).map(|read| read(machine)).collect()
     }
 }
 
 impl<M: Machine> Replica<M> {
-    /// Like [`read`](Self::read), but returns at once and passes the result to the callback `then`.
+    /// Reads the state machine like [`read`](Self::read), but returns at once and passes the result to the callback
+    /// `then`.
     ///
     /// The callback runs with no lock held, and must not block.
     pub fn read_then<T: 'static>(

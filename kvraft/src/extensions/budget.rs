@@ -1,6 +1,6 @@
-//! A leader's account of the commands that it has appended and not applied yet.
+//! Counts the bytes of the commands that a leader has appended but not applied yet, and limits their total.
 //!
-//! These rules keep the account from ever blocking a server for good:
+//! These rules keep the budget from blocking a server forever:
 //!
 //! - A command is accepted while the bytes in use are below the limit, whatever its own size. So a command that is
 //!   larger than the limit gets its turn too, and the bytes in use exceed the limit by one command at most.
@@ -20,31 +20,31 @@ use super::admission::{CommandSummary, WriteId};
 use crate::message::SessionId;
 use crate::pending_calls::LogPosition;
 
-/// An estimate of the memory that a command takes besides its key and value. Even empty commands use the budget up.
+/// The estimated memory of a command beyond its key and value. It makes even empty commands count against the budget.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The most places in the queue. A further clerk asks without a place until one is free.
+/// The maximum length of the queue of large writes. Further clerks keep asking, unqueued, until a slot is free.
 const QUEUE_MAX: usize = 1024;
 
 /// The result of [`Budget::charge`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Charge {
-    /// The command's bytes are in use now. The caller goes on with [`Budget::record`] or [`Budget::refund`].
+    /// The command now counts against the budget. The caller must call [`Budget::record`] or [`Budget::refund`] next.
     Accepted,
-    /// An earlier try of the same write is at this position.
+    /// An earlier attempt of the same write is already in the log, at this position.
     AlreadyInLog(LogPosition),
     NoRoom,
 }
 
-/// A clerk that has announced a large write, and has not sent it yet.
+/// A large write that a clerk has announced with the `Admit` RPC, but has not sent yet.
 struct QueuedWrite {
     session: SessionId,
     bytes: usize,
     expiry: Instant,
 }
 
-/// Invariant: `small_bytes + large_bytes` is the cost of `commands`, and of the commands that were accepted and are
-/// not yet recorded or refunded.
+/// A leader's count of the bytes of its unapplied commands. `small_bytes + large_bytes` always equals the cost of
+/// `commands` plus that of the accepted commands that are not yet recorded or refunded.
 pub(super) struct Budget {
     limit_bytes: usize,
     small_bytes: usize,
@@ -52,7 +52,7 @@ pub(super) struct Budget {
     commands: BTreeMap<LogPosition, CommandSummary>,
     /// The positions of the writes among `commands`.
     writes: BTreeMap<WriteId, LogPosition>,
-    /// No command of `commands` has an earlier term. This saves a search of all commands for each refusal.
+    /// A lower bound on the terms in `commands`. It saves a scan of all commands each time a command is refused.
     oldest_term: u64,
     queue: Vec<QueuedWrite>,
 }
@@ -70,7 +70,7 @@ impl Budget {
         }
     }
 
-    /// Counts the bytes of a command that is about to be appended, if it is new and there is room.
+    /// Charges a command to the budget before it is appended, unless it is already in the log or there is no room.
     pub(super) fn charge(&mut self, command: CommandSummary, last_applied: Index) -> Charge {
         self.release_up_to(last_applied);
         if let Some(position) = self.position_of(command) {
@@ -86,7 +86,7 @@ impl Budget {
         Charge::Accepted
     }
 
-    /// Notes the position that Raft has given to an accepted command.
+    /// Records the log position that Raft has given to an accepted command.
     pub(super) fn record(&mut self, command: CommandSummary, position: LogPosition) {
         self.commands.insert(position, command);
         self.oldest_term = self.oldest_term.min(position.term);
@@ -95,13 +95,13 @@ impl Budget {
         }
     }
 
-    /// Gives back the bytes of an accepted command.
+    /// Subtracts the bytes of an accepted command from the bytes in use.
     pub(super) fn refund(&mut self, command: CommandSummary) {
         *self.bytes_in_use(command) -= command.bytes + OVERHEAD_BYTES;
     }
 
-    /// Returns true if a clerk should send its command now: there is room for it after the writes that are ahead of it
-    /// in the queue. A large write gets a place in the queue, or keeps its place, until `expiry`.
+    /// Returns true if the budget has room for a command, counting the writes that are queued ahead of it. A large
+    /// write also joins the queue, or keeps its position there, until `expiry`.
     pub(super) fn take_turn(
         &mut self,
         command: CommandSummary,
@@ -123,7 +123,7 @@ impl Budget {
         self.bytes_in_use(command).saturating_add(bytes_ahead) < self.limit_bytes
     }
 
-    /// Releases the commands that this server has appended before `term`.
+    /// Frees the bytes of the commands that this server appended in terms before `term`.
     pub(super) fn release_terms_before(&mut self, term: u64) {
         if term <= self.oldest_term {
             return;
@@ -153,7 +153,7 @@ impl Budget {
         }
     }
 
-    /// Adds a write to the queue, or renews the place of its session. Returns the bytes of the writes ahead of it.
+    /// Queues a write, or replaces the queued write of the same session. Returns the bytes of the writes ahead of it.
     fn enqueue(&mut self, write: QueuedWrite) -> usize {
         let place = self.queue.iter().position(|queued| queued.session == write.session).unwrap_or(self.queue.len());
         if place < self.queue.len() {
@@ -168,7 +168,7 @@ impl Budget {
         self.writes.get(&command.write?).copied()
     }
 
-    /// The counter for commands of the same kind as `command`, small or large.
+    /// Returns the counter that `command` is charged to, which is `small_bytes` or `large_bytes`.
     fn bytes_in_use(&mut self, command: CommandSummary) -> &mut usize {
         if command.is_large() { &mut self.large_bytes } else { &mut self.small_bytes }
     }

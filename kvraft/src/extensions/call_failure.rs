@@ -1,4 +1,4 @@
-//! An error for a clerk's call that also names the causes which only a server with limits has.
+//! A detailed error for a clerk's call. It can also report that the server is overloaded or the command is too large.
 //!
 //! [`ClerkError`] belongs to the interface of the labs, and programs match all of its variants. So it cannot grow, and
 //! is a coarser view of a [`CallFailure`].
@@ -11,9 +11,9 @@ use crate::interface::{ClerkError, Why};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct CallFailure {
-    /// The event or the limit that has ended the call.
+    /// The reason why the call failed.
     pub cause: Cause,
-    /// True if the command may have been executed, or may yet be. It is executed once at most.
+    /// True if the command may have been executed, or may still be executed. It is never executed twice.
     pub maybe_executed: bool,
 }
 
@@ -21,9 +21,9 @@ pub struct CallFailure {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Cause {
-    /// The clerk's patience has ended before any server gave it the result.
+    /// The clerk's timeout expired before any server returned a result.
     OutOfPatience,
-    /// The clerk's patience has ended while the leader had no room for more uncommitted commands.
+    /// The clerk's timeout expired while the leader had no room for more uncommitted commands.
     Overloaded,
     /// The store has evicted the clerk's session. The clerk's next write opens a new session.
     SessionExpired,
@@ -31,7 +31,7 @@ pub enum Cause {
     TooLarge {
         /// The size of the key and the value together.
         bytes: usize,
-        /// The server's limit. It is unknown if the transport has refused the request before the service saw it.
+        /// The server's size limit, or `None` if the transport refused the request before the service saw it.
         limit_bytes: Option<usize>,
     },
 }

@@ -17,7 +17,7 @@ const MERGED_PER_WRITE: usize = 4;
 pub(crate) struct CowMap {
     /// The main map. It does not change while a clone shares it.
     shared: Arc<BTreeMap<String, String>>,
-    /// The values that were written while the main map was shared. They hide the values of the same keys there.
+    /// The values that were written while the main map was shared. They override the same keys in `shared`.
     buffered: BTreeMap<String, String>,
 }
 

@@ -1,6 +1,6 @@
-//! The clerk's side of admission control: it asks a server whether a command is welcome before it sends the command.
+//! The clerk's side of admission control, which asks a server whether it would accept a command before sending it.
 //!
-//! The question is an RPC of a few bytes, `Admit`. A clerk asks it in two cases. It asks before each try of a large
+//! The request is an RPC of a few bytes, `Admit`. A clerk sends it in two cases. It asks before each try of a large
 //! command, so that megabytes do not travel to a follower or to a leader that has no room. And it asks after a server
 //! has dropped a command, to learn the reason. A small command that is not refused costs no extra RPC.
 //!
@@ -14,20 +14,20 @@ use super::admission::{CommandSummary, Verdict};
 use super::{Backoff, Cause};
 use crate::message::Refusal;
 
-/// How long a clerk stays with a busy leader before it asks the other servers. A leader that was cut off stays busy
-/// for ever, and another server may lead by now.
+/// How long a clerk waits for a busy leader before it tries the other servers. A partitioned leader stays busy forever,
+/// and another server may have replaced it.
 const BUSY_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The result of one RPC of a clerk.
 type CallResult<R> = Result<Result<R, Refusal>, CallError>;
 
-/// What a clerk knows about the admission of one command, over all tries of the command.
+/// The clerk's admission-control state for one command, kept across all retries of that command.
 pub(crate) struct Preflight {
     command: CommandSummary,
     /// The clerk's deadline for the whole call.
     deadline: Option<Instant>,
     asks_first: bool,
-    /// The last verdict of a server that did not send the clerk on to another server.
+    /// The latest reply to the `Admit` RPC, not counting `NotLeader`.
     last_verdict: Option<Verdict>,
 }
 
@@ -80,16 +80,16 @@ impl Preflight {
         verdict
     }
 
-    /// The cause of a call that has run out of time.
+    /// Returns the cause to report for a timeout, which is `Overloaded` if the leader's last verdict was `Busy`.
     pub(crate) fn cause_of_timeout(&self) -> Cause {
         if self.last_verdict == Some(Verdict::Busy) { Cause::Overloaded } else { Cause::OutOfPatience }
     }
 
-    /// The cause of a call of `method` that has ended with [`CallError::Refused`].
+    /// Returns the `TooLarge` cause to report for a call of `method` that ended with [`CallError::Refused`].
     ///
     /// # Panics
     ///
-    /// If the size of the command cannot be the cause. Then the server does not have the method.
+    /// Panics if the size of the command cannot be the cause, which means that the server does not have the method.
     pub(crate) fn cause_of_refusal(&self, method: &str) -> Cause {
         let limit_bytes = match self.last_verdict {
             Some(Verdict::TooLarge { limit_bytes }) => Some(limit_bytes),

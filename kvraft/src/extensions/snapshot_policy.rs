@@ -10,7 +10,8 @@ const ENTRY_OVERHEAD_BYTES: usize = 8;
 pub(crate) struct SnapshotPolicy {
     /// The size of the log, in bytes, at which a snapshot is due. With `None` the service makes no snapshots.
     max_raft_state: Option<usize>,
-    /// The log may also grow to this share of `snapshot_bytes`, if that is more than `max_raft_state`.
+    /// The size that the log may reach before a snapshot, in percent of `snapshot_bytes`. It applies only if it allows
+    /// more than `max_raft_state`.
     log_percent: usize,
     /// The size of the entries that were applied since the last snapshot began.
     log_bytes: usize,
@@ -29,7 +30,7 @@ impl SnapshotPolicy {
         self.log_bytes += command_bytes + ENTRY_OVERHEAD_BYTES;
     }
 
-    /// Notes that Raft has delivered a snapshot, which replaces all entries that were counted.
+    /// Records the size of a snapshot that Raft has delivered, and resets the count of log bytes.
     pub(crate) fn count_installed_snapshot(&mut self, snapshot_bytes: usize) {
         (self.log_bytes, self.snapshot_bytes) = (0, snapshot_bytes);
     }

@@ -1,6 +1,6 @@
 //! The limits and timeouts that a real cluster sets for its servers. The labs set none, and get the defaults.
 //!
-//! A constructor reads it once, and passes the values on.
+//! A constructor reads these settings once, and passes the values on.
 
 use labsim::environment;
 use labsim::time::Duration;

@@ -1,4 +1,4 @@
-//! A small cluster of the service, for the tests of this crate.
+//! A simulated cluster of three key-value servers, for the tests of this crate.
 
 #![allow(dead_code)] // Each test uses a part of it.
 
@@ -34,7 +34,7 @@ impl Cluster {
         Self { network, nodes, servers }
     }
 
-    /// Runs `body` on a node of its own, with the ways to all servers.
+    /// Runs `body` on a new client node, and passes it an RPC endpoint for each server.
     pub(crate) fn client<T: Send + 'static>(
         &self,
         name: &str,

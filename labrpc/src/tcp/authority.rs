@@ -1,4 +1,4 @@
-//! A certificate authority for one group of servers and their clients, by rcgen.
+//! A certificate authority, built on `rcgen`, that issues TLS certificates for one group of servers and their clients.
 
 use std::io;
 use std::time::{Duration, SystemTime};
@@ -11,10 +11,10 @@ use rcgen::{
 use super::gate::Role;
 use super::tls::SERVER_NAME;
 
-/// A certificate is valid from this long before it is made, because the clocks of machines differ.
+/// How far a certificate's start of validity is backdated, to allow for clock skew between machines.
 const CLOCKS_APART: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The key that signs certificates. All else about an authority follows from its key.
+/// A certificate authority. It stores only its signing key, from which everything else is derived.
 #[derive(Debug)]
 pub struct Authority(KeyPair);
 
@@ -39,7 +39,7 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// If the system gives no random numbers.
+    /// Fails if the system provides no random numbers.
     pub fn new() -> io::Result<Self> {
         KeyPair::generate().map(Self).map_err(io::Error::other)
     }
@@ -48,12 +48,12 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// If the text is no private key in PEM.
+    /// Fails if the text is not a private key in PEM.
     pub fn from_key(key: &str) -> io::Result<Self> {
         KeyPair::from_pem(key).map(Self).map_err(io::Error::other)
     }
 
-    /// The private key in PEM. Keep it secret: it can sign any certificate.
+    /// Returns the authority's private key in PEM. Keep it secret, since it can sign any certificate.
     pub fn key(&self) -> String {
         self.0.serialize_pem()
     }
@@ -62,16 +62,16 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// If the key cannot sign.
+    /// Fails if the key cannot sign.
     pub fn certificate(&self) -> io::Result<String> {
         Ok(self.params().self_signed(&self.0).map_err(io::Error::other)?.pem())
     }
 
-    /// Makes a key, and a certificate for it that is valid `until` then.
+    /// Generates a key, and issues a certificate for it in `role` that expires at `until`.
     ///
     /// # Errors
     ///
-    /// If the key cannot sign, or the time is not between the years 1970 and 9999.
+    /// Fails if the key cannot sign, or if the time is not between the years 1970 and 9999.
     pub fn issue(&self, role: Role, until: SystemTime) -> io::Result<Credentials> {
         let date = |time: SystemTime| {
             let (epoch, since) = (rcgen::date_time_ymd(1970, 1, 1), time.duration_since(SystemTime::UNIX_EPOCH).ok());

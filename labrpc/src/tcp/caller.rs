@@ -22,7 +22,7 @@ use crate::trouble::Trouble;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a server may take to answer the greeting.
 const GREETING_TIME: Duration = Duration::from_secs(2);
-/// A call to an unreachable server takes this long, so that a caller that retries at once does not spin.
+/// The time that a call to an unreachable server takes, so that a caller that retries at once does not spin.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(10);
 /// The caller pings the server after this much silence.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
@@ -30,7 +30,7 @@ const PING_INTERVAL: Duration = Duration::from_millis(500);
 const SILENCES_MAX: u32 = 4;
 const CALLS_MAX: usize = 4096;
 
-/// The TCP side of a client end, which all clones of the end share.
+/// The TCP transport of a `ClientEnd`. All clones of the `ClientEnd` share it.
 struct Caller(Arc<Shared>);
 
 struct Shared {
@@ -41,20 +41,21 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    /// The outbox of the current connection, if there is a connection.
+    /// The queue of outgoing frames of the current connection, or None if there is no connection.
     outbox: Option<Arc<Outbox>>,
     open: BTreeMap<u64, OnReply>,
     calls: u64,
-    /// The server gets this revision of the host's introduction, or a later one, before the next request.
+    /// The revision of the host's introduction (its handshake data) that was last queued for the server. The server
+    /// gets this revision, or a later one, before the next request.
     revision: u64,
     trouble: Option<Trouble>,
-    /// True if all clones of the end were dropped. The connection then closes after its last call.
+    /// True if all clones of the `ClientEnd` were dropped. The connection then closes after its last call.
     is_dropped: bool,
 }
 
 impl Host {
-    /// Returns an end of this host that leads to `address`. The ends that [`ClientEnd::to`] makes from it belong to
-    /// this host too.
+    /// Returns a `ClientEnd` that calls `address` with this host's gate and TLS settings. The ends that
+    /// [`ClientEnd::to`] makes from it use these settings too.
     ///
     /// # Panics
     ///
@@ -87,8 +88,8 @@ impl RemoteCaller for Caller {
         self.0.state.lock().trouble.clone()
     }
 
-    /// Waits on a Condvar. A channel's receiver spins first, which under load takes the CPU from the threads that bring the
-    /// reply.
+    /// Sends a request, and blocks until its reply comes. It waits on a Condvar, because a channel's receiver spins
+    /// first, which under load takes the CPU from the threads that bring the reply.
     fn call_and_wait(&self, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError> {
         let slot = Arc::new((Mutex::new(None), Condvar::new()));
         let filled = Arc::clone(&slot);
@@ -159,7 +160,7 @@ impl State {
 }
 
 impl Shared {
-    /// Runs a connection from its opening to its end. Whatever ends it, its open calls are lost.
+    /// Opens a connection, and reads its replies until it closes. Then fails all open calls as lost.
     fn run(&self, outbox: &Arc<Outbox>) {
         let trouble = match self.dial().map(Arc::new) {
             Ok(stream) => {
@@ -192,7 +193,7 @@ impl Shared {
         dialed
     }
 
-    /// Greets, and then reads replies. No request leaves before both sides have accepted each other.
+    /// Does the handshake, and then reads replies. No request is sent before both sides have accepted each other.
     fn converse(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), Trouble> {
         stream.set_nodelay(true)?;
         let (input, mut output) = stream::halves(stream, GREETING_TIME);

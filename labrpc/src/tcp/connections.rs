@@ -1,7 +1,7 @@
 //! The open connections of a server, and the choice of the connection to close when the server is full.
 //!
-//! A server that refused new connections when it is full could be locked by idle connections. So the longest-idle
-//! connection is closed instead: its end connects again with its next call.
+//! If a full server refused new connections, idle connections could lock everybody out. So it closes the longest-idle
+//! connection instead, whose caller connects again with its next call.
 
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +12,8 @@ use parking_lot::Mutex;
 #[derive(Default)]
 pub(super) struct Connections {
     entries: Mutex<Vec<Entry>>,
-    /// A logical clock that advances with each new connection, which is precise enough to find an idle connection.
+    /// A logical clock that advances with each new connection. It is precise enough to find the longest-idle
+    /// connection.
     clock: AtomicU64,
 }
 
@@ -25,14 +26,14 @@ struct Entry {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ConnectionKind {
-    /// A client's connection, or a connection that has not greeted yet.
+    /// A client's connection, or a connection that has not finished its handshake yet.
     Client,
     Peer,
     /// A closed connection whose threads have not ended yet.
     Closed,
 }
 
-/// When a connection has last brought a request. A ping does not count.
+/// The logical time of the last request on a connection. A ping does not count.
 pub(super) struct LastUse(Arc<AtomicU64>);
 
 impl Connections {

@@ -1,4 +1,4 @@
-//! The bytes on a connection.
+//! The wire format of a TCP connection: a version line, and then frames.
 //!
 //! ```text
 //! stream = "labrpc 1\n"  frame..                  in each direction; 1 is the version
@@ -12,7 +12,7 @@
 //! | `Hello`: the name of the server that is meant, and the caller's introduction | `Hello` with its own introduction, if both sides have one. Or `Refused` for call 0, with the reason as its name and the server's introduction as its body |
 //! | `Ping` | `Ping`, which is the first frame of a server that sends no `Hello` |
 //!
-//! The caller sends `Hello` again when its introduction has changed, which is answered only by a refusal.
+//! The caller sends `Hello` again when its introduction has changed. The server answers it only to refuse.
 
 use std::io::{self, BufReader, ErrorKind, Read};
 
@@ -20,23 +20,23 @@ use super::limits::SMALL_BYTES;
 use crate::trouble::refusal;
 
 pub(super) const GREETING: &[u8; 9] = b"labrpc 1\n";
-/// The first byte of a caller that uses TLS.
+/// The first byte that a caller sends if it uses TLS.
 pub(super) const TLS_HANDSHAKE: u8 = 0x16;
-/// The most bytes in a name, and in an introduction.
+/// The largest size of a frame's name, and of the body of a `Hello` frame.
 const NAME_BYTES_MAX: usize = 64 << 10;
-/// The most bytes in a name and a body together.
+/// The largest size of a frame's name and body together.
 pub(super) const BYTES_MAX: usize = 1 << 30;
-/// A buffer that has grown beyond this is not kept.
+/// The largest capacity that a frame buffer keeps between uses.
 pub(super) const BUFFER_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
-    /// Names the server that is meant; the body has the sender's introduction.
+    /// The handshake frame. Its name is the server that the caller wants, and its body is the sender's introduction.
     Hello,
-    /// Names a method; the body has its arguments.
+    /// A request. The frame's name is the method, and its body holds the arguments.
     Request,
     Reply,
-    /// The request was not executed, and the body says why. For call 0, the connection ends.
+    /// The server has not executed the request, and the body says why. Call number 0 refuses the whole connection.
     Refused,
     /// The server will not reply to this call.
     Abandoned,
@@ -70,7 +70,7 @@ impl Frame<'_> {
     }
 }
 
-/// Returns the first bytes that one side sends: the greeting and `frames`.
+/// Returns the first bytes that one side sends: the version line, and then `frames`.
 pub(super) fn opening(frames: &[Frame<'_>]) -> Vec<u8> {
     let mut bytes = GREETING.to_vec();
     frames.iter().for_each(|frame| frame.write(&mut bytes));
@@ -85,7 +85,7 @@ pub(super) struct Head {
     pub(super) body_bytes: usize,
 }
 
-/// Reads one frame after the other.
+/// A reader that parses frames from a byte stream.
 pub(super) struct Frames<R> {
     stream: BufReader<R>,
     name: String,
@@ -102,7 +102,7 @@ impl<R: Read> Frames<R> {
         self.stream.get_mut()
     }
 
-    /// Reads the greeting. Only the error for another version has a text.
+    /// Reads and checks the version line that opens the stream. Only a version mismatch gives an error with a message.
     pub(super) fn greeting(&mut self) -> io::Result<()> {
         match &self.bytes()? {
             GREETING => Ok(()),
@@ -119,7 +119,7 @@ impl<R: Read> Frames<R> {
         self.body(head)
     }
 
-    /// Reads a frame up to its body. Call [`body`](Self::body) or [`skip`](Self::skip) next.
+    /// Reads the header and the name of the next frame. Call [`body`](Self::body) or [`skip`](Self::skip) next.
     pub(super) fn head(&mut self) -> io::Result<Head> {
         self.body.clear();
         self.body.shrink_to(BUFFER_BYTES_MAX);
@@ -148,13 +148,13 @@ impl<R: Read> Frames<R> {
         Ok(Frame { kind, call, name: &self.name, body: &self.body })
     }
 
-    /// Reads a body, and keeps none of it.
+    /// Reads a frame's body, and discards it.
     pub(super) fn skip(&mut self, head: Head) -> io::Result<()> {
         let skipped = io::copy(&mut self.stream.by_ref().take(head.body_bytes as u64), &mut io::sink())?;
         whole(skipped as usize, head.body_bytes)
     }
 
-    /// Gives the memory of a large body back.
+    /// Shrinks the body buffer, to free the memory of a large frame.
     pub(super) fn release(&mut self) {
         self.body.clear();
         self.body.shrink_to(SMALL_BYTES);

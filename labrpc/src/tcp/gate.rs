@@ -2,15 +2,18 @@
 
 use std::fmt;
 
-/// Decides whom a process talks to. Both sides of a connection ask their gates before the first call travels.
+/// A policy that decides which processes this process talks to. Each side of a connection asks its own gate before the
+/// first call is sent.
 ///
-/// The methods run on the connection's thread. They may wait, for a disk say; a caller waits for two seconds.
+/// The methods run on the connection's thread. They may block, for example on a disk, but a caller waits for only two
+/// seconds.
 pub trait Gate: Send + Sync {
     /// Returns the bytes that this process sends when a connection opens: at least one byte, and at most 64 KiB.
     fn introduction(&self) -> Vec<u8>;
 
-    /// A number that changes after the introduction has changed. Each end then sends the introduction again before its
-    /// next call, and the server [admits](Self::admit) it anew. This method runs for every call, and must not wait.
+    /// Returns a number that changes after this process's `introduction` has changed. Each `ClientEnd` then sends the
+    /// introduction again before its next call, and the server [admits](Self::admit) it anew. This method runs for
+    /// every call, and must not block.
     fn revision(&self) -> u64 {
         0
     }
@@ -30,8 +33,8 @@ pub trait Gate: Send + Sync {
     /// The reason to send no call to the server.
     fn approve(&self, introduction: &[u8]) -> Result<(), String>;
 
-    /// Takes a line for the log. A line comes once for each peer and reason, and again after a call to that peer has
-    /// succeeded. A line about a limit comes once a minute at most.
+    /// Logs a line about a failed or refused connection, or about a limit. A line comes once for each peer and reason,
+    /// and again after a call to that peer has succeeded. A line about a limit comes once a minute at most.
     fn report(&self, _line: &str) {}
 }
 
@@ -39,19 +42,19 @@ pub trait Gate: Send + Sync {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Visitor<'a> {
-    /// The caller's introduction, which is empty if the caller has no gate.
+    /// The bytes with which the caller's `Gate` identifies it. They are empty if the caller has no gate.
     pub introduction: &'a [u8],
     /// The role in the caller's certificate, which TLS has verified. None without TLS.
     pub certificate: Option<Role>,
 }
 
-/// What a certificate says of its holder.
+/// The role that a TLS certificate gives its holder: server or client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Role {
-    /// The holder may serve and call.
+    /// The certificate's holder may serve calls and make calls.
     Server,
-    /// The holder may only call.
+    /// The certificate's holder may only make calls.
     Client,
 }
 
@@ -64,7 +67,7 @@ pub struct Pass {
 }
 
 impl Pass {
-    /// The pass of a caller to which the server's [`Limits`](super::Limits) apply.
+    /// Creates the pass of a client, which is a caller to which the server's [`Limits`](super::Limits) apply.
     ///
     /// `check` gets the method's name before each request is read. Its error ends the connection, and both sides
     /// report it.
@@ -72,7 +75,8 @@ impl Pass {
         Self { is_peer: false, check: Box::new(check) }
     }
 
-    /// The pass of another server. Peers have connections, threads and memory that no client can take from them.
+    /// Creates the pass of a peer, which is another server. Peers have connections, threads and memory that no client
+    /// can take from them.
     pub fn peer(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
         Self { is_peer: true, check: Box::new(check) }
     }

@@ -1,4 +1,4 @@
-//! The settings that all connections of one process share: its gate, its TLS and its log.
+//! The settings that all connections of one process share: admission control, TLS and error logging.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,7 +8,8 @@ use super::reports::Reports;
 #[cfg(feature = "tls")]
 use super::tls::Tls;
 
-/// The gate and the TLS settings of one process, for its ends and its server. The default has neither.
+/// The admission policy (`Gate`) and the TLS settings that a process uses to call and to serve. The default has
+/// neither.
 #[derive(Clone, Default)]
 pub struct Host {
     pub(super) gate: Option<Arc<dyn Gate>>,
@@ -18,7 +19,7 @@ pub struct Host {
 }
 
 impl Host {
-    /// Makes all connections of this host pass `gate`.
+    /// Makes `gate` decide which connections of this host are accepted.
     #[must_use]
     pub fn with_gate(mut self, gate: Arc<dyn Gate>) -> Self {
         self.reports = Arc::new(Reports::to(Arc::clone(&gate)));

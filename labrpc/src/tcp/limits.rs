@@ -6,27 +6,30 @@ use std::time::Duration;
 
 use super::frame::BYTES_MAX;
 
-/// A message up to this size is small. Large messages never keep small messages out.
+/// The largest size of a message that counts as small. Large messages cannot use up the memory for small ones.
 pub(super) const SMALL_BYTES: usize = 16 << 10;
 
-/// The limits of a server. Every caller is a client unless its [`Pass`](super::Pass) makes it a peer.
+/// A server's limits on connections and memory. A caller counts as a client unless its [`Pass`](super::Pass) makes it a
+/// peer, which is another server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Limits {
-    /// The most connections of clients, with those that have not greeted yet. A further connection replaces the
-    /// connection whose last request is oldest. Each has one file descriptor and two threads.
+    /// The maximum number of client connections, including those still in their handshake. A further connection
+    /// replaces the one whose last request is oldest. Each has one file descriptor and two threads.
     pub clients: usize,
-    /// The most connections of peers, which only other peers displace.
+    /// The maximum number of connections from peers (other servers). Only another peer can displace one.
     pub peers: usize,
-    /// A client's request with more bytes of arguments is [refused](crate::CallError::Refused), and is not kept.
+    /// The maximum size of the arguments of a client's request. A larger request is
+    /// [refused](crate::CallError::Refused) and discarded.
     pub request_bytes: usize,
-    /// The bytes of all clients' requests that are not answered yet. Large requests may take half of them. A further
+    /// The maximum total size of all clients' unanswered requests. Large requests may take half of it. A further
     /// request waits for up to a second, and is then [lost](crate::CallError::Lost).
     pub open_bytes: usize,
-    /// The bytes of all replies that clients have not read yet. A further large reply ends its connection.
+    /// The maximum total size of the replies that clients have not read yet. A further large reply closes its
+    /// connection.
     pub unread_bytes: usize,
-    /// A connection ends if its greeting takes longer. A client has four times as long to send a request that counts
-    /// against `open_bytes`, and to go on reading.
+    /// The time limit for a connection's handshake. A client has four times as long to send a request that counts
+    /// against `open_bytes`, and to resume reading its replies.
     pub greeting_time: Duration,
 }
 
@@ -43,7 +46,7 @@ impl Default for Limits {
     }
 }
 
-/// A count of bytes that many connections add to.
+/// A memory budget that many connections share. It counts the bytes that are in use.
 #[derive(Default)]
 pub(super) struct Budget(AtomicUsize);
 
@@ -54,7 +57,8 @@ pub(super) struct Share {
 }
 
 impl Budget {
-    /// Takes bytes while fewer than `most` are taken. So a message that is larger than the budget passes alone.
+    /// Reserves `bytes`, or returns None if `most` or more are already reserved. The last reservation may overshoot, so
+    /// even a message larger than the budget can pass.
     pub(super) fn take(self: &Arc<Self>, bytes: usize, most: usize) -> Option<Share> {
         let add = |taken: usize| (taken < most).then(|| taken + bytes);
         self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;

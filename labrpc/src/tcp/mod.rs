@@ -68,7 +68,7 @@ pub use self::tls::{SERVER_NAME, Tls};
 use crate::end::ClientEnd;
 pub use crate::trouble::Trouble;
 
-/// Returns an end that leads to the server at `address`. It does not connect yet.
+/// Returns a `ClientEnd` that calls the server at `address`. It connects at its first call.
 ///
 /// # Panics
 ///

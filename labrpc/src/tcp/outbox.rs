@@ -17,14 +17,15 @@ use super::stream::Output;
 const WAITING_BYTES_MAX: usize = 64 << 20;
 /// The memory that is counted for a frame in addition to its name and body.
 const FRAME_OVERHEAD_BYTES: usize = 40;
-/// The writer reports its progress after this many bytes.
+/// The size of the chunks in which a batch is written. The writer reports progress for each full chunk.
 const STEP_BYTES: usize = 256 << 10;
 
 pub(super) struct Outbox {
     /// The frames that wait to be written, or None once the outbox is closed.
     waiting: Mutex<Option<Batch>>,
     changed: Condvar,
-    /// The budget that the outboxes of all clients share, and its size. The first few bytes of a batch are free.
+    /// The memory budget that all clients' outboxes share, and its limit in bytes. Small batches do not count against
+    /// it.
     budget: Option<(Arc<Budget>, usize)>,
 }
 
@@ -61,8 +62,8 @@ impl Outbox {
         self.changed.notify_one();
     }
 
-    /// Writes frames until the outbox is closed or the connection breaks, and then ends the connection. Calls
-    /// `progresses` during a long write, because no ping can overtake that write.
+    /// Writes queued frames until the outbox is closed or the connection breaks, and then shuts the socket down. During
+    /// a long write no ping can be sent, so it calls `progresses` as a sign that the other side is alive.
     pub(super) fn run(&self, mut output: Output, progresses: impl Fn()) {
         let (mut batch, mut yields_from) = (Batch::default(), Instant::now());
         let kept_bytes = if self.budget.is_some() { 2 * SMALL_BYTES } else { BUFFER_BYTES_MAX };
@@ -81,7 +82,7 @@ impl Outbox {
         let _ = output.stream.shutdown(Shutdown::Both); // It may have ended already.
     }
 
-    /// Waits for a batch, and exchanges it for an empty batch. Returns false if the outbox is closed.
+    /// Waits for queued frames, and swaps them into `empty`. Returns false if the outbox is closed.
     fn take(&self, empty: &mut Batch, yields_from: &mut Instant) -> bool {
         let mut waiting = self.waiting.lock();
         self.changed.wait_while(&mut waiting, |waiting| waiting.as_ref().is_some_and(|batch| batch.bytes.is_empty()));

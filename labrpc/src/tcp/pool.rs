@@ -23,7 +23,7 @@ pub(super) struct Pool {
 #[derive(Default)]
 struct State {
     waiting: VecDeque<Job>,
-    /// The jobs that wait or run. There are at least as many threads.
+    /// The number of jobs that are queued or running. The pool has at least as many threads.
     jobs: usize,
     threads: usize,
     is_stopped: bool,
@@ -63,7 +63,7 @@ impl Pool {
         self.thread_ended.notify_all();
     }
 
-    /// Waits until all jobs are done.
+    /// Stops the pool, and waits until all jobs are done.
     pub(super) fn stop(&self) {
         let mut state = self.state.lock();
         state.is_stopped = true;

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use super::gate::Gate;
 use crate::trouble::printable;
 
-/// The number of lines that are remembered. A further line replaces a line that is older than [`PERIOD`], or is
+/// The maximum number of remembered log lines. A further line replaces one that is older than [`PERIOD`], or is
 /// dropped.
 const LINES_MAX: usize = 256;
 const PERIOD: Duration = Duration::from_secs(60);
@@ -19,12 +19,13 @@ const PERIOD: Duration = Duration::from_secs(60);
 #[derive(Default)]
 pub(super) struct Reports {
     gate: Option<Arc<dyn Gate>>,
-    /// The lines about dialed servers. They are kept apart, so that unknown callers cannot displace them.
+    /// The log lines about servers that this process calls. They are kept apart, so that lines about unknown callers
+    /// cannot displace them.
     of_servers: Mutex<Lines>,
     of_callers: Mutex<Lines>,
 }
 
-/// When each line was reported.
+/// The remembered log lines, each with the time at which it was last logged.
 #[derive(Default)]
 struct Lines(BTreeMap<String, Instant>);
 
@@ -62,7 +63,8 @@ impl Reports {
 }
 
 impl Lines {
-    /// False if the line was reported less than `pause` ago, or if there is no room for it.
+    /// Remembers a line, and returns whether to log it: not if it was logged less than `pause` ago, or if there is no
+    /// room.
     fn add(&mut self, line: &str, pause: Duration, now: Instant) -> bool {
         let is_new = match self.0.get(line) {
             Some(then) => now - *then >= pause,

@@ -14,10 +14,10 @@ use super::pool::Pool;
 use super::session;
 use crate::service::Service;
 
-/// The listener waits while this many connections are closed and still have their file descriptors.
+/// The listener stops accepting while this many closed connections still hold their file descriptors.
 const CLOSING_MAX: usize = 16;
 const CLOSING_POLL: Duration = Duration::from_millis(1);
-/// The pause after the system has refused a connection, mostly for lack of file descriptors.
+/// The listener's pause after it has failed to accept a connection, mostly for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// A TCP server that has bound its port, and does not serve yet.
@@ -70,7 +70,7 @@ impl Server {
         })
     }
 
-    /// Names the server, so that it also serves ends that lead to `name@host:port`.
+    /// Gives the server a name, so that it also accepts callers that use the address `name@host:port`.
     #[must_use]
     pub fn named(self, name: impl Into<String>) -> Self {
         Self { name: name.into(), ..self }
@@ -120,7 +120,7 @@ impl Server {
 }
 
 impl Serving {
-    /// How many requests have come, and are not answered yet.
+    /// Returns the number of requests that have arrived and are not answered yet.
     pub fn open_requests(&self) -> usize {
         self.shared.open.load(Ordering::Relaxed)
     }
@@ -174,7 +174,7 @@ impl Shared {
         super::spawn("connection", move || session::run(shared, &stream, last_use))
     }
 
-    /// Closes a connection if there are more than `most`.
+    /// Closes the longest-idle connection of this kind, if there are more than `most` of that kind.
     pub(super) fn make_room(&self, kind: ConnectionKind, most: usize) {
         if self.connections.count(kind) > most {
             let (limit, whose) = if kind == ConnectionKind::Peer {

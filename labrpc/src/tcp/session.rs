@@ -1,4 +1,4 @@
-//! One connection of a server: its greeting, and then its requests.
+//! The server's side of one connection: it does the handshake, and then reads and dispatches requests.
 //!
 //! Malformed bytes end their own connection, and affect no other connection.
 
@@ -22,10 +22,10 @@ use crate::trouble::{Trouble, refusal};
 
 /// A connection is closed after this much silence. A live caller pings much more often.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-/// How long a request waits for room among the open requests, and how often it looks.
+/// How long a request waits for room in the memory budget of unanswered requests.
 const ROOM_TIME: Duration = Duration::from_secs(1);
 const ROOM_POLL: Duration = Duration::from_millis(5);
-/// The memory that is counted for an open request, in addition to its arguments.
+/// The memory that is counted for an unanswered request, in addition to its arguments.
 const REQUEST_OVERHEAD_BYTES: usize = 512;
 
 struct Session {
@@ -36,7 +36,8 @@ struct Session {
     frames: Frames<Input>,
 }
 
-/// Serves a connection from its greeting to its end. Whatever ends it, the caller learns that its calls are lost.
+/// Serves one connection until it ends. Always shuts the socket down, so the caller learns that its open calls are
+/// lost.
 pub(super) fn run(server: Arc<Shared>, stream: &Arc<TcpStream>, last_use: LastUse) {
     let Ok(caller) = stream.set_nodelay(true).and_then(|()| stream.peer_addr()) else { return };
     let (input, output) = stream::halves(stream, server.limits.greeting_time);
@@ -74,7 +75,8 @@ impl Session {
         outbox.close();
     }
 
-    /// Reports an error unless the caller has merely left. Returns the reason if the caller is refused.
+    /// Logs a connection's error, unless the caller has merely disconnected. Returns the reason if the caller is
+    /// refused.
     fn report(&mut self, error: io::Error, awaited: &str) -> Option<String> {
         let reports = &self.server.host.reports;
         if error.kind() == ErrorKind::TimedOut && self.frames.get_mut().socket.has_deadline() {
@@ -85,7 +87,7 @@ impl Session {
         Some(why)
     }
 
-    /// Reads the caller's greeting, and answers it.
+    /// Does the server's side of the handshake, and returns the rights of the admitted caller.
     fn greet(&mut self, output: &mut Output) -> io::Result<Pass> {
         let turn_away = |output: &mut Output, why: &str, introduction: &[u8]| {
             let _ =
@@ -124,7 +126,8 @@ impl Session {
         Ok(pass)
     }
 
-    /// Reads the rest of a `Hello`, and judges it. The inner error is the reason to refuse the caller.
+    /// Reads the body of a `Hello` frame, and decides whether to admit the caller. The inner error is the reason to
+    /// refuse it.
     fn admit(&mut self, head: Head) -> io::Result<Result<Pass, String>> {
         if head.kind != Kind::Hello {
             return Err(ErrorKind::InvalidData.into());
@@ -193,7 +196,8 @@ impl Session {
     }
 }
 
-/// Waits for room among the open requests. Meanwhile nothing is read from this caller, which slows it down.
+/// Reserves memory for a request, or returns None if none is free in time. While it waits, nothing is read from the
+/// caller, which slows the caller down.
 fn take_share(server: &Shared, bytes: usize, most: usize) -> Option<Share> {
     let mut deadline = None;
     loop {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 #[cfg(feature = "tls")]
 use super::tls;
 
-/// A socket whose reads may have a common deadline, which a sender of one byte at a time cannot put off.
+/// A socket whose reads can share one deadline, so that a sender cannot stall it by trickling single bytes.
 pub(super) struct Socket {
     pub(super) stream: Arc<TcpStream>,
     deadline: Option<Instant>,
@@ -26,7 +26,7 @@ pub(super) struct Output {
     pub(super) tls: Option<tls::Encrypter>,
 }
 
-/// Both directions of a new connection, which has `time` for its greeting.
+/// Splits a new connection into its reading and writing halves. Reads fail after `time`, the limit for the handshake.
 pub(super) fn halves(stream: &Arc<TcpStream>, time: Duration) -> (Input, Output) {
     let input = Input {
         socket: Socket { stream: Arc::clone(stream), deadline: Instant::now().checked_add(time) },
@@ -47,7 +47,7 @@ impl Socket {
         self.deadline = Instant::now().checked_add(time);
     }
 
-    /// Removes the deadline, and lets each further read wait for `silence`.
+    /// Removes the deadline, and makes each further read time out after `silence`.
     pub(super) fn set_idle_timeout(&mut self, silence: Duration) -> io::Result<()> {
         self.deadline = None;
         self.stream.set_read_timeout(Some(silence))
@@ -66,8 +66,8 @@ impl Socket {
         }
     }
 
-    /// Reads until the other side closes, for a second at most. A socket that is closed with unread bytes resets its
-    /// connection, and the other side may then lose the reason that was just sent.
+    /// Discards input until the other side closes, for a second at most. Closing a socket with unread bytes resets the
+    /// connection, and the other side may then lose the refusal that was just sent.
     pub(super) fn linger(&mut self) {
         self.set_deadline(Duration::from_secs(1));
         let _ = io::copy(self, &mut io::sink());

@@ -1,4 +1,4 @@
-//! Mutual TLS 1.3, by rustls. Both sides show a certificate of one authority.
+//! Mutual TLS 1.3 with rustls. Both sides show a certificate that the same certificate authority has signed.
 //!
 //! A certificate says what its holder is, a server or a client, and not where it runs. A server's certificate has the
 //! name [`SERVER_NAME`], whatever the server's address is; which server answers is for a [`Gate`](super::Gate) to check.
@@ -27,10 +27,10 @@ use super::gate::Role;
 use super::stream::{Input, Output, Socket};
 use crate::trouble::refusal;
 
-/// The DNS name that makes a certificate a server's. No real host has it.
+/// The DNS name that marks a certificate as a server's certificate. No real host has this name.
 pub const SERVER_NAME: &str = "server.labrpc.invalid";
 
-/// A certificate with its key, and the authority whose certificates are trusted.
+/// The TLS settings of a process: its certificate, its key, and the certificate authority that it trusts.
 #[derive(Clone, Debug)]
 pub struct Tls {
     calling: Arc<ClientConfig>,
@@ -94,8 +94,7 @@ impl Tls {
         Ok(Self { calling: Arc::new(calling), serving: Arc::new(serving), verifier, caller_verifier, chain })
     }
 
-    /// Checks this process's certificate as other processes will check it if this process serves, and calls other
-    /// servers.
+    /// Checks that other processes will accept this process's certificate, both when it serves and when it calls them.
     ///
     /// # Errors
     ///
@@ -112,20 +111,21 @@ impl Tls {
         }
     }
 
-    /// The caller's side of the handshake. If the server refuses the caller's certificate, the first read fails.
+    /// Does the caller's side of the TLS handshake. If the server refuses the caller's certificate, the first read
+    /// fails.
     pub(super) fn connect(&self, input: &mut Input, output: &mut Output) -> io::Result<()> {
         let session = ClientConnection::new(Arc::clone(&self.calling), server_name()).map_err(io::Error::other)?;
         shake_hands(session.into(), input, output).map(drop)
     }
 
-    /// The server's side of the handshake. Returns the role in the caller's certificate.
+    /// Does the server's side of the TLS handshake, and returns the role in the caller's certificate.
     pub(super) fn accept(&self, input: &mut Input, output: &mut Output) -> io::Result<Role> {
         let session = ServerConnection::new(Arc::clone(&self.serving)).map_err(io::Error::other)?;
         shake_hands(session.into(), input, output)
     }
 }
 
-/// Puts both directions under TLS, and returns the role of the other side.
+/// Does the TLS handshake, switches `input` and `output` to TLS, and returns the role of the other side.
 fn shake_hands(mut session: Connection, input: &mut Input, output: &mut Output) -> io::Result<Role> {
     loop {
         send(&mut session, output)?;
@@ -167,7 +167,7 @@ fn process(session: &mut Connection) -> io::Result<()> {
     session.process_new_packets().map(drop).map_err(|error| explain(&error, own, other))
 }
 
-/// Describes a TLS error in the same words on both sides, and without the time of day, so that it is logged once.
+/// Describes a TLS error in the same words on both sides. The text has no timestamp, so repeats are logged only once.
 fn explain(error: &Error, own: &str, other: &str) -> io::Error {
     use {AlertDescription as Alert, CertificateError as Fault};
     const OUT_OF_DATE: &str = "has expired, or is not valid yet";
@@ -245,7 +245,8 @@ mod tests {
     use super::super::{Authority, stream};
     use super::*;
 
-    /// No caller of this crate lacks a certificate, so the test makes its own.
+    /// A server refuses a caller that shows no certificate. The public API cannot build such a caller, so the test
+    /// does.
     #[test]
     fn a_caller_without_a_certificate_is_refused_by_tls() {
         let authority = Authority::new().unwrap();

@@ -1,5 +1,4 @@
-//! The numbers of the course's network, each measured over a few hundred calls
-//! or more.
+//! Tests that the network has the delays and loss rates of the 6.824 labs, each over a few hundred calls or more.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -14,11 +13,11 @@ use super::{Action, Pair, STEPS, ms, run, scenario, timed, whole_ms};
 struct CallResult {
     result: Result<u64, CallError>,
     took: Duration,
-    /// How long after the call its handler began, if it did.
+    /// The time from the start of the call to the start of its handler, or None if the handler never ran.
     handled_after: Option<Duration>,
 }
 
-/// Makes `calls` calls, one after the other, in a network with these rules.
+/// Makes `calls` calls, one after the other, in a network that `rules` has configured. Returns their results.
 fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<CallResult> {
     run(seed, move || {
         let pair = Pair::new();
@@ -140,7 +139,7 @@ fn long_reordering_delays_two_replies_in_three() {
     }
 }
 
-/// The delay is 200 + rand(1 + rand(2000)) ms, whose bound is random too.
+/// Long reordering delays a reply by 200 + rand(1 + rand(2000)) ms, so short delays are the most likely.
 #[test]
 fn late_replies_take_200_ms_and_mostly_little_more() {
     let calls = observe(4, 3000, |network| network.set_long_reordering(true));
@@ -178,7 +177,7 @@ fn both_kinds_of_chance_add_up() {
 
 // Unreachable servers.
 
-/// How long calls take that get no answer: ten under each of forty seeds.
+/// Returns the milliseconds that calls to an unreachable server take to fail, for ten calls under each of forty seeds.
 fn times_to_the_error(long_delays: bool, unreachable: Action) -> Vec<u64> {
     let times_of_seed = |seed| {
         run(seed, move || {
@@ -215,7 +214,7 @@ fn assert_uniform(times_ms: &[u64], bound_ms: u64) {
     }
 }
 
-/// All reasons why a server cannot be reached. The caller cannot distinguish them.
+/// All ways to make the server unreachable, each with its name. The caller cannot distinguish them.
 const UNREACHABLE: [(&str, Action); 6] = [
     ("cut", Pair::cut),
     ("the way there cut", |pair| pair.change_there(|link| link.up = false)),
@@ -234,7 +233,7 @@ fn an_unreachable_server_takes_up_to_7_s_with_long_delays_and_100_ms_without() {
     }
 }
 
-/// "Up to 7 s" is drawn for each call anew, not once for a run.
+/// Each call over a cut link draws its own time to fail, of up to 7 s. The time is not drawn once for a run.
 #[test]
 fn overlapping_calls_over_a_cut_link_fail_apart() {
     scenario(|pair| {

@@ -1,11 +1,11 @@
-//! Calls, requests and bytes: what is counted, and what is not.
+//! Tests of what the network's counters of calls, requests and bytes include.
 
 use labrpc::{CallError, Service, encode};
 use labsim::thread;
 
 use super::{Action, Pair, ms, run, scenario};
 
-/// Replies are longer than arguments here, so that neither counts for the other.
+/// Serves the method `shout`. Its replies are longer than its arguments, so the byte counts tell the two apart.
 fn serve_shout(pair: &Pair) {
     let shout = |word: String| format!("{}!!", word.to_uppercase());
     pair.network.serve(pair.server, Service::new().method("shout", shout));
@@ -21,9 +21,9 @@ fn counts(pair: &Pair) -> (u64, u64, u64) {
     (traffic.calls(), traffic.bytes(), pair.network.requests_to(pair.server))
 }
 
-/// `hey` and its length.
+/// The encoded size of the argument `hey`, with its length prefix.
 const ARGS_BYTES: u64 = 4;
-/// `HEY!!` and its length.
+/// The encoded size of the reply `HEY!!`, with its length prefix.
 const REPLY_BYTES: u64 = 6;
 
 #[test]

@@ -1,7 +1,6 @@
-//! Crashes and cuts that a call notices while it waits: every 100 ms, and once more when the
-//! handler is done.
+//! Tests that a waiting call notices a crash or a cut link. It checks every 100 ms, and when the handler ends.
 //!
-//! Handlers take 1050 ms here, so that their end is not one of those moments.
+//! Handlers take 1050 ms here, so that they do not end at one of the periodic checks.
 
 use labrpc::CallError;
 use labsim::thread;
@@ -186,7 +185,7 @@ fn a_travelling_request_lands_in_the_next_life_of_its_receiver() {
     });
 }
 
-/// The request finds no server, or a server that offers something else. Its caller must not wait for ever.
+/// A call fails, and does not hang, if its request arrives after the server or the method is gone.
 #[test]
 fn a_travelling_request_is_lost_if_its_receiver_or_its_method_is_gone() {
     let faults: [Action; 3] = [

@@ -1,4 +1,4 @@
-//! Each fault of a message is a decision that shrinking may leave out.
+//! Tests that shrinking, which minimizes a failed run, can keep or remove each loss, delay or duplicate by itself.
 
 use labsim::decision::{Decider, Kept, Kind, Taken};
 use labsim::links::Link;
@@ -6,7 +6,8 @@ use labsim::{Config, simulate, thread};
 
 use super::{Pair, ms};
 
-/// The milliseconds of 100 calls in a row, None for a lost one, and how often the handler ran.
+/// Makes 100 calls over a faulty network, with only the faults in `kept`. Returns each call's milliseconds (None if it
+/// is lost), how often the handler ran, and the faults that happened.
 fn calls(kept: Kept, is_back_rough: bool) -> ((Vec<Option<u128>>, u64), Taken) {
     let decider = Decider::new(kept);
     let theirs = decider.clone();

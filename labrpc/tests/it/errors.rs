@@ -1,4 +1,4 @@
-//! Errors of the programmer, and their messages.
+//! Tests that a misuse of labrpc, such as a call with a lock held or with a wrong type, gives a clear message.
 
 use std::panic::catch_unwind;
 
@@ -9,7 +9,7 @@ use labsim::{Config, Failure, FailureKind, simulate};
 
 use super::{Pair, STEPS, scenario, timed};
 
-/// Runs `body` on the client. It must fail the run.
+/// Runs `body` on the client node, and returns the failure that it must cause in the simulation.
 fn fails(body: fn(&ClientEnd)) -> Failure {
     let outcome = simulate(Config::seed(1), move || {
         let pair = Pair::new();
@@ -40,7 +40,8 @@ fn a_call_with_a_lock_held_names_both_places() {
     assert_eq!(failure.node.as_deref(), Some("client"));
 }
 
-/// A held lock is an error however the call ends. Otherwise only one run in many would show it.
+/// A call with a lock held fails the run, whatever the call's result. Otherwise only one run in many would show the
+/// bug.
 #[test]
 fn a_call_with_a_lock_held_fails_even_if_it_is_refused() {
     let failure = fails(|end| {
@@ -74,7 +75,7 @@ fn an_unknown_method_is_refused() {
     });
 }
 
-/// A server that cannot be reached cannot refuse.
+/// A call of an unknown method over a cut link is lost and not refused, because it never reaches the server.
 #[test]
 fn an_unknown_method_behind_a_cut_is_lost() {
     scenario(|pair| {
@@ -95,7 +96,7 @@ fn arguments_of_another_type_are_named() {
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("server"), "greet"));
 }
 
-/// Bytes that are left over would be a field that the server does not know.
+/// Arguments with an extra field fail the run, and the message names the method and the leftover bytes.
 #[test]
 fn arguments_with_a_field_more_are_named() {
     let failure = fails(|end| {

@@ -1,4 +1,4 @@
-//! Each property of a link does something to calls, and so do the faults of a network.
+//! Tests that each field of `Link`, and each fault added with `add_fault`, has an effect on calls.
 
 use labrpc::{Arrival, CallError};
 use labsim::links::{self, Link};
@@ -8,7 +8,7 @@ use super::{Pair, ms};
 
 type Change = fn(&mut Link);
 
-/// A row for each field of `Link`, in their order: a change that turns it on.
+/// The name of each field of `Link`, in declaration order, with a function that turns its fault on.
 const PROPERTIES: &[(&str, Change)] = &[
     ("up", |link| link.up = false),
     ("loss", |link| link.loss = 0.5),
@@ -22,7 +22,7 @@ const PROPERTIES: &[(&str, Change)] = &[
 /// The result of each call with its milliseconds, and how often the handler ran.
 type Calls = (Vec<(Result<u64, CallError>, u128)>, u64);
 
-/// Makes 20 calls at once. The link to the server is perfect again after 50 ms.
+/// Runs `prepare`, and then makes 20 concurrent calls. Removes the faults of the link to the server after 50 ms.
 fn calls(prepare: impl FnOnce(&Pair) + Send + 'static) -> Outcome<Calls> {
     simulate(Config::seed(1).record(true), || {
         let pair = Pair::new();

@@ -1,4 +1,4 @@
-//! Where handlers run: each on a thread of its own, of the serving node.
+//! Tests that each handler runs on its own thread, on the serving node.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;
@@ -31,7 +31,7 @@ fn handlers_overlap() {
     });
 }
 
-/// Were there one thread for all requests, the first would wait for ever.
+/// A handler can wait for a later request. With one thread for all requests, it would wait for ever.
 #[test]
 fn a_handler_may_wait_for_another() {
     scenario(|pair| {
@@ -86,7 +86,7 @@ fn a_node_may_call_itself() {
     });
 }
 
-/// Between a node and itself there is no wire, so there is none to cut.
+/// A node can call itself even when all links are cut, because such a call uses no link.
 #[test]
 fn a_node_reaches_itself_whatever_is_cut() {
     scenario(|pair| {

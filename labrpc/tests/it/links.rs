@@ -1,5 +1,5 @@
-//! Calls over links that do what the course's network never does: cuts in one direction, delays,
-//! duplicates, reordering, holding.
+//! Tests of link faults that the 6.824 labs' network lacks: one-way cuts, delays, duplicates, reordering, held
+//! messages.
 
 use std::sync::{Arc, Mutex};
 
@@ -65,7 +65,7 @@ fn a_duplicated_request_runs_twice_and_is_answered_once() {
     });
 }
 
-/// The handlers of the two copies race, and the caller takes the reply that comes first.
+/// If a request is duplicated, both handlers run, and the caller gets the reply that comes first.
 #[test]
 fn the_first_reply_of_a_duplicate_is_the_reply() {
     scenario(|pair| {
@@ -123,7 +123,7 @@ fn the_delays_of_link_and_rules_add_up() {
 
 #[test]
 fn requests_overtake_each_other() {
-    /// The order in which the numbers from 0 on arrive.
+    /// Sends the numbers 0 to 19 over a link that reorders with this probability, and returns them in order of arrival.
     fn arrivals(reorder: f64) -> Vec<u64> {
         run(1, move || {
             let pair = Pair::new();
@@ -294,8 +294,7 @@ fn a_held_reply_waits_for_its_release() {
     });
 }
 
-/// A reply on its way is the network's: neither its sender's crash nor a cut
-/// takes it back.
+/// A reply that was sent still arrives if its sender then crashes or the link is cut.
 #[test]
 fn a_held_reply_survives_a_cut_and_the_crash_of_its_sender() {
     scenario(|pair| {

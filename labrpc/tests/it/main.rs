@@ -1,8 +1,7 @@
-//! Calls between nodes, seen from outside: what arrives, when, and what is counted.
+//! The integration tests of labrpc, which check what arrives in calls between nodes, when, and what is counted.
 //!
-//! A test is a scenario with two nodes and the network between them. Its times are virtual and its
-//! chances are those of fixed seeds, so that a bound on a mean is as exact as an equality: it holds
-//! always or never.
+//! A test is a scenario with two nodes and the network between them. Time is virtual and the seeds are fixed, so even a
+//! bound on a mean holds always or never.
 //!
 //! | file | is about |
 //! |---|---|
@@ -46,16 +45,16 @@ use labsim::node::Node;
 use labsim::time::{Duration, Instant};
 use labsim::{Config, links as wires, simulate, thread};
 
-/// How many seeds run each scenario. They differ in the order of the threads.
+/// The number of seeds under which each scenario runs. The seeds differ in the order of the threads.
 const SCENARIO_SEEDS: u64 = 20;
 
-/// What steps may add to a time that is otherwise whole milliseconds.
+/// The tolerance of time assertions. Each step of a simulated thread adds a little virtual time to a delay.
 const STEPS: Duration = Duration::from_micros(500);
 
 /// How long the handlers of [`Pair::serve_slow`] take.
 const SLOW_MS: u64 = 1050;
 
-/// Two nodes, and a network between them. Neither serves yet.
+/// The test fixture: a client node, a server node, and the network between them. Nothing is served at first.
 struct Pair {
     client: Node,
     server: Node,
@@ -97,12 +96,12 @@ impl Pair {
         self.end.call("echo", &n)
     }
 
-    /// The result of one `echo`, and how long it took.
+    /// Calls `echo` once, and returns the result and how long the call took.
     fn timed_echo(&self) -> (Result<u64, CallError>, Duration) {
         timed(|| self.echo(7))
     }
 
-    /// Makes one `echo`, and asserts that it is lost after `millis` milliseconds.
+    /// Calls `echo` once, and asserts that the call is lost after `millis` milliseconds.
     #[track_caller]
     fn assert_lost_after(&self, millis: u64) {
         let (result, took) = self.timed_echo();
@@ -110,7 +109,7 @@ impl Pair {
         assert_took(took, millis);
     }
 
-    /// Makes one `echo` from a thread of its own.
+    /// Calls `echo` once on a new thread, which returns the result and how long the call took.
     fn echo_aside(&self) -> thread::JoinHandle<(Result<u64, CallError>, Duration)> {
         let end = self.end.clone();
         thread::spawn("aside", move || timed(|| end.call("echo", &7u64)))
@@ -167,7 +166,7 @@ impl Count {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// How many clones there are, this one included.
+    /// Returns the number of clones of this counter, this one included.
     fn holders(&self) -> usize {
         Arc::strong_count(&self.0)
     }
@@ -195,7 +194,7 @@ fn timed<T>(act: impl FnOnce() -> T) -> (T, Duration) {
     (value, begun.elapsed())
 }
 
-/// The whole milliseconds of a time that is made of nothing else but steps.
+/// Returns a time in whole milliseconds, and asserts that the remainder is below the tolerance `STEPS`.
 #[track_caller]
 fn whole_ms(took: Duration) -> u64 {
     let millis = took.as_millis() as u64;
@@ -203,7 +202,7 @@ fn whole_ms(took: Duration) -> u64 {
     millis
 }
 
-/// Asserts that a time is `millis` milliseconds and a few steps.
+/// Asserts that a time is `millis` milliseconds, or more by less than the tolerance `STEPS`.
 #[track_caller]
 fn assert_took(took: Duration, millis: u64) {
     assert!(took >= ms(millis) && took < ms(millis) + STEPS, "it took {took:?} and not {millis} ms");

@@ -1,4 +1,4 @@
-//! Machines share no memory, and a run that is over leaves nothing behind.
+//! Tests that nodes share no memory through calls, and that a finished simulation leaks no service.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -91,8 +91,7 @@ fn arguments_are_taken_when_the_call_is_made() {
 
 // After a run.
 
-/// Three servers that own ends to each other, and themselves are owned by the
-/// network. Each captures the witness.
+/// Starts three servers that call each other in a ring. Each service holds a clone of `witness`, which reveals a leak.
 fn serve_in_a_ring(witness: &Count) -> (labrpc::Network, Vec<Node>) {
     let network = labrpc::Network::new();
     let nodes: Vec<Node> = ["a", "b", "c"].map(Node::new).into();
@@ -112,8 +111,8 @@ fn serve_in_a_ring(witness: &Count) -> (labrpc::Network, Vec<Node>) {
     (network, nodes)
 }
 
-/// Runs `body` on such a ring under many seeds and asserts that nothing is left
-/// of it. Returns how often the body failed.
+/// Runs `body` on a ring of three servers under many seeds, and asserts that no service leaks. Returns how many runs
+/// failed.
 #[track_caller]
 fn leaves_nothing(body: fn(&labrpc::Network, &[Node], &ClientEnd)) -> u64 {
     let mut failures = 0;

@@ -1,4 +1,4 @@
-//! Calls in a real world: on OS threads, in real time.
+//! Tests of calls without the simulator, on OS threads and in real time.
 //!
 //! Nothing here asserts how long something took: the machine may be busy.
 
@@ -9,7 +9,7 @@ use labsim::{Config, FailureKind, Outcome, channel, run_real, thread};
 
 use super::{Count, Pair, ms};
 
-/// The limit for a test that would wait for ever. A busy machine needs a second.
+/// The time after which a hanging test fails. A passing test needs a second on a busy machine.
 const GIVE_UP: Duration = Duration::from_secs(60);
 
 fn run_in_real_time<T: Send + 'static>(body: impl FnOnce(&Pair) -> T + Send + 'static) -> Outcome<T> {

@@ -1,5 +1,4 @@
-//! The events of calls in the record of a run: the causes of each message, and the single end of
-//! each call.
+//! Tests of the events that calls leave in a recorded run: each message has its causes, and each call ends once.
 
 use std::collections::BTreeMap;
 
@@ -150,7 +149,7 @@ fn recording_changes_nothing() {
     }
 }
 
-/// The record of a scenario that ends well.
+/// Runs a scenario that must succeed, and returns its recorded events.
 #[track_caller]
 fn record_of(scenario: impl FnOnce(&Pair) + Send + 'static) -> Record {
     let outcome = simulate(Config::seed(1).record(true), move || scenario(&Pair::new()));
@@ -158,7 +157,8 @@ fn record_of(scenario: impl FnOnce(&Pair) + Send + 'static) -> Record {
     outcome.record
 }
 
-/// The losses of a scenario: leg, reason, and the kinds of their causes.
+/// Runs a scenario, and returns for each lost message its leg (request or reply), its reason, and the kinds of its
+/// causes.
 fn losses(scenario: impl FnOnce(&Pair) + Send + 'static) -> Vec<(String, String, Vec<&'static str>)> {
     let record = record_of(scenario);
     let losses = record.events.iter().filter(|event| event.kind == "loss");
@@ -285,7 +285,8 @@ fn events_after_a_message_are_caused_by_its_delivery() {
     assert_eq!(find("knows").causes, [first("deliver", "reply").number]);
 }
 
-/// The network checks whether a call can still be answered, not the caller.
+/// The periodic checks of a waiting call are not recorded as timer events, because the network makes them, not the
+/// caller.
 #[test]
 fn the_checks_of_a_waiting_call_are_no_timers() {
     let record = record_of(|pair| {

@@ -1,5 +1,4 @@
-//! One seed is one run; and the random choices for a call do not depend on calls between other
-//! nodes.
+//! Tests that a seed always gives the same run, and that a call's random faults do not depend on other nodes' calls.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;
@@ -10,7 +9,7 @@ use super::{Count, STEPS, ms, run, timed};
 
 type Called = (Result<u64, CallError>, Duration);
 
-/// Four nodes that call each other in a bad network, with a crash in between.
+/// Makes four nodes call each other over a faulty network while one crashes. Returns the results and the byte count.
 fn busy() -> (Vec<Called>, u64) {
     let network = labrpc::Network::new();
     network.set_reliable(false);
@@ -53,7 +52,8 @@ fn the_same_seed_is_the_same_run() {
     assert_eq!(hashes.len(), 10, "two seeds were the same run");
 }
 
-/// The results of 200 calls from c to d, while a calls b `others` times.
+/// Makes 200 calls from node c to d, while a calls b `others` times. Returns their results, and how often d's handler
+/// ran.
 fn calls_beside(seed: u64, others: u64) -> (Vec<Called>, u64) {
     run(seed, move || {
         let network = labrpc::Network::new();

@@ -1,4 +1,4 @@
-//! Calls over TCP, on 127.0.0.1.
+//! Tests of calls over TCP, on 127.0.0.1.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

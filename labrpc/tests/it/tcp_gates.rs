@@ -1,4 +1,4 @@
-//! Who may call over TCP: introductions, passes and reports.
+//! Tests of admission control over TCP: which callers a `Gate` admits, what they may call, and what is logged.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -9,7 +9,8 @@ use labrpc::tcp::{self, Gate, Host, Pass, Trouble, Visitor};
 use labrpc::{CallError, ClientEnd, Service};
 use parking_lot::Mutex;
 
-/// Talks to anybody but the team that it shuns. A caller of its own team is a peer, and may call `inner`.
+/// A test `Gate` that accepts every team number but `shunned`. A caller of its own team is a peer, and may call
+/// `inner`.
 #[derive(Default)]
 pub(crate) struct Team {
     number: AtomicU64,
@@ -48,7 +49,8 @@ impl Gate for Team {
     }
 }
 
-/// A server whose two methods reply how many calls it has executed before.
+/// Starts a server, and returns its address. Its two methods reply with the number of calls that it has executed
+/// before.
 fn serve(host: Host) -> String {
     let server = tcp::Server::bind("127.0.0.1:0").expect("a port is free").named("one").on(host);
     let (address, calls) = (server.address().to_string(), Arc::new(AtomicU64::new(0)));

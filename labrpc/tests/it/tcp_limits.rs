@@ -1,4 +1,4 @@
-//! What idle, slow and greedy clients can take from a server over TCP.
+//! Tests that a TCP server limits the connections, memory and threads that idle, slow or greedy clients can take.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -15,7 +15,7 @@ struct Bench {
     address: String,
     client: ClientEnd,
     peer: ClientEnd,
-    /// The requests of `keep`, which the test answers.
+    /// The responders of the calls of the method `keep`, which stay open until the test answers them.
     kept: mpsc::Receiver<Responder<()>>,
 }
 
@@ -34,7 +34,8 @@ fn bench(service: Service, change: impl FnOnce(&mut Limits)) -> Bench {
 }
 
 impl Bench {
-    /// Makes a call of `keep`, and waits until it has arrived.
+    /// Calls the method `keep`, and waits until the request has arrived. The returned function answers it, and gives
+    /// the result.
     fn keep(&self, end: &ClientEnd, bytes: usize) -> impl FnOnce() -> Result<(), CallError> + use<> {
         let (done_tx, done_rx) = mpsc::channel();
         end.call_then("", "keep", "x".repeat(bytes), move |_, reply| _ = done_tx.send(reply));
@@ -45,7 +46,7 @@ impl Bench {
         }
     }
 
-    /// A connection that has greeted, and was answered.
+    /// Opens a raw connection to the server, and completes the handshake.
     fn greeted(&self) -> TcpStream {
         let mut stream = TcpStream::connect(&self.address).unwrap();
         stream.write_all(&[&b"labrpc 1\n"[..], &[0; 17]].concat()).unwrap();
@@ -62,13 +63,13 @@ fn measure(end: &ClientEnd, bytes: usize) -> Result<usize, CallError> {
     end.call("measure", &"x".repeat(bytes))
 }
 
-/// A request up to its body.
+/// Returns the bytes of a request frame without its body.
 fn head(method: &str, body_bytes: usize) -> Vec<u8> {
     let lengths = [method.len(), body_bytes].map(|length| (length as u32).to_le_bytes());
     [&[1][..], &1_u64.to_le_bytes(), &lengths.concat(), method.as_bytes()].concat()
 }
 
-/// Returns when the server has closed the connection.
+/// Blocks until the server has closed the connection.
 fn wait_for_close(mut stream: &TcpStream) {
     assert_eq!(stream.read(&mut [0]).unwrap_or(0), 0);
 }

@@ -22,69 +22,69 @@ use super::scheduler::{Preemption, Scheduler};
 pub struct Config {
     /// The seed, which is the only source of randomness in a simulation.
     pub seed: u64,
-    /// How the next thread is chosen. `None` draws that from the seed.
+    /// The scheduler, which chooses the next thread to run. With `None`, the seed picks a scheduler.
     pub scheduler: Option<Scheduler>,
     /// A shorthand for setting `scheduler` to this [rate](Scheduler::Rate).
     pub preemption: Option<Preemption>,
     /// The total time for which the scheduler may delay runnable threads in one run, as a busy machine does. A program
-    /// whose timeouts have this much to spare does not notice.
+    /// whose timeouts have this much slack is not affected.
     pub delay_limit: Duration,
     /// Which behaviour the run accepts although it is usually a mistake, such as sleeping with a lock held.
     pub rules: Rules,
-    /// The run fails if its clock gets past this: virtual time, or the machine's in a real world.
+    /// The run fails if it lasts longer than this: in virtual time if it is simulated, and else in real time.
     pub time_limit: Duration,
-    /// The run fails after this many steps: visible operations of threads, such as a lock, and
-    /// returns from waits.
+    /// The run fails after this many steps. A step is an operation that labsim sees, such as taking a lock, or a return
+    /// from a wait.
     pub step_limit: u64,
     /// Bytes of stack for each simulated thread.
     pub stack_bytes: usize,
     /// How many simulated threads may exist at once.
     pub thread_limit: usize,
-    /// The run is given up if it takes no step for this long on the machine's clock although it had the processor: it
-    /// is in a loop that calls nothing, or in a wait that labsim does not control. The limit is off under a debugger.
+    /// The run is abandoned if it has the processor for this much real time and takes no step. It is then in a loop
+    /// that never calls labsim, or in a wait that labsim does not control. The limit is off under a debugger.
     pub stall_limit: Duration,
-    /// The run fails if it uses this much CPU time, the simulations that it starts included: its steps are too slow.
-    /// The failure names the thread and the place in which the run was sampled most often. The verdict depends on how
-    /// fast the machine is. The limit is off under a debugger. Where the system does not report the CPU time of a
-    /// thread (Linux does), time on the machine's clock counts instead.
+    /// The run fails if it uses this much CPU time, including the simulations that it starts. The failure names the
+    /// thread and the place in which the run was sampled most often. The verdict depends on how fast the machine is.
+    /// The limit is off under a debugger. Where the system does not report a thread's CPU time (Linux does), real time
+    /// counts instead.
     ///
     /// Time in which the OS thread is asleep counts as well, unless it prints: nothing else in a
     /// simulation waits for the machine.
     pub cpu_limit: Duration,
-    /// The run is given up if the process grows by this many bytes while it runs.
-    /// Checked a few times a second, on Linux only.
+    /// The run is abandoned if the process's memory grows by this many bytes. It is checked a few times a second, on
+    /// Linux only.
     pub memory_limit: u64,
-    /// The run fails if a thread waits this long for a lock, which no thread may hold for long, or
-    /// for a condition that has come true without a notification.
+    /// The run fails if a thread waits this long for a lock, or on a condition variable whose condition came true
+    /// without a notification.
     pub stuck_after: Duration,
-    /// The run fails if any thread waits this long without a time-out of its own.
-    /// `None`, the default, lets threads wait for ever, as one without work does.
+    /// The run fails if a thread waits this long without a timeout. `None`, the default, lets idle threads wait for
+    /// ever.
     pub wait_limit: Option<Duration>,
-    /// The run fails if threads take locks in orders that may lead to a deadlock, though perhaps
-    /// not in this run ([`FailureKind::Deadlock`](crate::FailureKind::Deadlock)).
+    /// If true, the run fails if threads take locks in orders that may lead to a deadlock, though perhaps not in this
+    /// run ([`FailureKind::Deadlock`](crate::FailureKind::Deadlock)).
     pub lock_order: bool,
-    /// The run fails after this many steps without an idle moment, if they were
-    /// taken in a few source lines. See also [`Rules::messages_are_work`].
+    /// The run fails as a busy loop after this many steps in a few source lines, without an idle moment. See also
+    /// [`Rules::messages_are_work`].
     pub busy_limit: u64,
     /// If true, a failure includes the stack of each thread.
     pub stacks: bool,
-    /// How many messages may be queued in one simulated channel, bounded or
-    /// not. One more fails the run where it is sent.
+    /// The most messages that one simulated channel may hold, bounded or not. The send of one more fails the run.
     pub channel_limit: usize,
     /// If true, the outcome has a trace of all thread switches, so that two runs can be compared step by step. The
     /// trace takes 32 bytes for each switch.
     pub trace: bool,
     /// If true, the run records its events and their causes (see [`record`](mod@crate::record)). Recording costs time
-    /// and memory, and does not change the run. In a real world nothing is recorded.
+    /// and memory, and does not change the run. A run on OS threads records nothing.
     pub record: bool,
-    /// How many events are kept in a record (see [`Class`](crate::record::Class)).
+    /// The number of events that a record keeps. Beyond it, events are dropped by their
+    /// [`Class`](crate::record::Class).
     pub record_limit: usize,
 }
 
 impl Config {
-    /// The default configuration with `seed`: limits of an hour of virtual time, a billion steps, a
-    /// minute of CPU time, 20,000 threads, a million messages in a channel and 200,000 events in a
-    /// record, and stacks of 256 KiB.
+    /// Returns the default configuration with `seed`. Its limits are an hour of virtual time, a billion steps, a minute
+    /// of CPU time, 20,000 threads, a million messages in a channel and 200,000 events in a record. Stacks have 256
+    /// KiB.
     pub fn seed(seed: u64) -> Self {
         Self {
             seed,
@@ -111,8 +111,9 @@ impl Config {
         }
     }
 
-    /// The configuration of [`check`](fn@crate::check), for code that was written for OS threads: [`Rules::STD`], delays of
-    /// 50 ms, stacks of 2 MiB, and a year of virtual time. Long waits are no failure.
+    /// Returns the configuration that [`check`](fn@crate::check) uses, for code that was written for OS threads. It has
+    /// [`Rules::STD`], 50 ms of scheduling delays, stacks of 2 MiB, and a year of virtual time. Long waits are no
+    /// failure.
     pub fn lenient(seed: u64) -> Self {
         Self {
             rules: Rules::STD,

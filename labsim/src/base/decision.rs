@@ -1,4 +1,5 @@
-//! The types that name the decisions of a run, and that say which decisions a run keeps.
+//! The types that identify a run's decisions: random events, such as a lost message, that can be removed to shrink a
+//! failure.
 //!
 //! The module `decision` explains what a decision is.
 
@@ -8,11 +9,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The kind of a decision, such as a lost message or a preemption.
+/// The kind of a decision, which is an event that shrinking can remove from a run, such as a lost message or a
+/// preemption.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Kind {
-    /// The test plays a whole scenario or round.
+    /// The test runs a whole scenario, or one round of it.
     Scenario,
     /// The test uses more servers, clients or threads than the minimum.
     Size,
@@ -28,7 +30,7 @@ pub enum Kind {
     Duplicate,
     /// A message takes longer than its link's minimum delay.
     Delay,
-    /// A sync takes longer than its disk's minimum delay.
+    /// A disk sync takes longer than the disk's minimum delay.
     SlowSync,
     /// A new thread starts later than its node's minimum delay.
     LateStart,
@@ -39,7 +41,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Each kind with its name in a run file, in the order of the variants.
+    /// Each kind with its name in the file of a saved run, in the order of the variants.
     const WORDS: [(Self, &str); 12] = [
         (Self::Scenario, "scenario"),
         (Self::Size, "size"),
@@ -60,7 +62,7 @@ impl Kind {
         Self::WORDS.into_iter().map(|(kind, _)| kind)
     }
 
-    /// Returns the name of this kind in a run file.
+    /// Returns the name of this kind in the file of a saved run.
     pub fn word(self) -> &'static str {
         Self::WORDS[self as usize].1
     }
@@ -76,7 +78,8 @@ impl Kind {
     }
 }
 
-/// The name of a decision: its kind, its owner, and its index among the decisions of that owner.
+/// The identifier of a decision, such as a lost message: its kind, its owner (a link, thread or client), and its index
+/// there.
 ///
 /// The owner is the smallest thing that keeps its identity when others are taken out of the run: a link, a thread, a
 /// client. Decisions with one name are kept or left out together.
@@ -97,7 +100,7 @@ impl fmt::Display for Name {
     }
 }
 
-/// A decision that a run has taken, with its time and its description.
+/// A decision of a run, such as a lost message or a preemption, with its time and its description.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Decision {
     /// The name that identifies the decision.
@@ -108,20 +111,21 @@ pub struct Decision {
     pub text: String,
 }
 
-/// The set of decisions that a run keeps. The run leaves out all other decisions. The default keeps them all.
+/// The decisions (faults, preemptions and so on) that a shrunk run keeps. It leaves out all others. The default keeps
+/// none.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct Kept {
-    /// The kinds of which all decisions are kept.
+    /// The kinds whose decisions are all kept.
     pub kinds: BTreeSet<Kind>,
     /// The single decisions that are kept, of kinds that are not in `kinds`.
     pub names: BTreeSet<Name>,
-    /// If this is not 0, the nodes draw other numbers from [`rand`](crate::rand) than under the seed alone, and so have
-    /// other timeouts. A timeout cannot be left out, so shrinking tries several variants instead.
+    /// A number that, unless it is 0, changes the values that nodes draw from [`rand`](crate::rand), and so their
+    /// timeouts. Shrinking cannot remove a timeout, so it tries several variants instead.
     pub variant: u64,
 }
 
 impl Kept {
-    /// Keeps every decision, which gives the ordinary run of the seed.
+    /// Returns the set of all decisions, which gives the seed's ordinary run with nothing removed.
     pub fn all() -> Self {
         Self { kinds: Kind::all().collect(), ..Self::default() }
     }
@@ -132,7 +136,7 @@ impl Kept {
     }
 }
 
-/// The decisions that a run has taken.
+/// The decisions, such as faults and preemptions, that have happened in a run.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Taken {
     /// The number of decisions of each kind.
@@ -141,12 +145,12 @@ pub struct Taken {
     pub names: Vec<Name>,
     /// True if a node has drawn a random number, so that another [variant](Kept::variant) gives another run.
     pub has_variants: bool,
-    /// In a recorded run, the descriptions of the decisions that were kept by name.
+    /// The time and description of each decision that `Kept::names` lists. It is filled only in a recorded run.
     pub story: Vec<Decision>,
 }
 
 impl Taken {
-    /// How many decisions of one kind are listed.
+    /// The most decisions of one kind that `names` lists.
     pub const LISTED_MAX: usize = 100_000;
 
     /// Counts the decisions whose kind satisfies `is_counted`.
@@ -168,7 +172,7 @@ impl fmt::Display for Taken {
     }
 }
 
-/// A delay of a message, a sync or a new thread, as it was drawn.
+/// A random delay of a message, a disk sync or a thread's start, before shrinking may reduce it to the minimum.
 #[derive(Clone, Copy)]
 pub(crate) struct Drawn {
     pub(crate) name: Name,

@@ -72,7 +72,7 @@ pub enum Value {
     Fraction(f64),
     /// A text.
     Text(Cow<'static, str>),
-    /// A text that many events have: see [`place`](crate::record::place).
+    /// A text that many events share, such as a source location from [`place`](crate::record::place).
     #[serde(serialize_with = "as_text")]
     Shared(Arc<str>),
     /// Several numbers.
@@ -118,7 +118,7 @@ pub struct ThreadName {
 }
 
 impl Record {
-    /// The event with that number, unless it was dropped.
+    /// Returns the event with this number, or None if the record has dropped it.
     pub fn event(&self, number: u64) -> Option<&Event> {
         self.events.binary_search_by_key(&number, |event| event.number).ok().map(|at| &self.events[at])
     }

@@ -1,4 +1,4 @@
-//! The first thing that went wrong in a run.
+//! The `Failure` type, which describes the first thing that went wrong in a run.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -33,33 +33,33 @@ pub struct Failure {
     pub kind: FailureKind,
     /// One or more lines that describe what happened.
     pub message: String,
-    /// Source file, line and column, if one place is to blame. The path begins at the root of the
-    /// workspace, if the file lies in it. No column if it was read off a stack.
+    /// The source file, line and column of the failure, if one place is to blame. A file in the workspace has a path
+    /// from its root. A place that was read from a stack has no column.
     pub place: Option<String>,
-    /// The time of the failure: virtual time, or the machine's time in a real world.
+    /// The time of the failure since the start of the run. It is virtual time, or real time in a run on OS threads.
     pub at: Duration,
-    /// The name of the thread's node, if it has one.
+    /// The name of the failing thread's node, if it has one.
     pub node: Option<String>,
-    /// The name of the thread.
+    /// The name of the thread in which the failure happened.
     pub thread: String,
-    /// The stack without the frames of labsim and std. A panic has a stack if `RUST_BACKTRACE` is set or the run is
-    /// recorded. Another failure has a stack if its place could only be found there.
+    /// The failing thread's stack, without the frames of labsim and std. A panic has one if `RUST_BACKTRACE` is set or
+    /// the run is recorded. Another failure has one if its place could only be found there.
     pub backtrace: Option<String>,
     /// The stack of each thread that was alive, if [`Config::stacks`](crate::Config::stacks) asked for
     /// them.
     pub stacks: Vec<ThreadStack>,
     /// The payload that [`fail`](crate::fail) was given.
     pub payload: Option<Box<dyn Any + Send>>,
-    /// Remarks that may explain the failure: delays, earlier panics, statics that were reset, and uses of std that a
-    /// simulation does not control.
+    /// Remarks that may explain the failure, such as scheduling delays, earlier panics, statics that were reset, and
+    /// uses of std that a simulation does not control.
     pub remarks: Vec<String>,
-    /// The stack as addresses. Turning them into text takes more stack than a
-    /// simulated thread has left, so it is done when the run is over.
+    /// The return addresses from which `backtrace` is made when the run is over. Resolving them to text takes more
+    /// stack than a simulated thread has left.
     pub(crate) addresses: Vec<usize>,
     /// The addresses from which `stacks` is made when the run is over.
     pub(crate) raw_stacks: Vec<RawStack>,
-    /// The line of labsim that detected the failure. It distinguishes failures of one kind, such as too many steps from
-    /// too many threads.
+    /// The line of labsim that detected the failure. It tells failures of one kind apart, such as the step limit and
+    /// the thread limit.
     pub(crate) check: CallSite,
     /// The places where the threads of a deadlock wait, or take their locks.
     pub(crate) waits: BTreeSet<CallSite>,
@@ -70,7 +70,7 @@ pub struct Failure {
 /// A thread's name and node, and the return addresses on its stack.
 pub(crate) type RawStack = (String, Vec<usize>);
 
-/// Where a thread was when the run failed.
+/// The stack of one thread at the time when the run failed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ThreadStack {
     /// The thread's name and node, as the failure's message has them.
@@ -91,38 +91,39 @@ pub struct ThreadStack {
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailureKind {
-    /// A thread panicked, or was about to end the process by an abort or a fault.
+    /// A thread panicked, or was about to end the process by an abort or a crash such as a segmentation fault.
     Panic,
     /// No thread can run, and no timer will change that. Or threads take locks in orders that lead
     /// to a deadlock under another schedule ([`Config::lock_order`](crate::Config::lock_order)).
     Deadlock,
-    /// A lock was held where the thread may wait for long.
+    /// A thread held a lock during an operation that may wait for long, such as a sleep or an RPC.
     LockHeld,
-    /// A thread waits for something that will not come, while others go on.
+    /// A thread waits for something that will never come, while other threads keep running.
     Stuck,
     /// Threads run on and on without making progress.
     BusyLoop,
-    /// The program used something of std's or the machine's that a simulation cannot control: a
-    /// thread, a sleep, a lock that was not free, blocking input or output, the end of the process.
+    /// The program did something that a simulation cannot control. It used std's threads or sleep, waited for a lock of
+    /// std, blocked on input or output, or ended the process.
     OutsideWorld,
     /// A thread needed more stack than [`Config::stack_bytes`](crate::Config::stack_bytes).
     StackOverflow,
-    /// The process grew by more than [`Config::memory_limit`](crate::Config::memory_limit), or the run takes
-    /// more and more memory and no step for [`Config::stall_limit`](crate::Config::stall_limit).
+    /// The process grew by more than [`Config::memory_limit`](crate::Config::memory_limit), or it kept growing without
+    /// a step of any thread for [`Config::stall_limit`](crate::Config::stall_limit).
     Memory,
     /// The clock passed [`Config::time_limit`](crate::Config::time_limit).
     TimeLimit,
-    /// The run used more CPU time, and time asleep, than [`Config::cpu_limit`](crate::Config::cpu_limit).
+    /// The run's CPU time, plus the time that its OS thread slept, exceeded
+    /// [`Config::cpu_limit`](crate::Config::cpu_limit).
     CpuLimit,
     /// The run has more steps, threads or messages in a channel than the [`Config`](crate::Config) allows.
     Limit,
-    /// The code that watches the run called [`fail`](crate::fail).
+    /// The test, or a checker that observes the run, called [`fail`](crate::fail).
     Raised,
 }
 
 impl FailureKind {
-    /// True if the failure depends on the machine: the same seed may fail earlier, later, or not at
-    /// all. So may every [`abandoned`](crate::Outcome::abandoned) run.
+    /// True if this kind of failure depends on the machine, so that the same seed may fail earlier, later, or not at
+    /// all. That also holds for every [`abandoned`](crate::Outcome::abandoned) run.
     pub fn depends_on_machine(self) -> bool {
         matches!(self, Self::CpuLimit | Self::Memory)
     }
@@ -165,8 +166,8 @@ impl Failure {
         }
     }
 
-    /// Turns the addresses of stacks into text, and shortens the place. `on_fiber` is true if the caller is a simulated
-    /// thread, whose stack is too small for this.
+    /// Resolves the failure's stack addresses to text, and makes its source path relative to the workspace. `on_fiber`
+    /// is true if the caller is a simulated thread, whose stack is too small for this.
     pub(crate) fn resolved(mut self, on_fiber: bool) -> Self {
         if !on_fiber {
             self = self.with_stacks();

@@ -1,4 +1,4 @@
-//! What a watcher of a run learns about its threads: hazards, and threads that wait.
+//! The types that tell an observer of a run about its threads: their recoverable mistakes (hazards), and their waits.
 
 use std::fmt;
 use std::panic::Location;
@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::ids::NodeId;
 
-/// A mistake of a thread after which a run can go on, if a watcher [tolerates](crate::watch::tolerate) it.
+/// A thread's mistake, such as sleeping with a lock held. It fails the run unless an observer
+/// [tolerates](crate::watch::tolerate) it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Hazard {
@@ -14,9 +15,9 @@ pub struct Hazard {
     pub kind: HazardKind,
     /// The name of the thread.
     pub thread: String,
-    /// The node that the thread belongs to, or visits.
+    /// The node that the thread belongs to, or on whose behalf it runs for the moment.
     pub node: Option<NodeId>,
-    /// The place where the thread waits.
+    /// The source location at which the thread waits.
     pub place: &'static Location<'static>,
     /// The message with which the run fails if the hazard is not tolerated.
     pub message: String,
@@ -32,10 +33,10 @@ pub enum HazardKind {
     MissedNotification,
 }
 
-/// Decides whether a run goes on after a hazard.
+/// A callback that is told of each hazard, and returns whether the run goes on.
 pub(crate) type HazardListener = Box<dyn FnMut(&Hazard) -> bool>;
 
-/// A thread whose wait has no time-out. `Display` gives its line in a report.
+/// A thread that is blocked without a timeout. `Display` prints the line that a failure report has for it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct WaitingThread {
@@ -43,7 +44,7 @@ pub struct WaitingThread {
     pub name: String,
     /// What the thread waits for.
     pub reason: WaitReason,
-    /// The place where the thread waits.
+    /// The source location at which the thread waits.
     pub place: &'static Location<'static>,
     /// When the wait began.
     pub since: Duration,
@@ -66,8 +67,8 @@ pub enum WaitReason {
     Notification,
     /// A message, on one channel or on several.
     Receive,
-    /// Room in a channel, or a receiver for its message.
+    /// The thread waits to send: for room in a channel, or for a receiver of its message.
     Send,
-    /// Anything else: the end of a thread, a barrier, an `unpark`.
+    /// The thread waits for anything else, such as the end of a thread, a barrier or an `unpark`.
     Other,
 }

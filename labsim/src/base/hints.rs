@@ -10,22 +10,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-/// What a use of std does to a simulation.
+/// The harm that a program does to a simulation by using an item of std in place of labsim's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Effect {
     /// The program gets a wrong value.
     WrongValue,
-    /// The program gets a wrong value, unless it calls `interpose!`.
+    /// The operation escapes the simulation and gives a wrong value, unless the program calls `interpose!` to intercept
+    /// it.
     Escapes,
-    /// The simulation may miss a bug. This effect never explains a failure.
+    /// The simulation may miss a bug, because it cannot preempt threads there. This effect never explains a failure.
     HidesBugs,
 }
 
-/// The effect of a line, and what to write instead.
+/// The harm that a source line's use of std does, and a message that says what to write instead.
 type Advice = (Effect, &'static str);
 
-/// The patterns to search for: a part of a line, the words of which one must follow it, and the advice. The first
-/// matching row applies.
+/// The patterns that find uses of std in a source line. Each row has a substring, words of which one must follow it,
+/// and the advice. The first matching row applies.
 const ADVICE: [(&str, &[&str], Advice); 9] = [
     ("std::thread", &["sleep"], SLEEP),
     ("std::thread", &["current"], CURRENT),
@@ -50,17 +51,17 @@ const SYNC: Advice =
 const PARKING_LOT: Advice = (Effect::HidesBugs, "no thread is preempted at parking_lot's locks; write labsim::sync");
 const CROSSBEAM: Advice = (Effect::HidesBugs, "no thread is preempted at crossbeam's channels; write labsim::channel");
 
-/// Advice for a line of a file.
+/// A hint for a failure report, about a source line that uses std in place of labsim.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Hint {
     pub(crate) effect: Effect,
     pub(crate) text: String,
 }
 
-/// True if the program calls `interpose!`, which deals with std's threads, sleeps and clocks.
+/// True if the program calls `interpose!`, which intercepts std's threads, sleeps and clocks.
 pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 
-/// The hints for the file of a place, `file:line:column`. None if it cannot be read.
+/// Returns hints about the uses of std in the file of `place` (`file:line:column`). An unreadable file gives none.
 pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
     static KNOWN: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
     let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };

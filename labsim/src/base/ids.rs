@@ -1,14 +1,14 @@
-//! The identifiers of nodes, of their lives, and of places in the source.
+//! The identifiers of nodes, of their incarnations between restarts, and of source locations.
 
 use std::panic::Location;
 
 use serde::Serialize;
 
-/// The number of a node: 0 for the first one made in a run, and so on.
+/// The number of a node. The nodes of a run are numbered from 0, in the order of their creation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct NodeId(pub u32);
 
-/// One life of a node: the time from a start to the next crash. A restart begins the node's next life.
+/// One incarnation of a node, from a start to the next crash. A restart begins the next incarnation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Life {
     pub(crate) node: NodeId,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::event::Field;
 use super::stream::Stream;
 
-/// One direction between two nodes. The default is perfect: up, no delay.
+/// The faults and delays of the network from one node to another. By default the link is up, and has none.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Link {
     /// False if the link is cut, so that no message arrives.
@@ -18,11 +18,11 @@ pub struct Link {
     /// The probability that a message arrives twice, the second copy with a
     /// delay of its own.
     pub duplicate: f64,
-    /// The probability that a message takes `reorder_delay` in addition.
+    /// The probability that a message is delayed by `reorder_delay` in addition, so that later messages overtake it.
     pub reorder: f64,
-    /// What reordering adds to a message's delay.
+    /// The range from which the extra delay of a reordered message is drawn.
     pub reorder_delay: Range<Duration>,
-    /// While true, messages wait at the far end of the link.
+    /// While true, the link holds its messages back. They are delivered when this becomes false again.
     pub held: bool,
 }
 
@@ -90,7 +90,7 @@ impl Default for Link {
     }
 }
 
-/// What becomes of one message.
+/// What a link does to one message: it drops the message, or delivers it after a delay.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
     /// The link was cut when the message left.

@@ -16,10 +16,10 @@ use std::fs;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-/// Part of the panic message of a run that cannot begin, because it gets no OS thread.
+/// Part of the panic message of a run that cannot begin because it gets no OS thread.
 pub const REFUSED: &str = "the operating system refuses another thread";
 
-/// How often [`receive`] checks whether it was kept waiting.
+/// How often [`receive`] checks whether a thread of this process is starved of CPU time.
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
 /// The CPU usage of one thread, as the operating system reports it.
@@ -27,7 +27,7 @@ const CHECK_EVERY: Duration = Duration::from_millis(50);
 pub struct Usage {
     /// The time for which the thread has had a processor.
     pub cpu: Duration,
-    /// The time for which the thread was runnable but had no processor, up to its last turn.
+    /// The time for which the thread was runnable but had no processor. A wait that still goes on is not included.
     pub waited: Duration,
     /// How often the thread touched a page that was not in memory.
     pub page_faults: u64,
@@ -43,7 +43,7 @@ pub struct Usage {
     pub was_swapped: bool,
 }
 
-/// Samples the threads of a process, to find out how long they were kept from running.
+/// Samples the threads of a process, to find out how long they had to wait for a processor.
 #[derive(Debug, Default)]
 pub struct Load {
     /// The id of the sampled process, or None for this process.
@@ -52,18 +52,18 @@ pub struct Load {
 }
 
 impl Load {
-    /// The load of this process. The calling thread does not count.
+    /// Creates a sampler of this process's threads, except the calling thread.
     pub fn of_this_process() -> Self {
         Self::default()
     }
 
-    /// The load of another process.
+    /// Creates a sampler of the threads of the process with this id.
     pub fn of(process: u32) -> Self {
         Self { process: Some(process), ..Self::default() }
     }
 
-    /// `passed` is the time since the last call. Returns the part of it in which no thread
-    /// was kept from working. At the first call nothing is known, and nothing counts.
+    /// Returns the part of `passed`, the time since the last call, in which no thread had to wait for a processor. The
+    /// first call has no earlier sample, and returns zero.
     pub fn work(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let kept_waiting = self.threads.values().map(|usage| usage.kept_waiting(passed)).max();
@@ -71,7 +71,7 @@ impl Load {
         })
     }
 
-    /// Returns the part of `passed` that counts for a thread that waits for another thread. All of it counts, unless
+    /// Returns how much of `passed`, the time since the last call, counts against a timeout. All of it counts, unless
     /// some thread wanted a processor and had none in all that time.
     pub fn wait(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
@@ -89,7 +89,7 @@ impl Load {
         Some(before.is_empty())
     }
 
-    /// The usage of a thread at the last sample.
+    /// Returns the CPU usage of the thread with this OS thread id, as of the last sample.
     pub fn thread(&self, id: i32) -> Option<&Usage> {
         self.threads.get(&id)
     }
@@ -144,7 +144,7 @@ impl Usage {
 }
 
 fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
-    /// Hundredths of a second: the unit of `stat` on every Linux.
+    /// The unit of the times in `/proc/PID/stat`, which is a hundredth of a second on every Linux.
     const TICK: Duration = Duration::from_millis(10);
     // The name in the second field may hold anything, a bracket included.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
@@ -164,7 +164,7 @@ fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
     })
 }
 
-/// Receives with a timeout, which does not count time in which a thread of this process waits for a processor: that
+/// Receives with a timeout. Time in which a thread of this process is starved of CPU does not count, because that
 /// thread may be the sender.
 ///
 /// # Errors
@@ -203,8 +203,8 @@ mod tests {
         assert_eq!(parse("7 (short) R 1", ""), None);
     }
 
-    /// Each row has the change of a thread's usage over 50 ms, how much of that time counts as work, and whether it
-    /// counts for a waiting thread.
+    /// Time in which a thread lacks a processor counts neither as work nor against a timeout. Each row has a thread's
+    /// usage over 50 ms, the milliseconds that count as work, and whether the time counts against a timeout.
     #[test]
     fn time_without_a_processor_does_not_count() {
         let runs = Usage { is_asleep: false, ..Usage::default() };

@@ -1,4 +1,4 @@
-//! The bottom layer: plain types, and what the machine says about this process.
+//! The bottom layer of labsim: plain data types, and readers of what the operating system reports about this process.
 //!
 //! Boundary: knows no world and runs no thread.
 

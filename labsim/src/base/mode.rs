@@ -1,4 +1,4 @@
-//! A thread-local that says which kind of world the calling thread runs in.
+//! A thread-local that says whether the calling thread runs in a simulation, in a real-time run, or outside of any run.
 //!
 //! There are three modes. A *simulated* thread is a coroutine under a seeded scheduler. A *real* thread is an OS thread
 //! that belongs to a world of nodes and links, in real time. Any other thread is *outside*: for it, labsim's types are

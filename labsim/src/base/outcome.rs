@@ -19,39 +19,39 @@ pub struct Outcome<T> {
     pub result: Result<T, Failure>,
     /// The seed that reproduces the run.
     pub seed: u64,
-    /// The duration of the run: virtual time, or the machine's time in a real world.
+    /// The duration of the run, in virtual time, or in real time for a run on OS threads.
     pub elapsed: Duration,
-    /// The number of steps that all threads have taken together.
+    /// The number of steps (operations that labsim sees, such as taking a lock) of all threads together.
     pub steps: u64,
-    /// The number of timers that came due for a waiting thread.
+    /// The number of timers that expired while a thread waited for them.
     pub timer_events: u64,
     /// The number of threads that were started.
     pub threads: u64,
-    /// A digest of every (thread, clock, draw) of the run. Equal hashes of
-    /// equal seeds mean that the runs were the same. 0 in a real world.
+    /// A hash of the run's thread switches, times and random draws. Two runs of a seed with equal hashes were the same.
+    /// It is 0 for a run on OS threads.
     pub hash: u64,
-    /// CPU time of the simulation's OS thread and of the simulations that it has started; in a real
-    /// world, of the whole process meanwhile.
+    /// The CPU time of the simulation, with the simulations that it has started. For a run on OS threads, it is the CPU
+    /// time of the whole process during the run.
     pub cpu: Duration,
-    /// True if the run, or a run that it started, had to be ended in the middle of a destructor. Its OS thread sleeps
-    /// for ever, and may hold the lock on std's panic hook, so setting another hook would wait for ever too. Make as
+    /// True if the run, or a run that it started, could not be unwound, as in the middle of a destructor. Its OS thread
+    /// then sleeps for ever, and may hold the lock on std's panic hook, so setting another hook would hang. Start as
     /// few further runs in this process as you can.
     pub abandoned: bool,
-    /// True if the process cannot go on. The abandoned thread will end or exhaust the process, or sleeps with the lock
-    /// of the allocator or of a standard stream, or its unsafe code may have written anywhere. Report the failure
-    /// without those locks, and call [`exit`](crate::exit). After five seconds the process ends by itself.
+    /// True if the run has left the process unusable. Its abandoned thread will end or exhaust the process, or holds
+    /// the lock of the allocator or of a standard stream, or its unsafe code may have written anywhere. Report the
+    /// failure without those locks, and call [`exit`](crate::exit). After five seconds the process ends by itself.
     pub fatal: bool,
-    /// The last notes (see [`note!`](crate::note!)).
+    /// The most recent lines that the run's threads have logged with [`note!`](crate::note!).
     pub notes: Vec<Note>,
-    /// What each step did, if [`Config::trace`](crate::Config::trace) asked for it.
+    /// The run's thread switches, if [`Config::trace`](crate::Config::trace) asked for them.
     pub trace: Trace,
-    /// What happened, if [`Config::record`](crate::Config::record) asked for it.
+    /// The run's events and their causes, if [`Config::record`](crate::Config::record) asked for them.
     pub record: Record,
 }
 
 impl<T: Send + 'static> Outcome<T> {
-    /// Has `run` execute `body`, and puts the body's result into the outcome. `report` receives the payload if the body
-    /// panics.
+    /// Executes `body` by means of `run`, and returns the outcome with the body's result in it. `report` receives the
+    /// payload if the body panics.
     pub(crate) fn of(
         body: Box<dyn FnOnce() -> T + Send>,
         report: impl FnOnce(&(dyn Any + Send)) + Send + 'static,
@@ -82,7 +82,7 @@ impl<T: Send + 'static> Outcome<T> {
     }
 }
 
-/// What each step of a run did, for comparing two runs of one seed.
+/// The list of a run's thread switches, for comparing two runs of one seed.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Trace {
     /// Each switch to a thread.
@@ -92,7 +92,8 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// The name of the thread that was started as the `number`th, from 1.
+    /// Returns the name of a thread by its number. Threads are numbered from 1, in the order in which they were
+    /// started.
     pub fn name(&self, number: u32) -> &str {
         let at = (number as usize).checked_sub(1);
         at.and_then(|at| self.threads.get(at)).map_or("unknown", |name| name)
@@ -104,9 +105,9 @@ impl Trace {
 pub struct TraceStep {
     /// The run's hash when the thread was resumed.
     pub hash: u64,
-    /// Virtual time, in nanoseconds.
+    /// The virtual time of the switch, in nanoseconds.
     pub nanos: u64,
-    /// The thread, by the order in which threads were started, from 1.
+    /// The number of the resumed thread. Threads are numbered from 1, in the order in which they were started.
     pub thread: u32,
     /// The place where the thread resumes, or where it was spawned.
     pub place: &'static Location<'static>,

@@ -1,8 +1,8 @@
 //! The rules that say which legal but suspicious behaviour a simulation accepts.
 //!
-//! Only simulations apply the rules; a real world ignores them.
+//! Only simulations apply the rules. A run on OS threads ignores them.
 
-/// Which behaviour a simulation accepts that is legal on OS threads, but a mistake in most servers.
+/// Switches that make a simulation accept behaviour that is legal on OS threads, but is a mistake in most servers.
 ///
 /// ```
 /// use labsim::{Config, Rules, simulate, sync::Mutex, thread, time::Duration};
@@ -17,41 +17,44 @@
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rules {
-    /// A thread may sleep, receive or make a call while it holds a lock, and others may wait for that lock for long.
+    /// If true, a thread may sleep, receive or make a call while it holds a lock, and others may wait long for that
+    /// lock.
     pub waits_with_lock: bool,
-    /// A panic fails the run only if neither `catch_unwind` nor a `join` takes it.
+    /// If true, a panic fails the run only if neither `catch_unwind` nor a `join` catches it.
     ///
     /// Destructors may then wait while their thread unwinds. Meanwhile `std::thread::panicking` is true for all
     /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking). That function, and
     /// so poisoning, can be wrong only for a second thread that catches or resumes a panic in that time. An unwinding
     /// thread is preempted only when its turn has lasted long.
     pub caught_panics: bool,
-    /// With `caught_panics`: a thread may also die of a panic that no `join` takes.
+    /// If this and `caught_panics` are true, even a panic that ends a thread which nobody joins does not fail the run.
     pub unjoined_panics: bool,
-    /// One in eight waits of `park` and of `std_like`'s `Condvar` ends for no reason, as std allows.
+    /// If true, one in eight waits of `park` and of `std_like`'s `Condvar` wakes up spuriously, as std allows.
     pub spurious_wake_ups: bool,
-    /// Threads that pass messages or wake each other are in no busy loop, however long that goes on.
+    /// If true, threads that pass messages or wake each other are never reported as a busy loop, however long they go
+    /// on.
     pub messages_are_work: bool,
-    /// A thread may also be preempted just before it drops a guard, or the last end of a channel. The thread must then
-    /// not drop them while it holds a lock that labsim does not know.
+    /// If true, a thread may also be preempted just before it drops a lock's guard, or a channel's last sender or
+    /// receiver. It must then not drop these while it holds a lock that labsim does not know.
     pub preempts_drops: bool,
-    /// What the other threads do when the first one has returned.
+    /// What the remaining threads do after the run's main thread has returned.
     pub left_behind: LeftBehind,
-    /// Threads that are alive at the end are unwound, which frees their memory. Otherwise they are leaked, and no
-    /// destructor runs, as at the end of a process. Linux has room for about 30,000 leaked threads.
+    /// If true, threads that are alive at the end of the run are unwound, which frees their memory. Otherwise they are
+    /// leaked, and no destructor runs, as at the end of a process. Linux has room for about 30,000 leaked threads.
     pub unwinds_at_end: bool,
 }
 
-/// What the other threads do when the first one has returned.
+/// What the remaining threads do after the run's main thread has returned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LeftBehind {
-    /// The other threads take no further step.
+    /// The remaining threads stop at once.
     Stop,
-    /// The other threads go on for a second, and for 10,000 steps, at most. They may wait for work for ever, but not
-    /// for each other's locks.
+    /// The remaining threads run on for at most a second and 10,000 steps. They may wait for work for ever, but not for
+    /// each other's locks.
     Drain,
-    /// The other threads run to their end, as in loom and shuttle. A thread that cannot end is deadlocked.
+    /// The remaining threads run to their end, as in loom and shuttle. A thread that cannot end is reported as a
+    /// deadlock.
     Finish,
 }
 
@@ -68,7 +71,8 @@ impl Rules {
         unwinds_at_end: true,
     };
 
-    /// The rules of [`check`](fn@crate::check): what std accepts, except that no panic goes unnoticed.
+    /// The rules that [`check`](fn@crate::check) uses. They accept what std accepts, except a panic that nobody catches
+    /// or joins.
     pub const STD: Self = Self {
         waits_with_lock: true,
         caught_panics: true,
@@ -81,7 +85,7 @@ impl Rules {
     };
 }
 
-/// The strict rules, except that messages are work.
+/// The default is `STRICT`, except that threads that pass messages are never reported as a busy loop.
 impl Default for Rules {
     fn default() -> Self {
         Self { messages_are_work: true, ..Self::STRICT }

@@ -11,23 +11,23 @@ use super::stream::scramble;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Scheduler {
-    /// Each ready thread is as likely as any other, and the choice is made anew at this rate.
+    /// Picks one of the ready threads uniformly at random, and preempts it at this rate.
     Rate(Preemption),
-    /// The thread with the highest priority runs. At one point in this many, it falls below all others (PCT:
-    /// Burckhardt et al., 2010). Priorities are drawn anew at least once a millisecond, so no thread starves.
+    /// Runs the thread with the highest random priority (PCT: Burckhardt et al., 2010). At one scheduling point in this
+    /// many, that thread gets the lowest priority. Priorities are drawn anew at least once a millisecond, so no thread
+    /// starves.
     Priorities(u32),
-    /// Each operation has a priority of its own (POS: Yuan et al., 2018). So a thread may stand still for long at
-    /// any point, while the others take turns.
+    /// Gives each operation its own random priority, and runs the highest (POS: Yuan et al., 2018). So a thread may
+    /// stand still for long at any point, while the others take turns.
     Operations,
-    /// The more steps a thread has left, the more likely it is chosen, which makes all interleavings about equally
-    /// likely (URW: Zhao et al., 2025). There is no earlier run in which to count the steps, so each thread draws a
-    /// guess.
+    /// Prefers threads that have more steps left, which makes all interleavings about equally likely (URW: Zhao et al.,
+    /// 2025). There is no earlier run in which to count the steps, so each thread draws a guess.
     Walk,
-    /// Chooses like `Walk`, but only at one randomly drawn kind of point: locks, atomics, or all other points (SURW:
-    /// Zhao et al., 2025).
+    /// Chooses like `Walk`, but only at one randomly drawn kind of operation: locks, atomics, or all others (SURW: Zhao
+    /// et al., 2025).
     SelectiveWalk,
-    /// Chooses like `Operations`, and at one point in this many also delays the thread while the clock goes on, so that
-    /// it races with timers. Seeds draw this scheduler only if there is a [`delay_limit`](crate::Config::delay_limit).
+    /// Chooses like `Operations`, and also stalls the thread at one scheduling point in this many, so that it races
+    /// with timers. Seeds draw this scheduler only if there is a [`delay_limit`](crate::Config::delay_limit).
     Delays(u32),
 }
 
@@ -51,7 +51,8 @@ impl Scheduler {
     /// The further schedulers that a seed chooses from if threads may be delayed.
     pub const DELAYING: &[Self] = &[Self::Delays(2), Self::Delays(4), Self::Delays(16), Self::Delays(500)];
 
-    /// Seeds are dealt their schedulers like cards: each block of as many seeds as there are entries gets each entry once.
+    /// Returns the scheduler for a seed. Each block of consecutive seeds, as long as the list of schedulers, gets each
+    /// entry once, in shuffled order.
     pub(crate) fn of_seed(seed: u64, delays: bool) -> Self {
         let entries = || Self::USUAL.iter().chain(if delays { Self::DELAYING } else { &[] });
         let count = entries().count() as u64;
@@ -65,14 +66,14 @@ impl Scheduler {
     }
 }
 
-/// How often a running thread may be preempted at a visible operation.
+/// How often a running thread may be preempted at an operation that labsim sees, such as taking a lock.
 ///
 /// No rate fits all bugs. A torn update of two neighbouring lines needs a switch at
 /// every point; a race between two long sections needs long stretches without one.
 /// So [`Scheduler::USUAL`] has several rates, and a sweep of seeds tries them all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Preemption {
-    /// The thread is preempted at one visible operation in this many, on average. 1 means at every operation.
+    /// The thread is preempted at one operation in this many, on average. 1 means at every operation.
     OneIn(u32),
     /// Threads switch only where they must wait. This hides every atomicity bug, so no seed draws it; it exists for
     /// comparisons.
@@ -80,7 +81,7 @@ pub enum Preemption {
 }
 
 impl Preemption {
-    /// The rates of the schedulers that a seed chooses from.
+    /// The preemption rates that a seed can choose.
     pub const ALL: [Preemption; 5] = [
         Preemption::OneIn(1),
         Preemption::OneIn(3),

@@ -59,14 +59,14 @@ impl Stack {
         Self { frames, cut: addresses.len() >= DEPTH_MAX }
     }
 
-    /// The innermost line of the student's code. Some instructions, such as those
-    /// that open a frame, belong to no line: then it is the caller's.
+    /// Returns the innermost source line of the student's code. A frame without a line number, as at the entry of a
+    /// function, gives way to its caller.
     pub(crate) fn place(&self) -> Option<&str> {
         let students = || self.frames.iter().filter(|frame| frame.is_students);
         students().find(|frame| frame.has_line).or_else(|| students().next())?.place.as_deref()
     }
 
-    /// Returns the name of the function that the student's innermost line has called, if that line was in a call.
+    /// Returns the name of the library function that the innermost frame of the student's code is calling, if any.
     pub(crate) fn callee(&self) -> Option<&str> {
         let at = self.frames.iter().position(|frame| frame.is_students)?;
         let callee = self.frames[..at].iter().rev().find(|frame| frame.function != "?")?;
@@ -77,8 +77,7 @@ impl Stack {
         self.mentions("std::io::") && ["print", "Stdout", "Stderr"].iter().any(|part| self.mentions(part))
     }
 
-    /// True if memory was being allocated or freed, judging by the function names of Rust and C for
-    /// that.
+    /// True if the stack is inside the memory allocator, judging by the names of its Rust and C functions.
     pub(crate) fn is_in_allocator(&self) -> bool {
         const RUST: [&str; 5] = ["alloc::alloc::", "__rust_alloc", "__rust_dealloc", "__rust_realloc", "__rdl_"];
         const C: [&str; 5] = ["malloc", "calloc", "realloc", "memalign", "free"];
@@ -94,8 +93,7 @@ impl Stack {
         self.frames.iter().any(|frame| frame.function.contains(part))
     }
 
-    /// The student's frames, one a line: `function at file:line`. A frame that
-    /// repeats, as in a recursion, is listed once.
+    /// Formats the student's frames, one on each line, as `function at file:line`. A frame that repeats is listed once.
     pub(crate) fn render(&self) -> String {
         let mut text = String::new();
         let mut shown: Vec<(&str, Option<&str>)> = Vec::new();
@@ -120,8 +118,8 @@ impl Stack {
     }
 }
 
-/// A function's own name, without its module and types: the place beside it shows where it
-/// is. A closure has the name of the function that it is in, as far as that is known.
+/// Strips the module path and the type parameters from a function's name. A closure keeps the name of its enclosing
+/// function, if that is known.
 fn own_name(function: &str) -> &str {
     let mut depth = 0;
     let mut begins = 0;
@@ -140,7 +138,7 @@ fn own_name(function: &str) -> &str {
     &function[begins..]
 }
 
-/// The function at an address, within those it was inlined into, if any.
+/// Returns the frames for a code address: its function, and then the functions that it was inlined into.
 fn resolve(address: usize) -> Vec<Frame> {
     let mut frames = Vec::new();
     backtrace::resolve(address as *mut std::ffi::c_void, |symbol| {

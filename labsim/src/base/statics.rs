@@ -1,4 +1,4 @@
-//! Whether an address lies in a `static`, or in memory that the program has allocated.
+//! Finds out whether an address lies in a `static`, or in memory that the program has allocated.
 //!
 //! `sync/static_reset.rs` resets statics.
 
@@ -47,9 +47,9 @@ pub(crate) fn contains_allocated_address(integers: &[u64]) -> bool {
     }
 }
 
-/// The range of the segments that the program headers tell the kernel to load: see elf(5).
+/// Returns the address range of the loaded executable, from its ELF program headers (see elf(5)).
 fn read_program_range() -> Option<Range<usize>> {
-    /// The program headers follow the file's header, and the kernel accepts no more of them than this.
+    /// How much of the executable is read to get its ELF header and program headers. The kernel accepts no larger ones.
     const HEADER_BYTES_MAX: u64 = 65 << 10;
     let mut bytes = Vec::new();
     File::open("/proc/self/exe").ok()?.take(HEADER_BYTES_MAX).read_to_end(&mut bytes).ok()?;
@@ -63,7 +63,7 @@ fn read_program_range() -> Option<Range<usize>> {
     Some(start as usize + offset..end as usize + offset)
 }
 
-/// The address at which this process has begun to execute the program: see getauxval(3).
+/// Returns the address of the program's entry point in this process (see getauxval(3)).
 fn read_entry_address() -> Option<usize> {
     const AT_ENTRY: usize = 9;
     let bytes = fs::read("/proc/self/auxv").ok()?;
@@ -71,7 +71,7 @@ fn read_entry_address() -> Option<usize> {
     pairs.iter().find_map(|[key, value]| (usize::from_ne_bytes(*key) == AT_ENTRY).then(|| usize::from_ne_bytes(*value)))
 }
 
-/// Each line of the file begins like `7f00a000-7f00c000 rw-p`: see proc_pid_maps(5).
+/// Returns this process's writable address ranges, from lines like `7f00a000-7f00c000 rw-p` (see proc_pid_maps(5)).
 fn read_writable_mappings() -> Vec<Range<u64>> {
     let parse = |line: &str| {
         let (start, end) = line.split_once(' ').filter(|(_, rest)| rest.starts_with("rw"))?.0.split_once('-')?;

@@ -17,7 +17,8 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// The stream of `owner`'s `index`-th use of `name` under `seed`.
+    /// Creates the random stream for a key, which consists of the run's `seed`, a purpose `name`, an `owner` and an
+    /// `index`.
     ///
     /// `name` is the purpose (`"link"`), `owner` is the smallest thing that keeps its identity when
     /// others are removed (the link from 2 to 0), and `index` counts within that owner (its 17th
@@ -42,12 +43,12 @@ impl Stream {
         Self { chacha }
     }
 
-    /// How many times 64 bits have been drawn.
+    /// Returns the number of 64-bit words that were drawn from this stream.
     pub fn position(&self) -> u64 {
         (self.chacha.get_word_pos() / 2) as u64
     }
 
-    /// Goes on from that [position](Self::position).
+    /// Moves the stream to a [position](Self::position), so that the next draw continues from there.
     pub fn seek(&mut self, position: u64) {
         if position != self.position() {
             self.chacha.set_word_pos(2 * u128::from(position));
@@ -60,7 +61,7 @@ impl Stream {
         self.chacha.next_u64()
     }
 
-    /// A number in `0..n`, each equally likely.
+    /// Draws a number uniformly from `0..n`.
     ///
     /// # Panics
     ///
@@ -70,21 +71,20 @@ impl Stream {
         below_with(n, || self.chacha.next_u64())
     }
 
-    /// True with probability `p`, which is taken to lie within 0 and 1.
+    /// Returns true with the probability `p`, which is clamped to the range from 0 to 1.
     #[inline]
     pub fn chance(&mut self, p: f64) -> bool {
         chance_of(p, self.chacha.next_u64())
     }
 
-    /// A time span within `range`, to the nanosecond; its end is excluded.
-    /// An empty range yields its start.
+    /// Draws a duration from `range`, to the nanosecond and without its end. An empty range yields its start.
     #[inline]
     pub fn between(&mut self, range: Range<Duration>) -> Duration {
         between_with(range, |n| self.below(n))
     }
 }
 
-/// Lemire's multiply-and-shift, with the few draws rejected that would make small numbers likelier.
+/// Draws a number uniformly from `0..n` by Lemire's multiply-and-shift, and rejects the few draws that would bias it.
 #[inline]
 #[track_caller]
 pub(crate) fn below_with(n: u64, mut draw: impl FnMut() -> u64) -> u64 {
@@ -99,7 +99,7 @@ pub(crate) fn below_with(n: u64, mut draw: impl FnMut() -> u64) -> u64 {
     }
 }
 
-/// Compares 53 of the bits, as many as a double holds exactly, with `p`.
+/// Turns random `bits` into true with the probability `p`. It uses 53 bits, as many as an `f64` holds exactly.
 #[inline]
 pub(crate) fn chance_of(p: f64, bits: u64) -> bool {
     ((bits >> 11) as f64) < p * (1u64 << 53) as f64
@@ -114,14 +114,15 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
     range.start + Duration::from_nanos(below(width))
 }
 
-/// A time span for a key that is asked only once. A `Stream` would make 32 numbers for it.
+/// Draws one duration from `range` by hashing the key. That is cheaper than a `Stream`, which makes 32 numbers at a
+/// time.
 #[inline]
 pub(crate) fn between_once(seed: u64, name: &str, owner: u64, index: u64, range: Range<Duration>) -> Duration {
     let bits = [seed, owner, index].into_iter().fold(fnv1a(name.as_bytes()), |bits, part| scramble(bits ^ part));
     between_with(range, |n| ((u128::from(bits) * u128::from(n)) >> 64) as u64)
 }
 
-/// One round of SplitMix64: a permutation of the numbers, under which neighbours have nothing in common.
+/// Mixes a number by one round of SplitMix64, a bijection that maps neighbouring numbers to unrelated ones.
 #[inline]
 pub(crate) fn scramble(number: u64) -> u64 {
     let bits = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -130,7 +131,7 @@ pub(crate) fn scramble(number: u64) -> u64 {
     bits ^ (bits >> 31)
 }
 
-/// FNV-1a: spreads a name over 64 bits. It need not be strong, ChaCha is.
+/// Hashes a name to 64 bits with FNV-1a. It need not be strong, because ChaCha mixes the result.
 #[inline]
 pub(crate) fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
@@ -140,8 +141,7 @@ pub(crate) fn fnv1a(bytes: &[u8]) -> u64 {
 mod tests {
     use super::*;
 
-    /// Seeds are published, in reports and in grades. A library that changes
-    /// what it returns must not change what they mean.
+    /// A seed always gives the same numbers, even after a library update, because reports and grades publish seeds.
     #[test]
     fn the_numbers_of_a_seed_never_change() {
         let mut stream = Stream::new(42, "golden", 1, 2);

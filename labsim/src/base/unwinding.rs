@@ -1,14 +1,14 @@
-//! Helpers for unwinding: the panic payload that ends a dead thread, and a drop guard.
+//! Helpers for unwinding: the panic payload that ends a killed thread, and a drop guard.
 
 use std::any::Any;
 
 use super::ids::CallSite;
 
-/// The panic payload that unwinds a dead thread. If the program catches it, the thread is unwound
-/// again at its next call into labsim.
+/// The panic payload that unwinds a killed thread, such as a crashed node's. If the program catches it, the thread is
+/// unwound again at its next call into labsim.
 pub(crate) struct Dying;
 
-/// Calls a function when it is dropped: at the latest when its thread is unwound.
+/// A guard that calls a function when it is dropped, which also happens when its thread is unwound.
 pub(crate) struct OnDrop<F: FnMut()>(pub(crate) F);
 
 impl<F: FnMut()> OnDrop<F> {
@@ -24,7 +24,7 @@ impl<F: FnMut()> Drop for OnDrop<F> {
     }
 }
 
-/// The payload of a panic, if it is text.
+/// Returns the text in a panic's payload, or a placeholder if the payload is no string.
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
     payload
         .downcast_ref::<&str>()
@@ -33,8 +33,8 @@ pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
         .unwrap_or_else(|| "a panic without a message".to_owned())
 }
 
-/// The message for a panic that the hook has not seen: it was thrown by
-/// `resume_unwind`, or while another hook was installed.
+/// Returns the failure message for a panic that labsim's hook has not seen, because it came from `resume_unwind` or
+/// another hook was installed.
 pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
     let message = message(payload);
     format!("panicked: {message}; it went past the panic hook, in a thread that was spawned at {spawned}")
@@ -47,7 +47,7 @@ pub(crate) fn is_nested() -> bool {
     NESTED.with(|first| first.replace(true))
 }
 
-/// Forgets the thread's earlier panics, which it must have caught since it goes on.
+/// Resets the marker by which `is_nested` detects a panic during a panic. A thread that runs on has caught its panics.
 #[inline]
 pub(crate) fn forget_nesting() {
     if cfg!(not(unix)) {

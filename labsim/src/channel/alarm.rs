@@ -1,4 +1,4 @@
-//! A [`Timer`](super::Timer) on OS threads.
+//! The implementation of a [`Timer`](super::Timer) for OS threads, outside of simulations.
 //!
 //! No thread sends its tick. The alarm stores only when the tick is due, and a thread that waits for it wakes by itself
 //! at that moment. A reset wakes a waiting thread with a *nudge*, so that the thread reads the new moment. A nudge is
@@ -18,7 +18,8 @@ pub(super) struct Alarm {
     /// When the tick is due, on the clock of the node. None if the timer is stopped, or its tick was received.
     due: Mutex<Option<Instant>>,
     nudge: Sender<()>,
-    /// A selection waits for this channel in place of the tick.
+    /// The channel that wakes a waiting thread after a reset. A `Select` waits on it, since nobody sends the tick
+    /// itself.
     pub(super) nudges: Receiver<()>,
 }
 
@@ -28,19 +29,20 @@ impl Alarm {
         Self { due: Mutex::new(None), nudge, nudges }
     }
 
-    /// Returns whether a tick was pending.
+    /// Sets when the tick is due, or stops the timer with None. Returns whether an earlier tick was still pending.
     pub(super) fn set(&self, due: Option<Instant>) -> bool {
         let before = std::mem::replace(&mut *self.due.lock(), due);
         self.nudge();
         before.is_some()
     }
 
-    /// Wakes one waiting thread. That is enough, since each thread nudges the next one when it stops waiting.
+    /// Wakes one waiting thread, so that it checks the timer again. One is enough, since each wakes the next when it
+    /// stops waiting.
     pub(super) fn nudge(&self) {
         let _ = self.nudge.try_send(());
     }
 
-    /// How long the machine takes until the tick is due.
+    /// Returns the real time until the tick is due, or `Duration::MAX` if the timer is stopped.
     pub(super) fn time_left(&self) -> Duration {
         let due = *self.due.lock();
         due.map_or(Duration::MAX, |due| real::machine_time(due - Instant::now()))

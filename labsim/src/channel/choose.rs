@@ -1,4 +1,4 @@
-//! Selection in a simulation: which of several operations goes on.
+//! The simulated `select`, which chooses one of several channel operations and reserves it for the thread.
 //!
 //! It takes two steps. `choose` *claims* one operation that is ready: a message is set aside, room
 //! is kept, or a partner is called. Then the caller finishes it, and no other thread can have taken
@@ -13,7 +13,7 @@ use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, WaitList, Waiter};
 
-/// Which end of a channel.
+/// The sending or the receiving side of a channel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Side {
     Send,
@@ -29,49 +29,49 @@ impl Side {
     }
 }
 
-/// An operation that is reserved for a thread, which must finish it.
+/// A channel operation that a `select` has reserved for a thread, which must then finish it.
 #[derive(Debug)]
 pub(super) enum Claim {
-    /// Nothing: the operation will fail, since the other end is gone or the caller is dying.
+    /// Nothing is reserved. The operation will fail, since the other end is gone or the thread is being killed.
     Closed,
-    /// The message under this ticket.
+    /// A message is set aside for the receiver, under this ticket number.
     Taken(u64),
-    /// Room for a message.
+    /// A slot in the channel's queue is reserved for the sender's message.
     Room,
-    /// A partner that waits for this thread, or is on its way.
+    /// In a channel of capacity 0, the thread is paired with a partner thread, under this ticket number.
     Meeting(u64),
 }
 
-/// A simulated channel, of whatever type its messages are.
+/// The interface through which a `select` uses a simulated channel, whatever its message type.
 pub(super) trait Selectable {
-    /// Claims it for the simulation that uses it at `place`.
+    /// Marks the channel as owned by the simulation that uses it at `place`.
     fn bind(&self, core: &Core, place: CallSite);
 
     fn is_ready(&self, core: &Core, side: Side) -> bool;
 
-    /// Claims what is ready, for a thread that has been choosing since `since`.
+    /// Reserves the ready operation at `side`, for a thread whose `select` began at the time `since`.
     fn claim(&self, core: &Core, side: Side, since: u64) -> Claim;
 
-    /// Gives up a claim that will not be finished.
+    /// Releases a reserved operation that will not be finished.
     fn unclaim(&self, core: &Core, side: Side, claim: Claim);
 
-    /// The meeting to which the thread was called while it waited as `waiter`, if it was.
+    /// Returns the handover that a partner thread has reserved for the waiting thread `waiter`, if there is one.
     fn called(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim>;
 
-    /// The thread that waited as `waiter` was woken, but is unwound: passes the wake-up on.
+    /// Passes a wake-up on to another thread, because the woken thread `waiter` is unwound before it can use it.
     fn pass_on(&self, core: &Core, side: Side, waiter: Waiter);
 
-    /// The threads that wait at that side.
+    /// Returns the list of the threads that wait to send, or to receive, as `side` says.
     fn list(&self, side: Side) -> &WaitList;
 
-    /// The threads that wait only to learn that it is ready.
+    /// Returns the list of the threads that wait until the channel is ready, without reserving an operation.
     fn onlookers(&self) -> &WaitList;
 
-    /// When a message will be there by itself, if that is known.
+    /// Returns the virtual time of the next tick, if the channel is a running timer.
     fn due(&self) -> Option<u64>;
 }
 
-/// A send or a receive of a selection.
+/// One send or receive among those that a `select` waits for.
 #[derive(Clone, Copy)]
 pub(super) struct Operation<'a> {
     pub(super) target: &'a dyn Selectable,
@@ -84,8 +84,8 @@ impl Operation<'_> {
     }
 }
 
-/// Waits until one of the operations is ready, until `until` at most, and claims
-/// it. Of several that are ready it takes one by the seed.
+/// Waits until an operation is ready, reserves it, and returns its index. Returns None at the time `until`. The seed
+/// picks among several ready operations, unless `is_biased`.
 pub(super) fn choose(
     core: &Core,
     operations: &[Operation<'_>],
@@ -144,7 +144,7 @@ pub(super) fn choose(
     }
 }
 
-/// Waits until one of the operations is ready, until `until` at most. Claims nothing.
+/// Waits until an operation is ready, and returns its index without reserving it. Returns None at the time `until`.
 pub(super) fn await_ready(
     core: &Core,
     operations: &[Operation<'_>],
@@ -166,7 +166,7 @@ pub(super) fn await_ready(
     }
 }
 
-/// One of the operations that fit: the first one, or the seed's.
+/// Returns the index of an operation that satisfies `fits`: the first if `is_biased`, and else a random one.
 fn pick(
     core: &Core,
     operations: &[Operation<'_>],
@@ -178,7 +178,8 @@ fn pick(
     fitting().nth(if count > 1 && !is_biased { core.pick(count) } else { 0 })
 }
 
-/// When a selection wakes by itself. As on Linux, timers that are due within 50 us of each other fire together.
+/// Returns when a blocked `select` must wake, for a timer or its timeout. As on Linux, timers within 50 us of each
+/// other fire together.
 fn wakes_at(operations: &[Operation<'_>], until: Option<u64>) -> Option<u64> {
     const SLACK_NANOS: u64 = 50_000;
     let timers = || operations.iter().filter_map(|operation| operation.target.due());
@@ -186,9 +187,8 @@ fn wakes_at(operations: &[Operation<'_>], until: Option<u64>) -> Option<u64> {
     due.into_iter().chain(until).min()
 }
 
-/// Takes a thread that runs again out of the lists that it waited in. A list
-/// without it may be the one that woke it: if the thread has `chosen` something
-/// else, another thread there must check.
+/// Removes a woken thread from the wait lists of its operations. If a channel that the thread has not `chosen` may have
+/// woken it, wakes another thread of that channel.
 fn leave_lists(core: &Core, operations: &[Operation<'_>], waiter: Waiter, chosen: Option<usize>) {
     let taken = chosen.map(|at| operations[at].list());
     for list in operations.iter().map(Operation::list) {

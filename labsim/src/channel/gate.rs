@@ -14,7 +14,7 @@ use crate::sync::Timeout;
 use crate::{dispatch, real};
 
 pub(super) struct Gate {
-    /// Nothing is sent: dropping this end closes the gate.
+    /// A sender that never sends. Dropping it disconnects `closed`, which makes all sends fail.
     open: Mutex<Option<Sender<()>>>,
     closed: Receiver<()>,
     /// Each sender holds this lock for reading while it sends.

@@ -2,7 +2,7 @@
 
 use super::Receiver;
 
-/// Messages as they come. Made by [`Receiver::iter`].
+/// A blocking iterator over a channel's messages, which [`Receiver::iter`] returns.
 #[derive(Debug)]
 pub struct Iter<'a, T> {
     pub(super) receiver: &'a Receiver<T>,
@@ -16,7 +16,7 @@ impl<T> Iterator for Iter<'_, T> {
     }
 }
 
-/// The messages that are there. Made by [`Receiver::try_iter`].
+/// A non-blocking iterator over a channel's queued messages, which [`Receiver::try_iter`] returns.
 #[derive(Debug)]
 pub struct TryIter<'a, T> {
     pub(super) receiver: &'a Receiver<T>,
@@ -30,7 +30,7 @@ impl<T> Iterator for TryIter<'_, T> {
     }
 }
 
-/// Messages as they come, from a receiver of its own.
+/// A blocking iterator over a channel's messages that owns its receiver.
 #[derive(Debug)]
 pub struct IntoIter<T> {
     receiver: Receiver<T>,

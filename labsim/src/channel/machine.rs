@@ -1,8 +1,8 @@
-//! Waiting on crossbeam's channels, in a real world and outside.
+//! Sends and receives on crossbeam's channels, which labsim uses on OS threads, outside of simulations.
 //!
-//! In a real world a thread that waits must notice its death: it also waits for its cancellation.
+//! In a real-time run, a waiting thread must notice when it is killed, so it also waits for its cancellation.
 //!
-//! The public ones are in `mod.rs`.
+//! The public channel types are in `mod.rs`.
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, SendTimeoutError, Sender, select};
 

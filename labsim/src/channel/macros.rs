@@ -7,8 +7,7 @@
 //!
 //! What it calls is in `select.rs`.
 
-/// Takes one of several sends and receives: the first that can go on, or if
-/// several can, one of them by the seed.
+/// Waits for several sends and receives, and executes the first that is ready. The seed picks among several ready ones.
 ///
 /// It reads as crossbeam's:
 ///

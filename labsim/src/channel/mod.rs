@@ -56,7 +56,7 @@ pub use self::select::{
 };
 pub use self::timers::{Timer, after, at, never, tick};
 
-/// A channel that holds any number of messages: `send` never waits.
+/// Creates a channel that holds any number of messages, so that `send` never waits.
 ///
 /// ```
 /// use labsim::{channel, thread};
@@ -75,7 +75,7 @@ pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     }
 }
 
-/// A channel that holds `capacity` messages: `send` waits while it is full.
+/// Creates a channel that holds at most `capacity` messages. `send` waits while it is full.
 ///
 /// With a capacity of 0 each message is handed over: `send` returns when a receiver
 /// has taken it, and `try_send` fails unless a receiver waits now.
@@ -99,8 +99,8 @@ pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     }
 }
 
-/// As [`bounded`], but the unread messages go with the receiver, as in std. Its ends must not be used in a selection,
-/// and its receiver must not be cloned.
+/// Creates a [`bounded`] channel that drops its unread messages with its receiver, as std's does. Its ends must not be
+/// used in a `select`, and its receiver must not be cloned.
 #[track_caller]
 pub(crate) fn bounded_as_in_std<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     match mode() {
@@ -132,7 +132,8 @@ fn drop_unread<T>(messages: VecDeque<T>) {
     drop(ManuallyDrop::into_inner(messages));
 }
 
-/// The caller's world, for an end that was made outside of simulations.
+/// Returns the calling thread's mode, and panics in a simulation, where a channel that was made outside must not be
+/// used.
 #[track_caller]
 fn mode_outside() -> Mode {
     let mode = mode();
@@ -142,13 +143,12 @@ fn mode_outside() -> Mode {
 
 const MADE_OUTSIDE: &str = "a channel that was made outside of this simulation was used in it; make it inside, and return results from the body";
 
-/// The sending end. Clones send into the same channel.
+/// The sending end of a channel. Clones send into the same channel.
 ///
 /// Each way to send fails if every receiver is gone. The message comes back in the error.
 pub struct Sender<T>(SenderKind<T>);
 
-/// The receiving end. Clones take from the same channel; each message goes to
-/// one of them.
+/// The receiving end of a channel. Clones share the channel, and each message goes to one of them.
 ///
 /// Each way to receive fails if there is no message, and every sender is gone.
 pub struct Receiver<T>(ReceiverKind<T>);
@@ -161,10 +161,10 @@ enum SenderKind<T> {
 enum ReceiverKind<T> {
     Simulated(Arc<Channel<T>>),
     Real(crossbeam_channel::Receiver<T>, Option<Arc<Gate>>),
-    /// Its messages are moments: `T` is `Instant`, but only the code that made it knows that. So it
-    /// stores a function that converts them.
+    /// A timer of crossbeam, with a function that converts its ticks to `T`. `T` is `Instant`, but generic code cannot
+    /// know that.
     RealTimer(crossbeam_channel::Receiver<std::time::Instant>, fn(Instant) -> T),
-    /// The receiver of a [`Timer`], with the same function.
+    /// The receiver of a [`Timer`] on OS threads, with a function that converts its ticks to `T`, which is `Instant`.
     Alarm(Arc<Alarm>, fn(Instant) -> T),
 }
 
@@ -175,7 +175,7 @@ impl<T> Sender<T> {
         self.send_within(message, Timeout::Never).map_err(|error| SendError(error.into_inner()))
     }
 
-    /// Sends, if there is room; else fails.
+    /// Sends a message without waiting. Fails if the channel is full.
     #[track_caller]
     pub fn try_send(&self, message: T) -> Result<(), TrySendError<T>> {
         self.send_within(message, Timeout::Zero).map_err(|error| match error {
@@ -184,7 +184,7 @@ impl<T> Sender<T> {
         })
     }
 
-    /// Sends, waiting for room for `timeout` at most; then fails.
+    /// Sends a message, and fails if the channel stays full for `timeout`.
     #[track_caller]
     pub fn send_timeout(&self, message: T, timeout: Duration) -> Result<(), SendTimeoutError<T>> {
         self.send_within(message, Timeout::After(timeout))
@@ -232,7 +232,7 @@ impl<T> Sender<T> {
         self.capacity() == Some(self.len())
     }
 
-    /// How many messages the channel holds; nothing if it is unbounded.
+    /// Returns the most messages that the channel can hold, or None if it is unbounded.
     pub fn capacity(&self) -> Option<usize> {
         match &self.0 {
             SenderKind::Simulated(channel) => channel.capacity,
@@ -257,7 +257,7 @@ impl<T> Receiver<T> {
         self.receive(Timeout::Never).map_err(|_| RecvError)
     }
 
-    /// Takes the oldest message, if there is one; else fails.
+    /// Takes the oldest message without waiting. Fails if there is none.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
         self.receive(Timeout::Zero).map_err(|error| match error {
@@ -266,7 +266,7 @@ impl<T> Receiver<T> {
         })
     }
 
-    /// Takes the oldest message, waiting for one for `timeout` at most; then fails.
+    /// Takes the oldest message, and fails if none comes within `timeout`.
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         self.receive(Timeout::After(timeout))
@@ -328,7 +328,7 @@ impl<T> Receiver<T> {
         self.capacity() == Some(self.len())
     }
 
-    /// How many messages the channel holds; nothing if it is unbounded.
+    /// Returns the most messages that the channel can hold, or None if it is unbounded.
     pub fn capacity(&self) -> Option<usize> {
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.capacity,
@@ -351,12 +351,12 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Messages as they come, until every sender is gone.
+    /// Returns an iterator that waits for each message, and ends when every sender is gone.
     pub fn iter(&self) -> Iter<'_, T> {
         Iter { receiver: self }
     }
 
-    /// The messages that are there, without waiting for more.
+    /// Returns an iterator over the queued messages, which does not wait for more.
     pub fn try_iter(&self) -> TryIter<'_, T> {
         TryIter { receiver: self }
     }

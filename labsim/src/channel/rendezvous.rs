@@ -1,4 +1,4 @@
-//! A simulated channel without room: each message is handed over.
+//! The simulated channel of capacity 0, in which a sender hands each message directly to a receiver.
 //!
 //! A sender and a receiver meet. The first to come waits, and the second calls one of the threads
 //! that wait. A call is binding: a thread that waits in a selection is called to this channel and
@@ -23,14 +23,15 @@ use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, Waiter};
 use crate::sync::Timeout;
 
-/// A sender and a receiver that exchange a message. It exists until the message is taken.
+/// A handover in progress in a channel of capacity 0. It exists until the receiver takes the message.
 pub(super) struct Meeting<T> {
     ticket: u64,
-    /// The thread that was called, and its wait. `None`: the message is offered to all.
+    /// The waiting thread that was picked as the partner, with its side. With `None`, any receiver may take the
+    /// message.
     called: Option<(Side, Waiter)>,
-    /// `None` at first, if the sender selects: it makes its message last.
+    /// The message to hand over. It is `None` at first if the sender is in a `select`, which makes its message last.
     message: Option<T>,
-    /// The one of the two that waits for the other to act.
+    /// The sender or the receiver, whichever is blocked until the other one acts.
     waiting: Option<Waiter>,
 }
 
@@ -44,7 +45,8 @@ impl<T> Queue<T> {
         Some(self.meetings.remove(at))
     }
 
-    /// The meeting to which a waiting thread was called, and whether its message is made.
+    /// Finds the handover for which `waiter` was picked as the partner. Returns its ticket, and whether it has its
+    /// message yet.
     fn calling(&self, side: Side, waiter: Waiter) -> Option<(u64, bool)> {
         let meeting = self.meetings.iter().find(|meeting| meeting.called == Some((side, waiter)))?;
         Some((meeting.ticket, meeting.message.is_some()))
@@ -57,7 +59,7 @@ impl<T> Queue<T> {
 }
 
 impl<T> Channel<T> {
-    /// Hands a message over, waiting for a receiver as long as `timeout` says.
+    /// Sends on a channel of capacity 0, and waits for a receiver as long as `timeout` says.
     pub(super) fn send_rendezvous(
         &self,
         core: &Core,
@@ -114,14 +116,14 @@ impl<T> Channel<T> {
         }
     }
 
-    /// The meeting to which a thread was called while it waited as `waiter`, if it was.
+    /// Returns the handover that a partner thread has reserved for the waiting thread `waiter`, if there is one.
     pub(super) fn called_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
         let (ticket, is_made) = self.queue.lock().calling(side, waiter)?;
         Some(if is_made { self.take_offer(core, ticket) } else { Claim::Meeting(ticket) })
     }
 
-    /// The thread that waited as `waiter` is unwound. If it was called, its caller must find
-    /// another partner.
+    /// Cancels the handover that was reserved for `waiter`, a thread that is being unwound. Its partner must find
+    /// another thread.
     pub(super) fn pass_on_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) {
         let called = self.queue.lock().calling(side, waiter);
         if let Some((ticket, _)) = called {
@@ -129,7 +131,7 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Takes a message that is made, and wakes its sender.
+    /// Reserves the message of the handover `ticket` for the calling receiver, and wakes its sender.
     fn take_offer(&self, core: &Core, ticket: u64) -> Claim {
         let mut queue = self.queue.lock();
         let meeting = queue.remove_meeting(ticket).expect("the meeting was found a moment ago");
@@ -146,16 +148,15 @@ impl<T> Channel<T> {
         ticket
     }
 
-    /// Waits until the message of a meeting is taken. Returns the message if it was
-    /// not: the time is up, the receiver that was called is dead, or every receiver
-    /// is gone.
+    /// Waits until a receiver takes the message of the handover `ticket`. Returns the message if the time is up, the
+    /// chosen receiver was killed, or every receiver is gone.
     fn hand_over(&self, core: &Core, ticket: u64, until: Option<u64>, place: CallSite) -> Option<T> {
         self.wait_for_the_other(core, ticket, Side::Send, until, place);
         self.queue.lock().remove_meeting(ticket).and_then(|meeting| meeting.message)
     }
 
-    /// The sender of a meeting has made its message. It comes back if the
-    /// receiver is dead.
+    /// Supplies the message of a handover that a `select` has reserved, and waits until it is taken. Returns the
+    /// message as the error if the receiver was killed.
     pub(super) fn fill_meeting(&self, core: &Core, ticket: u64, message: T, place: CallSite) -> Result<(), T> {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return Err(message) };
@@ -166,8 +167,7 @@ impl<T> Channel<T> {
         self.hand_over(core, ticket, None, place).map_or(Ok(()), Err)
     }
 
-    /// The receiver of a meeting waits for the message. `None` if the sender is
-    /// dead.
+    /// Waits for the message of a reserved handover, and takes it. Returns `None` if the sender was killed.
     pub(super) fn collect_meeting(&self, core: &Core, ticket: u64, place: CallSite) -> Option<T> {
         loop {
             let mut queue = self.queue.lock();
@@ -192,8 +192,8 @@ impl<T> Channel<T> {
         unwound.cancel();
     }
 
-    /// One of the two is unwound. The other is woken, and finds the meeting
-    /// gone; or, if it is a sender, its message untaken.
+    /// Withdraws an unwinding thread from a handover, and wakes its partner. A receiver then finds the handover gone,
+    /// and a sender finds it gone or its message untaken.
     pub(super) fn leave(&self, core: &Core, ticket: u64, side: Side) {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return };
@@ -209,8 +209,7 @@ impl<T> Channel<T> {
         drop(gone);
     }
 
-    /// Wakes the senders that still offer a message: no receiver is left to take
-    /// it.
+    /// Wakes the senders that still offer a message, after the last receiver has gone.
     pub(super) fn wake_offering(&self, core: &Core) {
         let offering: Vec<Waiter> = self.queue.lock().meetings.iter().filter_map(|meeting| meeting.waiting).collect();
         offering.into_iter().for_each(|sender| _ = core.wake(sender));

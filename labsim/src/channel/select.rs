@@ -1,4 +1,4 @@
-//! Selection: one of several sends and receives, whichever can go on first.
+//! The `Select` type, which waits for several sends and receives, and takes the first that is ready.
 //!
 //! [`Select`] is the list of operations, [`SelectedOperation`] the one that was claimed for the
 //! thread, which has to finish it. In a simulation `choose.rs` claims; outside, crossbeam does.
@@ -22,12 +22,12 @@ use crate::{dispatch, real};
 
 pub use crossbeam_channel::{ReadyTimeoutError, SelectTimeoutError, TryReadyError, TrySelectError};
 
-/// How often a thread of a real world checks, while it selects, whether it has died.
+/// How often a selecting thread in a real-time run checks whether it was killed.
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 const EMPTY: &str = "no operations have been added to `Select`";
 
-/// A list of sends and receives, of which the first that can go on is taken.
+/// A list of sends and receives to wait for, of which the first that is ready is taken.
 ///
 /// As `crossbeam_channel::Select`; [`select!`](crate::select) is easier where
 /// the list is known beforehand. An operation is ready too if it would fail
@@ -54,24 +54,24 @@ const EMPTY: &str = "no operations have been added to `Select`";
 /// ```
 #[derive(Clone, Default)]
 pub struct Select<'a> {
-    /// The operations of simulated channels. All threads of a simulation are on one OS thread, where they may be used.
+    /// The operations on simulated channels. `SendWrapper` never panics here, since a simulation runs on one OS thread.
     simulated: Vec<SendWrapper<Operation<'a>>>,
     machine: crossbeam_channel::Select<'a>,
-    /// The timers among the operations of `machine`, by their indexes.
+    /// The `Timer` operations among those in the crossbeam selection `machine`, each with its index.
     alarms: Vec<(usize, &'a Alarm)>,
-    /// The indexes of the operations, with the address of each one's end.
+    /// The index of each operation, with the address of its `Sender` or `Receiver`.
     ends: Vec<(usize, usize)>,
     added: usize,
     is_biased: bool,
 }
 
 impl<'a> Select<'a> {
-    /// A list without operations.
+    /// Creates a selection without operations.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// An empty selection that takes the first operation if several are ready.
+    /// Creates an empty selection that takes the first operation if several are ready.
     pub fn new_biased() -> Self {
         Self { machine: crossbeam_channel::Select::new_biased(), is_biased: true, ..Self::default() }
     }
@@ -120,7 +120,7 @@ impl<'a> Select<'a> {
         if self.simulated.is_empty() { self.machine.remove(index) } else { drop(self.simulated.remove(at)) }
     }
 
-    /// Takes an operation that is ready; fails if none is.
+    /// Selects an operation that is ready, without waiting. Fails if none is ready.
     #[track_caller]
     pub fn try_select(&mut self) -> Result<SelectedOperation<'a>, TrySelectError> {
         self.run(Timeout::Zero, Location::caller()).ok_or(TrySelectError)
@@ -150,7 +150,8 @@ impl<'a> Select<'a> {
         self.select_timeout(deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// The index of an operation that is ready; fails if none is. Nothing is claimed: another thread may come first.
+    /// Returns the index of a ready operation, or fails if there is none. It reserves nothing, so another thread may
+    /// come first.
     #[track_caller]
     pub fn try_ready(&mut self) -> Result<usize, TryReadyError> {
         self.find_ready(Timeout::Zero).ok_or(TryReadyError)
@@ -212,7 +213,8 @@ impl<'a> Select<'a> {
         Some(SelectedOperation { index, state: Some(state) })
     }
 
-    /// Takes the step of a selection, and checks that the thread may make it.
+    /// Returns the operations of a simulated selection, after a scheduling point and the checks for foreign channels
+    /// and held locks.
     fn operations(&self, core: &Core, timeout: Timeout, place: CallSite) -> Vec<Operation<'a>> {
         core.point(place);
         assert!(self.simulated.len() == self.ends.len(), "{MADE_OUTSIDE}");
@@ -239,7 +241,8 @@ impl<'a> Select<'a> {
         alarm.take().map_or(Waited::Nudged, |moment| Waited::Ready((index, State::Tick(alarm, moment))))
     }
 
-    /// Waits by crossbeam. In a destructor of a dead thread every operation fails: the error is the index of one.
+    /// Waits for an operation on OS threads, by calling `wait` until the timeout. In a destructor of a killed thread
+    /// every operation fails, and the error is the index of the first.
     fn on_machine<R>(
         &mut self,
         timeout: Timeout,
@@ -273,17 +276,16 @@ impl<'a> Select<'a> {
     }
 }
 
-/// How one wait by crossbeam has ended.
+/// The result of one wait on crossbeam's `Select`.
 enum Waited<R> {
     Ready(R),
-    /// A timer may have been reset, and has no tick now.
+    /// The thread was woken to check a timer that may have been reset, and that timer has no tick now.
     Nudged,
     TimedOut,
 }
 
-/// An operation that was selected, and must now be finished, by
-/// [`send`](Self::send) or [`recv`](Self::recv) with the end that it was added
-/// with. Any other end panics, and so does dropping it.
+/// An operation that a `Select` has chosen. Finish it by [`send`](Self::send) or [`recv`](Self::recv) with the channel
+/// end that it was added with. Any other end panics, and so does dropping the operation.
 ///
 /// No other thread can take the message or the room away meanwhile. In a
 /// simulation, a thread that is killed before it finishes an operation has received
@@ -291,24 +293,25 @@ enum Waited<R> {
 #[must_use = "an operation that was selected must be finished"]
 pub struct SelectedOperation<'a> {
     index: usize,
-    /// Empty once it is finished.
+    /// The reserved operation, or None once it is finished.
     state: Option<State<'a>>,
 }
 
 enum State<'a> {
-    /// With the address of the end that was added.
+    /// An operation on a simulated channel: the address of its `Sender` or `Receiver`, the operation, and what it has
+    /// reserved.
     Simulated(usize, Operation<'a>, Claim),
     Outside(crossbeam_channel::SelectedOperation<'a>, real::Finishing),
     /// The tick of a timer on OS threads, which is taken already.
     Tick(&'a Alarm, Instant),
-    /// The thread is dying, and must not wait.
+    /// The thread is being killed, so the operation fails without waiting.
     Dead,
 }
 
 const FINISHED: &str = "an operation is finished once, by the call that takes it";
 
 impl SelectedOperation<'_> {
-    /// The index under which it was added.
+    /// Returns the index that the operation got when it was added to the `Select`.
     pub fn index(&self) -> usize {
         self.index
     }

@@ -22,25 +22,26 @@ use crate::time::Instant;
 /// A simulated channel.
 pub(super) struct Channel<T> {
     pub(super) owner: Owner,
-    /// Where it was made, for reports.
+    /// The source location at which the channel was created, for failure reports.
     pub(super) made: CallSite,
-    /// Nothing if it is unbounded.
+    /// The most messages that the channel can hold, or None if it is unbounded.
     pub(super) capacity: Option<usize>,
     unread: Unread,
-    /// Never contended: one OS thread runs a simulation.
+    /// The channel's messages and other mutable state. The lock is never contended, since one OS thread runs a
+    /// simulation.
     pub(super) queue: Mutex<Queue<T>>,
     pub(super) receivers_waiting: WaitList,
     pub(super) senders_waiting: WaitList,
-    /// Threads that only want to know when it is ready. Every change wakes them all.
+    /// The threads that wait until the channel is ready, without reserving an operation. Every change wakes them all.
     pub(super) onlookers: WaitList,
 }
 
 /// When a channel drops the messages that were not received.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unread {
-    /// With the last receiver, as all channels of std and crossbeam's unbounded one do.
+    /// Unread messages are dropped with the last receiver, as in all channels of std and in crossbeam's unbounded one.
     GoWithReceivers,
-    /// When the receivers and the senders are all gone, as crossbeam's bounded channel does.
+    /// Unread messages are dropped when all receivers and senders are gone, as in crossbeam's bounded channel.
     GoWithLastEnd,
 }
 
@@ -51,21 +52,20 @@ pub(super) struct Queue<T> {
     // Set aside by selections that are not finished yet.
     pub(super) claimed: Vec<(u64, T)>,
     pub(super) rooms_claimed: usize,
-    /// The clock that makes the messages, if the channel is a timer.
+    /// The schedule of the ticks, if the channel is a timer.
     clock: Option<Clock<T>>,
-    /// In a channel without room: the messages that are being handed over.
+    /// The handovers in progress, if the channel has capacity 0.
     pub(super) meetings: Vec<Meeting<T>>,
     pub(super) tickets: u64,
-    /// The channel was made by `never`.
+    /// True if the channel was created by `never`.
     pub(super) is_never: bool,
 }
 
-/// A timer: the receiver stores only when the next message is there, and a thread that waits for it
-/// wakes by itself. So it needs no thread that sends.
+/// The schedule of a timer channel's ticks. No thread sends them: a waiting receiver wakes by itself when one is due.
 pub(super) struct Clock<T> {
-    /// Virtual nanoseconds at which the next message is there, if one will be.
+    /// The virtual time of the next tick, in nanoseconds, or None if there is none.
     pub(super) due: Option<u64>,
-    /// From one message to the next, if there is a next.
+    /// The interval between ticks, or None if the timer fires only once.
     pub(super) period: Option<Duration>,
     pub(super) as_message: fn(Instant) -> T,
 }
@@ -89,9 +89,8 @@ impl<T> Queue<T> {
         self.clock.as_ref()?.due
     }
 
-    /// Takes the oldest message out, for a thread that has been waiting since `since`: if it waited
-    /// when the message of a timer came due, it does not delay the next one, though it runs a step
-    /// or two later.
+    /// Takes the oldest message, or a timer's due tick. A periodic timer's next tick counts from this tick, or from
+    /// `since`, the start of the receiver's wait, if that is later.
     fn pop(&mut self, core: &Core, since: u64) -> Option<T> {
         let Some(clock) = &mut self.clock else { return self.messages.pop_front().inspect(|_| core.did_work()) };
         let due = clock.due.take_if(|due| *due <= core.clock_now())?;
@@ -102,7 +101,7 @@ impl<T> Queue<T> {
 }
 
 impl<T> Channel<T> {
-    /// A channel with one end at each side.
+    /// Creates a channel that counts one sender and one receiver.
     #[track_caller]
     pub(super) fn new(capacity: Option<usize>, unread: Unread, clock: Option<Clock<T>>) -> Arc<Self> {
         let (owner, made) = (Owner::new(), Location::caller());
@@ -131,14 +130,15 @@ impl<T> Channel<T> {
         })
     }
 
-    /// There is one more message for the receivers, or room for one more.
+    /// Wakes a thread that waits at `side`, and all that only watch for readiness, after a message or a free slot has
+    /// appeared.
     #[inline]
     fn became_ready(&self, core: &Core, side: Side) {
         self.list(side).wake_one(core);
         self.onlookers.wake_all(core);
     }
 
-    /// Sets the moment of a timer's next message. Returns whether a message was pending.
+    /// Sets the time of a timer's next tick. Returns whether an earlier tick was still pending.
     pub(super) fn set_due(&self, core: &Core, due: Option<u64>) -> bool {
         let before = self.queue.lock().clock.as_mut().and_then(|clock| std::mem::replace(&mut clock.due, due));
         // They wait until the old moment.
@@ -147,7 +147,7 @@ impl<T> Channel<T> {
         before.is_some()
     }
 
-    /// One end is dropped.
+    /// Handles the drop of a sender or a receiver. The last one of its side disconnects the channel.
     pub(super) fn drop_end(&self, side: Side) {
         let _also_if_killed = OnDrop(|| self.count_out(side));
         dispatch::in_simulation(|core| {
@@ -217,7 +217,7 @@ impl<T> Channel<T> {
         Ok(())
     }
 
-    /// Fails the run: messages are sent, but not received fast enough.
+    /// Fails the run because the channel holds more unreceived messages than the configured limit.
     #[cold]
     fn fail_limit(&self, core: &Core, place: CallSite) {
         let (limit, made, name) = (core.channel_limit(), self.made, core.current_name());
@@ -290,12 +290,12 @@ impl<T> Channel<T> {
         }
     }
 
-    /// True if it has no room: each message is handed over.
+    /// True if the channel has capacity 0, so that a sender hands each message directly to a receiver.
     pub(super) fn is_rendezvous(&self) -> bool {
         self.capacity == Some(0)
     }
 
-    /// Sends a message for which a selection has claimed room or a partner.
+    /// Finishes a send for which a `select` has reserved a slot or a receiver.
     pub(super) fn finish_send(
         &self,
         core: &Core,
@@ -317,7 +317,7 @@ impl<T> Channel<T> {
         self.send(core, message, Timeout::Never, place) // A select that has chosen to send is a send.
     }
 
-    /// Receives the message that a selection has claimed.
+    /// Finishes a receive that a `select` has reserved, and returns the message.
     pub(super) fn finish_receive(
         &self,
         core: &Core,
@@ -412,8 +412,7 @@ impl<T> Selectable for Channel<T> {
         }
     }
 
-    /// In a channel without room a sender waits here only while it selects: other senders offer
-    /// their message.
+    /// Returns the threads that wait at `side`. With capacity 0, a sender is listed only while it is in a `select`.
     fn list(&self, side: Side) -> &WaitList {
         match side {
             Side::Send => &self.senders_waiting,

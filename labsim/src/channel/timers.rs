@@ -1,4 +1,4 @@
-//! Receivers whose messages are moments: `after`, `at`, `tick` and that of a `Timer`; and `never`.
+//! Timer channels, whose messages are `Instant`s: `after`, `at`, `tick` and `Timer`. It also has `never`.
 //!
 //! When a message is due is decided in `simulated.rs` and `alarm.rs`.
 
@@ -54,7 +54,7 @@ pub struct Timer {
 }
 
 impl Timer {
-    /// A timer that expires `duration` from now.
+    /// Creates a timer that expires `duration` from now.
     #[track_caller]
     pub fn new(duration: Duration) -> Self {
         let timer = Self::stopped();
@@ -62,7 +62,7 @@ impl Timer {
         timer
     }
 
-    /// A timer that does not run until it is reset.
+    /// Creates a timer that does not run until it is reset.
     #[track_caller]
     pub fn stopped() -> Self {
         let ticks = match mode() {
@@ -85,7 +85,8 @@ impl Timer {
         self.set(Instant::now().checked_add(duration))
     }
 
-    /// As [`reset`](Self::reset), but the timer expires at `deadline`. If that has passed, the tick is there at once.
+    /// Resets the timer as [`reset`](Self::reset) does, but to expire at `deadline`. If that has passed, it expires at
+    /// once.
     ///
     /// # Panics
     ///
@@ -124,8 +125,8 @@ impl Timer {
     }
 }
 
-/// A receiver that brings one message, `duration` from now: the moment that it
-/// is due. It is never disconnected: a second receive waits for ever.
+/// Returns a receiver that gets one message after `duration`: the `Instant` at which it was due. It is never
+/// disconnected, so a second receive waits for ever.
 ///
 /// The time runs from this call, not from the receive. Clones share the message.
 ///
@@ -146,8 +147,7 @@ pub fn after(duration: Duration) -> Receiver<Instant> {
     Instant::now().checked_add(duration).map_or_else(never, at)
 }
 
-/// A receiver that brings one message at `moment`: that moment. If it has
-/// passed already, the message is there at once.
+/// Returns a receiver that gets the message `moment` at that time, or at once if that time has passed.
 ///
 /// # Panics
 ///
@@ -163,8 +163,8 @@ pub fn at(moment: Instant) -> Receiver<Instant> {
     }
 }
 
-/// A receiver that brings a message each `duration`, the first one `duration`
-/// from now: the moments that they are due. It is never disconnected.
+/// Returns a receiver that gets a message every `duration`, first `duration` from now. Each message is the `Instant` at
+/// which it was due. It is never disconnected.
 ///
 /// At most one message waits to be received. If it was not taken in time, the next
 /// one is due `duration` after it is taken.
@@ -192,8 +192,7 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
     }
 }
 
-/// A receiver that never brings anything, and is never disconnected: an arm of
-/// a selection that is switched off.
+/// Returns a receiver that never gets a message and is never disconnected. Use it to switch an arm of `select!` off.
 #[track_caller]
 pub fn never<T>() -> Receiver<T> {
     match mode() {

@@ -19,7 +19,7 @@ use crate::dispatch;
 use crate::shrink::RunFile;
 use crate::sim::{self, Core};
 
-/// Runs `body` under 1000 seeds, with [`Config::lenient`]. For the body of a `#[test]`.
+/// Runs a test's `body` in a simulation under 1000 seeds, with [`Config::lenient`]. Call it from a `#[test]`.
 ///
 /// ```
 /// use labsim::std_like::{sync::mpsc, thread};
@@ -38,7 +38,7 @@ pub fn check(body: impl Fn() + Send + Sync + 'static) {
     Check::new().run(body);
 }
 
-/// A [`check`] with other seeds, or another configuration.
+/// A builder for a [`check`] with other seeds, or with another configuration.
 ///
 /// ```
 /// use labsim::{Check, LeftBehind, thread};
@@ -86,7 +86,7 @@ impl Check {
         self
     }
 
-    /// The outcome of the first seed that fails, if one does. Prints nothing.
+    /// Runs `body` under each seed, and returns the outcome of the first seed that fails, if one does. Prints nothing.
     #[track_caller]
     pub fn find(&self, body: impl Fn() + Send + Sync + 'static) -> Option<Outcome<()>> {
         Some(self.clone().sweep(&(Arc::new(body) as Body), Location::caller()))
@@ -106,9 +106,9 @@ impl Check {
         Program { config: Config { seed, ..self.config.clone() }, body: Arc::clone(body), place }
     }
 
-    /// Runs `body` under each seed. In the environment, `LAB_SEED=S` chooses one seed instead, and `LAB_SEEDS=N` or
-    /// `LAB_SEEDS=A..B` several. A run that fails is [shrunk](crate::shrink), unless `LAB_SHRINK=0` is set, and is
-    /// written to a file in cargo's target folder. `LAB_RUN=FILE` makes that run alone.
+    /// Runs `body` under each seed. The environment variable `LAB_SEED=S` chooses one seed instead, and `LAB_SEEDS=N`
+    /// or `LAB_SEEDS=A..B` several. A run that fails is [shrunk](crate::shrink), unless `LAB_SHRINK=0` is set, and is
+    /// saved to a file in cargo's target folder. `LAB_RUN=FILE` replays only that run.
     ///
     /// # Panics
     ///

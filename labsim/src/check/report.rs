@@ -14,13 +14,13 @@ use crate::decision::{Decision, Kept, Taken};
 use crate::shrink::RunFile;
 use crate::sync::is_refused_reset;
 
-/// How many of the last turns of threads a report shows.
+/// How many of the last thread switches a report shows.
 const TURNS_SHOWN: usize = 12;
 
-/// A run with more steps is not traced: that takes 32 bytes a switch.
+/// The most steps of a run that is repeated with a trace for the report. A trace takes 32 bytes for each thread switch.
 const TRACED_STEPS_MAX: u64 = 1_000_000;
 
-/// The report of the failed run of a seed, in a sweep that began with `first_seed`.
+/// Returns the report for a seed that has failed, in a series of seeds that began with `first_seed`.
 pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
     let (seed, mut text) = (outcome.seed, details(outcome, failure));
     if is_refused_reset(failure) {
@@ -68,7 +68,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
         + &command(&format!("{}LAB_SEED={seed}", if is_wanted { "" } else { "LAB_SHRINK=0 " }))
 }
 
-/// Warns that the commands which repeat one run do not repeat the runs before it.
+/// Returns a warning that the failure may depend on a static that earlier runs have used, and may not repeat alone.
 fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     let warning = "if the reset of a static is the cause, this run may pass when it is repeated alone, as below";
     if first_seed == seed {
@@ -115,7 +115,7 @@ fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
     text
 }
 
-/// Describes the size of a run, and lists its last decisions.
+/// Returns the counts of a run's faults and preemptions, and a list of its last decisions.
 fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     let mut text = format!("{taken}{}\n", if taken.story.is_empty() { "" } else { ":" });
     let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
@@ -130,7 +130,7 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     text
 }
 
-/// Writes a run into the target folder that this program is in, or else among the temporary files.
+/// Saves a run file in cargo's target folder, or else in the temporary folder. Returns its path.
 fn write(file: &RunFile) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
     let profile = program.ancestors().find(|folder| folder.join(".cargo-lock").exists());
@@ -158,7 +158,7 @@ fn test_name() -> Option<String> {
     std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
 }
 
-/// The command that runs the calling test with these variables.
+/// Returns the shell command that runs the calling test with these environment variables.
 fn command(variables: &str) -> String {
     let package = std::env::var("CARGO_PKG_NAME").map_or(String::new(), |name| format!(" -p {name}"));
     match test_name() {
@@ -167,13 +167,13 @@ fn command(variables: &str) -> String {
     }
 }
 
-/// Prints past the capture of the test runner, which hides what a passing test prints.
+/// Prints a warning directly to stderr, because the test runner hides what a passing test prints.
 fn warn(text: &str) {
     let _ = io::Write::write_all(&mut io::stderr(), format!("warning: {text}").as_bytes());
 }
 
 /// Warns if the `last` run of a check has used none of labsim's threads or locks. Code that still uses std's types
-/// passes every seed.
+/// would pass every seed untested.
 #[track_caller]
 pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
     let place = Location::caller();
@@ -187,7 +187,8 @@ pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
     warn(&format!("the check at {place} has used no {missing} of labsim, and sees no race of std's\n{notes}"));
 }
 
-/// A line for each of the last times that a thread got the processor.
+/// Formats the last thread switches of a run, with a line for each that says where the thread resumed and why it
+/// stopped.
 fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
     let mut text = String::new();
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {

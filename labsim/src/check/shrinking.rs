@@ -1,4 +1,4 @@
-//! Runs the trials with which a check shrinks its failed run. The module `crate::shrink` chooses the trials.
+//! Shrinks the failed run of a `check`, by running the trials that the module `crate::shrink` chooses.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,12 +12,12 @@ use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
 use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
-/// The number of steps that shrinking may spend.
+/// The number of simulation steps that all trials of shrinking may take together.
 const STEPS: u64 = 4_000_000;
 /// The CPU time that shrinking may spend, which matters for programs whose steps are very slow.
 const CPU_MAX: Duration = Duration::from_secs(20);
 
-/// The body of a check under one seed.
+/// A check's body together with one seed and configuration, which can be run again and again.
 pub(super) struct Program {
     pub(super) config: Config,
     pub(super) body: Body,
@@ -25,7 +25,8 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// Makes a run with these decisions.
+    /// Runs the body with only the decisions (faults, preemptions) in `kept`. Returns the outcome and the decisions
+    /// taken.
     pub(super) fn run(&self, kept: &Kept, change: impl FnOnce(&mut Config)) -> (Outcome<()>, Taken) {
         let decider = Decider::new(kept.clone());
         let (theirs, body) = (decider.clone(), Arc::clone(&self.body));
@@ -60,13 +61,13 @@ impl Program {
     }
 }
 
-/// True if a run has done its process no harm, and its end does not depend on the machine.
+/// True if the run has ended cleanly: it was not abandoned, and has not hit a limit that depends on the machine.
 pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
     !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
 }
 
-/// What two runs have in common that fail in the same way: the kind, the place, the check that has found the failure,
-/// and the places where the threads of a deadlock wait.
+/// The parts of a failure that must match for two runs to fail in the same way: the kind, the place, the line of labsim
+/// that detected it, and the places where the threads of a deadlock wait.
 type Signature = (FailureKind, Option<String>, CallSite, BTreeSet<CallSite>);
 
 fn signature(failure: &Failure) -> Signature {

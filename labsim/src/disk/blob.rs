@@ -1,4 +1,4 @@
-//! Blobs: the large files of a disk in a folder, which lie beside the journal and are not kept in memory.
+//! Blobs: the large files of a disk in a real folder. They are stored beside the journal, and are not kept in memory.
 //!
 //! A blob is written once, before a record of the journal names it. So other syncs do not wait for it.
 
@@ -10,12 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::permissions;
 use super::retry::Step;
 
-/// The number of bytes that are synced at a time. A file system may make the journal's sync wait for all unwritten
-/// data.
+/// A blob is written and synced in chunks of this size, because a file system may make the journal's sync wait for all
+/// unwritten data.
 const STEP_BYTES: usize = 4 << 20;
 const PREFIX: &str = "blob-";
 
-/// What the journal knows of a blob.
+/// The journal's reference to a blob: the number in its file name, its length and its checksum.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct BlobId {
     pub(super) number: u64,
@@ -23,7 +23,8 @@ pub(super) struct BlobId {
     pub(super) crc: u32,
 }
 
-/// A large file beside the journal. Dropping the blob removes the file, unless the journal names it.
+/// A large file that is stored beside the journal. Dropping the `Blob` deletes the file, unless the journal refers to
+/// it.
 #[derive(Debug)]
 pub(super) struct Blob {
     pub(super) id: BlobId,
@@ -32,12 +33,12 @@ pub(super) struct Blob {
 }
 
 impl Blob {
-    /// A blob that the journal names.
+    /// Returns a handle to a blob that the journal refers to. Dropping the handle does not delete the file.
     pub(super) fn named(folder: &Path, id: BlobId) -> Self {
         Self { id, path: folder.join(format!("{PREFIX}{:016x}", id.number)), is_named: AtomicBool::new(true) }
     }
 
-    /// True if a blob could have this path.
+    /// True if the path's file name has the form of a blob's name.
     pub(super) fn has_path(path: &Path) -> bool {
         let number = path.file_name().and_then(|name| name.to_str()?.strip_prefix(PREFIX));
         number.is_some_and(|number| number.len() == 16 && u64::from_str_radix(number, 16).is_ok())
@@ -63,7 +64,7 @@ impl Blob {
         self.is_named.store(is_named, Ordering::Relaxed);
     }
 
-    /// True if the file is as it was written.
+    /// True if the blob's file exists, and has the length and the checksum that it was written with.
     pub(super) fn is_whole(&self) -> io::Result<bool> {
         if !self.path.try_exists()? {
             return Ok(false);

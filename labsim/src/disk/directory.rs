@@ -1,4 +1,4 @@
-//! A disk in a folder of the machine: a lock file, a journal, and blobs.
+//! A disk that is stored in a real folder, as a lock file, a journal of changes, and blobs for large files.
 //!
 //! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
 //! is outdated, a sync writes a new journal instead. Files are kept in memory too, unless they are blobs.
@@ -21,9 +21,10 @@ use super::{Activity, OpenError, permissions};
 use crate::{note, watch};
 
 const LOCK: &str = "lock";
-/// A journal is replaced when it is this much longer than twice its files.
+/// The journal is compacted when it is this many bytes longer than twice the size of the files that it holds.
 const SLACK_BYTES: usize = 16 << 20;
-/// The smallest size of a blob. Smaller contents are staged in memory, and go through the journal.
+/// The smallest staged contents that get their own file (a blob). Smaller ones stay in memory, and go through the
+/// journal.
 const BLOB_BYTES_MIN: usize = 256 << 10;
 
 /// The contents of a file.
@@ -39,10 +40,10 @@ pub(super) struct Directory {
     pub(super) id: u32,
     /// The contents of the files. This lock is never held during input or output.
     files: Mutex<Files>,
-    /// The journal, and the blobs that it names. This lock is held during a sync, and is taken before `files`.
+    /// The journal's writer, and the blobs that the journal refers to. This lock is held during a sync, and is taken
+    /// before `files`.
     journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
-    /// True during a sync, and for good after a sync has panicked, because that sync has lost the writes of other
-    /// threads too.
+    /// True during a sync. It stays true if the sync panics, because that has lost the writes of other threads too.
     is_unfinished: AtomicBool,
     /// The lock file. The operating system releases the lock when this process ends, in whatever way.
     _lock: File,
@@ -51,7 +52,8 @@ pub(super) struct Directory {
 #[derive(Default)]
 struct Files {
     contents: BTreeMap<String, Content>,
-    /// For each file that was written since the last sync: how many of its first bytes the journal has.
+    /// For each file that was written since the last sync, the length of its prefix that is unchanged, and so is in the
+    /// journal.
     kept: BTreeMap<String, usize>,
     written: u64,
 }
@@ -115,7 +117,7 @@ impl Directory {
         self.files.lock().written
     }
 
-    /// Changes a file whose first `kept` bytes stay as they are.
+    /// Applies `change` to a file. The change must leave the file's first `kept` bytes as they are.
     pub(super) fn write(&self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
         self.files.lock().write(file, kept, change);
     }
@@ -221,7 +223,7 @@ fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
     move |error| OpenError::Io { path: path.to_owned(), error }
 }
 
-/// Makes a folder and those above it, so that they outlast a loss of power.
+/// Creates a folder and its missing parents, and syncs them so that they survive a loss of power.
 fn create_folder(folder: &Path) -> io::Result<()> {
     let folder = std::path::absolute(folder)?;
     let missing = folder.ancestors().take_while(|above| !above.exists()).count();
@@ -244,7 +246,7 @@ fn lock(path: &Path) -> Result<File, OpenError> {
     Ok(file)
 }
 
-/// Reads the journal. Returns its files, its bytes, and the end of its whole records.
+/// Reads the journal. Returns the files that it holds, its raw bytes, and the end of its last complete record.
 fn read_journal(folder: &Path) -> Result<(Files, Vec<u8>, End), OpenError> {
     let file = folder.join(JOURNAL);
     let bytes = fs::read(&file).map_err(refused(&file))?;
@@ -267,7 +269,7 @@ pub(super) fn read_id(folder: &Path) -> Result<u32, OpenError> {
     Ok(read_journal(folder)?.2.salt)
 }
 
-/// The contents of all files, without a lock and without any write.
+/// Reads all files of the disk in `folder`, without locking it or writing to it.
 pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
     let read = |content| match content {
         Content::Bytes(bytes) => Ok(bytes),
@@ -279,7 +281,8 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
 }
 
-/// Reads the journal, and checks the blobs that it names. Only then does it copy a torn record aside, and cut it off.
+/// Loads the files from the journal, and checks their blobs. If all is intact, saves a copy of a torn last record, and
+/// cuts it off.
 fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;

@@ -9,7 +9,7 @@ use std::{fmt, io};
 pub enum OpenError {
     /// The operating system has reported an error.
     Io {
-        /// The file or folder.
+        /// The file or folder that the failed operation used.
         path: PathBuf,
         /// The error of the operating system.
         error: io::Error,
@@ -18,7 +18,7 @@ pub enum OpenError {
     InUse {
         /// The lock file.
         file: PathBuf,
-        /// The process that the file names.
+        /// The id of the process that holds the lock, if the lock file has it.
         process: Option<u32>,
     },
     /// Data that was synced is missing, or has changed.
@@ -30,7 +30,7 @@ pub enum OpenError {
     },
     /// A later release has written the folder.
     Newer {
-        /// The journal.
+        /// The path of the journal file.
         file: PathBuf,
         /// The version of the journal's format.
         version: u32,

@@ -1,50 +1,51 @@
-//! Images of a disk as a crash would leave it: to compare, to keep, and to restore to another disk.
+//! Disk images: the synced files of a disk, as a crash would leave them. An image can be compared, kept, and restored
+//! to another disk.
 
 use super::Disk;
 use crate::base::ids::NodeId;
 use crate::dispatch;
 use crate::world::image::Image;
 
-/// Returns the files that would survive if the node crashed now, whether it is up or not. This takes no step, and may
-/// be called from any thread of the world, an observer included.
+/// Returns the files that would survive if the node crashed now, whether it is up or not. This is no scheduling point,
+/// and any thread of the run may call it, even in an observer.
 ///
 /// The image shares its bytes with the disk. While the image is kept, the next sync of a file costs a copy of that
 /// file.
 ///
 /// # Panics
 ///
-/// Panics outside of a world.
+/// Panics outside of `simulate` and `run_real`.
 #[track_caller]
 pub fn image_of(node: NodeId) -> Image {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
 }
 
 /// Counts the syncs of a node's disk that made something durable. While the count stays the same, so does the result of
-/// [`image_of`]. This takes no step.
+/// [`image_of`]. This is no scheduling point.
 ///
 /// # Panics
 ///
-/// Panics outside of a world.
+/// Panics outside of `simulate` and `run_real`.
 #[track_caller]
 pub fn version_of(node: NodeId) -> u64 {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or(0, |disk| disk.version))
 }
 
 impl Disk {
-    /// What a crash now would leave of this disk; see [`image_of`].
+    /// Returns the files of this disk that would survive a crash now. See [`image_of`].
     #[track_caller]
     pub fn image(&self) -> Image {
         image_of(self.life().node)
     }
 
-    /// Counts what was made durable; see [`version_of`].
+    /// Returns the number of this disk's syncs that made something durable. See [`version_of`].
     #[track_caller]
     pub fn version(&self) -> u64 {
         version_of(self.life().node)
     }
 
     /// Gives the disk the files of an image, durable at once, so that a node can start from another node's state. This
-    /// takes no step and no time, and no observer sees it.
+    /// takes no time, is no scheduling point, and is not shown to observers.
     ///
     /// In this example, each sync of a server starts a copy of it in a world of its own, as after a
     /// crash.

@@ -1,4 +1,4 @@
-//! The bytes of a journal: a head, and one record for each sync.
+//! The file format of a disk's journal: a header, and one record for each sync.
 //!
 //! ```text
 //! journal = "RAFTLAB\n"  version:u32  salt:u32  crc:u32  record..  zeros
@@ -29,7 +29,7 @@ const MAGIC: &[u8; 8] = b"RAFTLAB\n";
 pub(super) const VERSION: u32 = 1;
 const HEAD_BYTES: usize = 20;
 const FRAME_BYTES: usize = 26;
-/// The first and the last byte of a record. No flipped bit makes it zero.
+/// The value of the first and the last byte of a record. No single flipped bit makes it zero, as an unwritten byte is.
 const MARK: u8 = 0xA5;
 /// The smallest unit that a disk writes at once.
 const SECTOR_BYTES: usize = 512;
@@ -44,7 +44,7 @@ pub(super) enum Edit<'a> {
 /// Why a journal cannot be used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Unreadable {
-    /// The head or the record at this byte is damaged.
+    /// The header or the record at this byte offset is damaged.
     Damaged(usize),
     /// The journal has this version, which is newer than this release can read.
     Newer(u32),
@@ -55,7 +55,7 @@ pub(super) enum Unreadable {
 pub(super) struct End {
     pub(super) salt: u32,
     number: u64,
-    /// Where the last record begins.
+    /// The byte offset at which the journal's last record begins.
     pub(super) last_at: usize,
     pub(super) at: usize,
 }
@@ -66,14 +66,14 @@ struct Frame {
     crc: u32,
 }
 
-/// The head of a new journal.
+/// Returns the header of a new journal, and the position for its first record.
 pub(super) fn head(salt: u32) -> (Vec<u8>, End) {
     let mut head = [&MAGIC[..], &VERSION.to_le_bytes(), &salt.to_le_bytes()].concat();
     head.extend(crc32fast::hash(&head).to_le_bytes());
     (head, End { salt, number: 0, last_at: 0, at: HEAD_BYTES })
 }
 
-/// Adds a change to those of a record.
+/// Encodes an edit of the file `name`, and appends it to the `changes` of a record.
 pub(super) fn push(changes: &mut Vec<u8>, name: &str, edit: Edit<'_>) {
     let number = |number: usize| (number as u64).to_le_bytes();
     changes.push(u8::from(matches!(edit, Edit::Blob(_))));
@@ -118,7 +118,7 @@ impl End {
         hasher.finalize()
     }
 
-    /// The frame that `bytes` begin with.
+    /// Parses the frame (a record's header or trailer) at the start of `bytes`. Returns None if it is not valid.
     fn frame(&self, bytes: &[u8]) -> Option<Frame> {
         let [MARK, fields @ .., MARK] = bytes.get(..FRAME_BYTES)? else { return None };
         let mut fields = Fields(fields);
@@ -126,7 +126,7 @@ impl End {
         (fields.u32()? == self.checksum(&bytes[..FRAME_BYTES - 5])).then_some(frame)
     }
 
-    /// The changes of the next record, if it is whole.
+    /// Returns the encoded changes of the next record, or None if that record is incomplete or corrupt.
     fn changes<'a>(&self, journal: &'a [u8]) -> Option<&'a [u8]> {
         let mut rest = Fields(&journal[self.at..]);
         let first = rest.take(FRAME_BYTES)?;
@@ -135,7 +135,8 @@ impl End {
         (rest.take(FRAME_BYTES)? == first && crc32fast::hash(changes) == frame.crc).then_some(changes)
     }
 
-    /// True if a crash explains what follows the last whole record.
+    /// True if the bytes after the last complete record can be a write that a crash has interrupted, and need not be
+    /// damage.
     fn is_torn(&self, journal: &[u8]) -> bool {
         let frames: Vec<Frame> = (self.at..journal.len()).filter_map(|at| self.frame(&journal[at..])).collect();
         if self.number == 0 || frames.iter().any(|frame| frame.number > self.number) {
@@ -150,8 +151,8 @@ impl End {
         is_zero(rest.get(length..).unwrap_or_default()) && self.lacks_part(rest, length)
     }
 
-    /// True if some of the first `length` bytes after the last whole record were never written: the write has ended
-    /// before the last of these bytes, or a sector with some of them is missing.
+    /// True if the first `length` bytes of `rest`, which follows the last complete record, were not all written. Either
+    /// the write has ended early, or one of their sectors is all zeros.
     fn lacks_part(&self, rest: &[u8], length: usize) -> bool {
         if is_zero(rest.get(length - 1..).unwrap_or_default()) {
             return true;
@@ -190,7 +191,7 @@ fn read_head(journal: &[u8]) -> Option<(u32, u32)> {
     (fields.u32()? == crc32fast::hash(&journal[..HEAD_BYTES - 4])).then_some((version, salt))
 }
 
-/// Bytes that are not read yet.
+/// A cursor that parses fields from the front of a byte slice.
 struct Fields<'a>(&'a [u8]);
 
 impl<'a> Fields<'a> {
@@ -232,7 +233,7 @@ mod tests {
 
     use super::*;
 
-    /// A journal with a record for each of these writes, and where the last record lies.
+    /// Builds a journal with one record for each write. Returns it with the byte range of its last record.
     fn journal(writes: &[Vec<u8>]) -> (Vec<u8>, std::ops::Range<usize>) {
         let (mut journal, mut end) = head(7);
         let mut last = 0;

@@ -4,7 +4,7 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::path::Path;
 
-/// Options to write a file. If they create it, it has mode 0600.
+/// Returns options that open a file for writing. A file that they create has mode 0600.
 pub(super) fn writing() -> OpenOptions {
     let mut options = File::options();
     options.write(true);

@@ -1,4 +1,5 @@
-//! Waits while the machine lacks room on its disk, or file descriptors. Both can come back, so neither is fatal.
+//! Retries a disk operation while the machine lacks free space or file descriptors. Both can come back, so neither is
+//! fatal.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -7,27 +8,27 @@ use std::time::Duration;
 use super::Activity;
 use crate::{note, watch};
 
-/// The shortest and the longest pause between two tries.
+/// The shortest pause between two tries of a disk operation.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// The most bytes per second that may be wasted on retries of a new file that does not fit.
 const WASTE_BYTES: f64 = (1 << 20) as f64;
 
-/// A disk operation that may have to wait for room or for a file descriptor.
+/// A kind of disk operation that may have to wait for free space or for a file descriptor.
 #[derive(Clone, Copy)]
 pub(super) enum Step {
-    /// A write for which all syncs wait.
+    /// A write to the journal, or during its recovery. All syncs are blocked while it waits.
     Sync,
-    /// The write of a new journal of this size, for which all syncs wait too.
+    /// The write of a compacted journal of this many bytes. All syncs are blocked while it waits.
     Compaction(usize),
-    /// The write of a blob of this size.
+    /// The write of a blob (a large file beside the journal) of this many bytes.
     Stage(usize),
     /// The read of a blob.
     Read,
 }
 
 impl Step {
-    /// Repeats `attempt` until the machine has enough room and file descriptors.
+    /// Repeats `attempt` until it no longer fails for lack of free space or file descriptors.
     ///
     /// # Panics
     ///

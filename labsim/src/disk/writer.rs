@@ -1,4 +1,4 @@
-//! Writes the journal of a disk in a folder: appends records to the file, replaces it, and cuts it.
+//! Writes the journal file of a disk in a real folder: appends records, replaces the file, and truncates it.
 //!
 //! `journal.rs` defines the bytes.
 
@@ -13,9 +13,9 @@ use super::retry::Step;
 pub(super) const JOURNAL: &str = "journal";
 /// The file name of a new journal while it is being written.
 pub(super) const NEXT_JOURNAL: &str = "journal.next";
-/// The name of a file with bytes that were cut off the journal, before its number.
+/// The prefix of the names of the numbered files that keep bytes which were cut off the journal.
 const CUT_JOURNAL: &str = "journal.cut-";
-/// The file grows by this many zeros at a time: a sync is quicker if the file's length stays the same.
+/// The journal file grows by this many zeros at a time, because a sync is quicker if the file's length stays the same.
 const GROWTH_BYTES: usize = 256 << 10;
 
 #[derive(Debug)]
@@ -27,8 +27,8 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// Opens the journal for appending at `end`, and cuts off what follows. A killed process may not have synced the
-    /// rest.
+    /// Opens the journal for appending at `end`, and cuts off what follows. It also syncs the records before `end`,
+    /// which a killed process may not have done.
     pub(super) fn resume(folder: &Path, journal: &[u8], end: End) -> io::Result<Self> {
         let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
         file.set_len(end.at as u64)?;
@@ -78,7 +78,7 @@ impl Writer {
     }
 }
 
-/// Makes the names in a folder durable. Only Unix has a way to ask for that.
+/// Syncs a folder, so that the files created or renamed in it are durable. Does nothing except on Unix.
 pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
     if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
 }

@@ -1,8 +1,8 @@
-//! The panic hook: how a panic in a simulated or real world is recorded.
+//! The panic hook, which records a panic in a simulation or a real-time run as that run's failure.
 //!
-//! It is that world's first failure, or a consequence of it. Everything a report needs is taken at once,
-//! since the process may not survive long enough to do it later. The hook prints nothing: the outcome
-//! does. A panic anywhere else goes to the hook that was there before.
+//! A panic is the run's first failure, or a consequence of it. Everything a report needs is taken at once, since the
+//! process may not survive long enough to do it later. The hook prints nothing: the outcome does. A panic anywhere else
+//! goes to the hook that was there before.
 
 use std::panic::PanicHookInfo;
 use std::sync::Once;

@@ -1,4 +1,4 @@
-//! Dispatch: passes a call on to the engine of the calling thread.
+//! Routes labsim's basic operations to the simulator or to OS threads, depending on where the calling thread runs.
 //!
 //! Boundary: what all worlds have: a step, a node, a thread name, random numbers. Knows no locks and no channels.
 
@@ -14,8 +14,8 @@ use crate::world::World;
 pub(crate) mod hook;
 pub(crate) mod visit;
 
-/// A visible operation that does not wait: in a simulation a step, at which another thread may take
-/// over; on an OS thread of a real world, a check that the thread is still alive.
+/// Marks a non-blocking operation. In a simulation, another thread may be scheduled here. In a real-time run, the
+/// thread stops here if its node is paused or has crashed.
 #[inline]
 pub(crate) fn step(place: CallSite) {
     match mode() {
@@ -25,7 +25,7 @@ pub(crate) fn step(place: CallSite) {
     }
 }
 
-/// Checks that a thread of a real world is still alive, for calls that are no steps. Does nothing in a simulation.
+/// In a real-time run, stops the calling thread if its node is paused or has crashed. Does nothing in a simulation.
 #[inline]
 pub(crate) fn check() {
     if mode() == Mode::Real {
@@ -33,8 +33,8 @@ pub(crate) fn check() {
     }
 }
 
-/// Runs `f` on the tables of the calling thread's world: nodes, links, disks,
-/// notes. `None` outside of one.
+/// Runs `f` on the shared state of the calling thread's run: nodes, links, disks and notes. Returns `None` outside of a
+/// run.
 #[inline]
 pub(crate) fn with_world<R>(f: impl FnOnce(&World) -> R) -> Option<R> {
     match mode() {
@@ -44,7 +44,7 @@ pub(crate) fn with_world<R>(f: impl FnOnce(&World) -> R) -> Option<R> {
     }
 }
 
-/// Runs `f` on the tables of the calling thread's world. Panics outside of a world.
+/// Runs `f` on the shared state of the calling thread's run, such as its nodes and links. Panics outside of a run.
 #[inline]
 #[track_caller]
 pub(crate) fn on_world<R>(f: impl FnOnce(&World) -> R) -> R {
@@ -57,7 +57,7 @@ pub(crate) fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
     (mode() == Mode::Simulated).then(|| sim::with(f))
 }
 
-/// The life that the calling thread belongs to, if it belongs to a node.
+/// Returns the incarnation of the node that the calling thread belongs to, if it belongs to a node.
 #[inline]
 pub(crate) fn life() -> Option<Life> {
     match mode() {
@@ -75,8 +75,8 @@ pub(crate) fn thread_name() -> String {
     }
 }
 
-/// The time since the calling thread's world began: virtual, or the machine's in
-/// a real world; zero outside of one. It costs no step.
+/// Returns the time since the calling thread's run began, or zero outside of a run. It is virtual time in a simulation,
+/// and else real time. The call is no scheduling point.
 pub fn elapsed() -> Duration {
     match mode() {
         Mode::Simulated => Duration::from_nanos(sim::with(sim::Core::now)),
@@ -85,7 +85,7 @@ pub fn elapsed() -> Duration {
     }
 }
 
-/// 64 bits from the stream of the calling thread's node and life.
+/// Draws 64 random bits from the stream of the calling thread's node, in its current incarnation.
 pub(crate) fn draw() -> u64 {
     let life = life();
     match with_world(|world| world.draw(life)) {
@@ -100,8 +100,8 @@ pub(crate) fn draw() -> u64 {
     }
 }
 
-/// True if the calling thread is being ended: its node crashed or its run is over,
-/// and what it still does must have no effect.
+/// True if the calling thread is being killed, because its node has crashed or its run is over. What it still does must
+/// have no effect.
 pub fn is_dying() -> bool {
     match mode() {
         Mode::Simulated => sim::with(sim::Core::is_dying),
@@ -110,12 +110,12 @@ pub fn is_dying() -> bool {
     }
 }
 
-/// The calling thread's node, by name.
+/// Returns the name of the calling thread's node, if it has one.
 pub(crate) fn node_name() -> Option<String> {
     life().and_then(|life| with_world(|world| world.name_if_free(life.node)))
 }
 
-/// A failure of the calling thread, now.
+/// Creates a `Failure` with the calling thread's name and node, and the current time.
 #[track_caller]
 pub(crate) fn failure(kind: FailureKind, message: impl Into<String>) -> Failure {
     Failure { node: node_name(), ..Failure::new(kind, message, elapsed(), thread_name()) }
@@ -126,7 +126,7 @@ pub fn is_simulated() -> bool {
     mode() == Mode::Simulated
 }
 
-/// The seed of the world that the calling thread runs in, if it runs in one.
+/// Returns the seed of the calling thread's run, or None outside of a run.
 pub fn seed() -> Option<u64> {
     with_world(|world| world.seed)
 }

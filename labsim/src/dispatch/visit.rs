@@ -1,4 +1,5 @@
-//! Threads that use the memory of a node that they do not belong to.
+//! Visits, in which a thread from outside a node, such as a test's, calls the node's code directly and survives its
+//! crash.
 
 use std::cell::Cell;
 use std::fmt;
@@ -8,8 +9,8 @@ use crate::base::ids::{Down, Life};
 use crate::base::unwinding::OnDrop;
 use crate::sim::Core;
 
-/// Runs `call`, which uses the memory of a node, on a thread that does not belong to the
-/// node: a test can query a server in this way without a message.
+/// Runs `call`, which uses a node's memory, on a thread that does not belong to that node. In this way a test can query
+/// a server without a message.
 ///
 /// ```
 /// use labsim::{Config, node::{self, Node}, simulate, sync::Mutex, thread, time::Duration};
@@ -46,7 +47,7 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     })
 }
 
-/// Runs `call` as a [`visit`], in which the threads that `call` spawns belong to `host`.
+/// Runs `call` as a [`visit`] to the node `host`. The threads that `call` spawns belong to that node.
 pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer = set_host(Some(host));
     let _restore = OnDrop(|| {
@@ -55,7 +56,8 @@ pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, C
     visit(call)
 }
 
-/// The life that the calling thread acts for: that of the node which it visits, or else its own.
+/// Returns the node incarnation that the calling thread acts for: the one it is visiting with `Node::visit`, or else
+/// its own.
 pub(crate) fn acting_life() -> Result<Option<Life>, Down> {
     match super::in_simulation(Core::host).unwrap_or_else(|| HOST.get()) {
         Some(host) if super::on_world(|world| world.is_current(host)) => Ok(Some(host)),
@@ -68,7 +70,7 @@ fn set_host(host: Option<Life>) -> Option<Life> {
     super::in_simulation(|core| core.set_host(host)).unwrap_or_else(|| HOST.replace(host))
 }
 
-/// The node that was [visited](visit) has crashed in the middle of a change.
+/// The error that says that a [visited](visit) node has crashed, perhaps in the middle of changing its data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Crashed;
 
@@ -81,9 +83,9 @@ impl fmt::Display for Crashed {
 impl std::error::Error for Crashed {}
 
 thread_local! {
-    /// Whether this OS thread visits a node. Simulated threads have this flag in their slots.
+    /// True while this OS thread is inside `visit`. A simulated thread keeps this flag in its scheduler slot.
     static VISITS: Cell<bool> = const { Cell::new(false) };
-    /// The life of the node that it visits, if the visit names one.
+    /// The node incarnation that this OS thread acts for, while it is inside `Node::visit`.
     static HOST: Cell<Option<Life>> = const { Cell::new(None) };
 }
 
@@ -91,8 +93,7 @@ fn set_visiting(visits: bool) -> bool {
     super::in_simulation(|core| core.set_visiting(visits)).unwrap_or_else(|| VISITS.replace(visits))
 }
 
-/// Unwinds the calling thread up to its [`visit`]. Returns if the thread is not in a visit, or must
-/// not unwind.
+/// Aborts the enclosing [`visit`] by unwinding up to it. Returns if the thread is not in a visit, or must not unwind.
 #[cold]
 pub(crate) fn end_visit() {
     let may_end = super::in_simulation(Core::may_end_visit);

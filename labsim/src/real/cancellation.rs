@@ -1,4 +1,4 @@
-//! How OS threads die and pause with their node.
+//! Kills or pauses the OS threads of a real-time run when their node crashes or is paused.
 //!
 //! An OS thread cannot be stopped from outside, so it is cancelled: each life has a channel that
 //! carries nothing, and is disconnected when the life ends. A thread checks that channel at each
@@ -24,9 +24,10 @@ use crate::world::World;
 
 thread_local! {
     static CURRENT: RefCell<Option<RealThread>> = const { RefCell::new(None) };
-    /// The number of lock observers that this thread is running at present.
+    /// The nesting depth of lock observers (callbacks that run at an unlock) on this thread. A pause waits until it
+    /// is 0.
     static OBSERVING: Cell<u32> = const { Cell::new(0) };
-    /// How many selected operations the thread has yet to finish.
+    /// The number of channel operations that a `select` has chosen for this thread, and that it has yet to finish.
     static FINISHING: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -39,17 +40,18 @@ pub(crate) struct RealThread {
     pub(super) parker: Parker,
 }
 
-/// What the threads of one real world share besides the world.
+/// The thread bookkeeping that all threads of one real-time run share.
 pub(super) struct Shared {
-    /// The controls of each life, and of the threads that belong to no node. None when the run is over.
+    /// The cancel and pause controls for the threads of each node incarnation, and of no node. None when the run is
+    /// over.
     control: Mutex<Option<BTreeMap<Option<Life>, Arc<ThreadControl>>>>,
     pub(super) threads: AtomicUsize,
 }
 
-/// A channel that carries nothing. It is disconnected when something happens.
+/// Both ends of a channel that carries no messages. It signals an event by being disconnected.
 type Ends = (Sender<()>, Receiver<()>);
 
-/// The channels that cancel or pause the threads of one life.
+/// The channels that cancel or pause the threads of one incarnation of a node.
 pub(super) struct ThreadControl {
     /// The sender that is dropped to cancel the threads.
     alive: Mutex<Option<Sender<()>>>,
@@ -102,7 +104,7 @@ impl RealThread {
         self.control.cancelled.try_recv() == Err(TryRecvError::Disconnected)
     }
 
-    /// The clock of the thread's node, if some node's clock goes wrong.
+    /// Returns the clock of the thread's node, or None if it has no node or no node's clock was ever changed.
     fn own_clock(&self) -> Option<NodeClock> {
         if !self.world.own_clocks.load(Ordering::SeqCst) {
             return None;
@@ -111,7 +113,7 @@ impl RealThread {
     }
 }
 
-/// Runs `f` on the state of the calling thread. Returns None outside of real worlds.
+/// Runs `f` on the state of the calling thread. Returns None unless the thread belongs to a real-time run.
 pub(crate) fn with<R>(f: impl FnOnce(&RealThread) -> R) -> Option<R> {
     // The destructor of another thread-local may call this when `CURRENT` is gone.
     (mode() == Mode::Real).then(|| CURRENT.with_borrow(|current| current.as_ref().map(f)))?
@@ -141,9 +143,8 @@ pub(crate) fn is_dead() -> bool {
     with(RealThread::is_dead) == Some(true)
 }
 
-/// True if the calling thread must not go on at present: its node is paused. Its
-/// observers run to their end first, since threads of other nodes may be waiting
-/// for the same listener.
+/// True if the calling thread must stop now because its node is paused. A running lock observer finishes first, since
+/// threads of other nodes may be waiting for the same listener.
 #[inline]
 pub(crate) fn is_paused() -> bool {
     let is_held_back = |thread: &RealThread| thread.control.is_gate_shut.load(Ordering::SeqCst) && !thread.is_dead();
@@ -157,33 +158,31 @@ pub(super) fn stay_while_paused() {
     }
 }
 
-/// Passes the result of a wait through, after blocking for as long as the thread's node is paused.
+/// Returns `result` after blocking while the thread's node is paused. Ends the thread if its node has crashed.
 pub(crate) fn stay<R>(result: R) -> R {
     check();
     result
 }
 
-/// Runs an observer of a lock: a pause takes effect after it.
+/// Runs a lock's observer callback, and defers any pause of the node until it has returned.
 pub(crate) fn observe(observer: impl FnOnce()) {
     OBSERVING.set(OBSERVING.get() + 1);
     let _restore = OnDrop(|| OBSERVING.set(OBSERVING.get() - 1));
     observer();
 }
 
-/// What the clock of the calling thread's node shows when the machine's shows
-/// `nanos`.
+/// Converts the real time `nanos` to the reading of the clock of the calling thread's node.
 pub(crate) fn clock_reading(nanos: u64) -> u64 {
     with(RealThread::own_clock).flatten().map_or(nanos, |clock| clock.reading(nanos))
 }
 
-/// How long the machine takes until the clock of the calling thread's node has
-/// counted `duration`.
+/// Converts a `duration` on the clock of the calling thread's node to real time.
 pub(crate) fn machine_time(duration: Duration) -> Duration {
     with(RealThread::own_clock).flatten().map_or(duration, |clock| clock.world_time(duration))
 }
 
-/// A guard that keeps its thread from being ended while a selected operation is half done. The thread at the other end
-/// spins until the operation is finished.
+/// A guard that keeps its thread from being killed while a selected channel operation is half done. The thread at the
+/// other end spins until the operation is finished.
 pub(crate) struct Finishing(());
 
 impl Finishing {
@@ -199,8 +198,8 @@ impl Drop for Finishing {
     }
 }
 
-/// Ends a thread that was cancelled while it waited. Returns only if the thread is unwinding already, so that its
-/// destructor stops waiting, or if it has a selected operation to finish first.
+/// Unwinds the calling thread, which was cancelled. Returns if it is already unwinding, so that its destructor stops
+/// waiting, or if it must finish a selected channel operation first.
 pub(crate) fn die() {
     // It unwinds already, or has an operation to finish (see [`Finishing`]).
     if !std::thread::panicking() && FINISHING.get() == 0 {
@@ -208,12 +207,13 @@ pub(crate) fn die() {
     }
 }
 
-/// A channel that is disconnected when the calling thread is cancelled, for a selection.
+/// Returns a channel that is disconnected when the calling thread is cancelled, so that a `select` can wait for that
+/// too.
 pub(crate) fn cancellation() -> Receiver<()> {
     with(|thread| thread.control.cancelled.clone()).expect("the caller runs in a real world")
 }
 
-/// Records a failure of the calling thread's world and ends its run.
+/// Records a failure of the calling thread's run, and ends that run.
 pub(crate) fn fail(failure: Failure) {
     let Some(thread) = CURRENT.with_borrow(Clone::clone) else { return };
     thread.world.fail(failure);
@@ -241,14 +241,14 @@ impl Shared {
     }
 }
 
-/// Kills the threads of `life`. Does not return if the caller is one of them.
+/// Kills the threads of the node incarnation `life`. Does not return if the caller is one of them.
 pub(crate) fn crash(life: Life) {
     reins_of(life).cancel();
     check();
 }
 
-/// Lets the threads of `life` go no further than to their next call into
-/// labsim. If the caller is one of them, returns when they are resumed.
+/// Pauses the threads of the node incarnation `life` at their next call into labsim. If the caller is one of them,
+/// returns when they are resumed.
 pub(crate) fn pause(life: Life) {
     reins_of(life).shut_gate();
     check();

@@ -1,4 +1,4 @@
-//! A world on OS threads, in real time.
+//! The engine of `run_real`, which runs nodes on OS threads and in real time, without the simulator.
 //!
 //! Nodes and links work as in a simulation, but threads, locks and clocks are the machine's.
 //!
@@ -33,7 +33,7 @@ pub(crate) use self::wait::{Ended, Parker, Waiters, parker, sleep};
 /// How long a real run waits at its end for threads that have not ended yet.
 const STRAGGLERS_WAIT: Duration = Duration::from_secs(2);
 
-/// Starts an OS thread in `life`.
+/// Starts an OS thread that belongs to the node incarnation `life`, or to no node.
 ///
 /// `body` begins with [`begin`] and does not unwind.
 pub(crate) fn spawn(
@@ -79,8 +79,7 @@ fn failure(kind: FailureKind, message: String) -> Failure {
     Failure { node, ..Failure::new(kind, message, at, std::thread::current().name().unwrap_or("unnamed")) }
 }
 
-/// Fails the run for a panic that the hook has not seen. It is not known where the panic began,
-/// only where the thread was `spawned`.
+/// Fails the run for a panic that the panic hook has not seen. The report can only name where the thread was `spawned`.
 pub(crate) fn report_silent_panic(payload: &(dyn Any + Send), spawned: CallSite) {
     if payload.is::<Dying>() || with(|thread| thread.world.has_failed()) != Some(false) {
         return;

@@ -1,4 +1,4 @@
-//! The waits of OS threads in a real world, which a crash of the thread's node interrupts.
+//! Sleeping, joining and waiting for OS threads in a real-time run. A crash of the thread's node interrupts each wait.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::base::mode::{Mode, mode};
 
 /// Lets other threads wait for the end of an OS thread.
 pub(crate) struct Ended {
-    /// Disconnected when the thread is gone; nothing is ever sent.
+    /// A channel that is disconnected when the thread has ended. Nothing is ever sent on it.
     pub(super) gone: Receiver<()>,
 }
 
@@ -35,7 +35,7 @@ impl Ended {
     }
 }
 
-/// Sleeps in real time, or until the calling thread is to die.
+/// Sleeps in real time. Ends the calling thread if its node crashes or its run ends meanwhile.
 pub(crate) fn sleep(duration: Duration) {
     if cancellation().recv_timeout(duration) == Err(RecvTimeoutError::Disconnected) {
         die();
@@ -43,7 +43,7 @@ pub(crate) fn sleep(duration: Duration) {
     check();
 }
 
-/// The OS threads of a real world that wait on one condition.
+/// The queue of the OS threads that wait on one condition variable in a real-time run.
 ///
 /// Each has a channel of its own, so that it can wait for its notification, its cancellation and
 /// its time-out at once. A notification is never lost: a thread that is taken off the list has got
@@ -70,15 +70,14 @@ impl Waiters {
         all.into_iter().map(Self::wake).count()
     }
 
-    /// Wakes a thread that is off the list already. If its time is up just now, it
-    /// does not receive this, but counts as notified: it will not find itself on
-    /// the list.
+    /// Wakes a thread that was already removed from the queue. If its wait has just timed out, it misses the signal,
+    /// but sees from its removal that it was notified.
     fn wake(waiter: Sender<()>) {
         let _ = waiter.try_send(());
     }
 
-    /// Releases the lock, waits, and takes it again. Returns whether the time was up. Ends the
-    /// calling thread if it is to die.
+    /// Releases the lock, waits for a notification, and locks again. Returns whether the wait timed out. Ends the
+    /// thread if it was killed.
     pub(crate) fn wait<T: ?Sized>(&self, data: &mut parking_lot::MutexGuard<'_, T>, timeout: Option<Duration>) -> bool {
         let (woken_tx, woken_rx) = crossbeam_channel::bounded(1);
         let cancelled = cancellation();
@@ -108,7 +107,7 @@ impl Waiters {
         !is_notified
     }
 
-    /// Takes a thread off the list. Returns whether it was there.
+    /// Removes a thread from the queue of waiters. Returns whether it was there.
     fn take_off(&self, thread: &Sender<()>) -> bool {
         let mut waiting = self.waiting.lock();
         let at = waiting.iter().position(|waiter| waiter.same_channel(thread));

@@ -31,10 +31,10 @@ const FIRST_LINE: &str = "labsim run, version ";
 const VERSION: u64 = 1;
 /// The largest size of a run file that is read.
 const BYTES_MAX: u64 = 64 << 20;
-/// The widest text behind which the names of decisions are still aligned in one column.
+/// The longest description of a decision that still counts for aligning the names after the descriptions in one column.
 const TEXT_WIDTH_MAX: usize = 90;
 
-/// A seed with the decisions that it keeps, and what happened in that run.
+/// A saved run that can be replayed: its seed, the decisions (faults, preemptions) that it keeps, and how it failed.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct RunFile {
     /// The name of the test.
@@ -43,24 +43,25 @@ pub struct RunFile {
     pub seed: u64,
     /// How the run failed, in one line.
     pub breaks: String,
-    /// The hash of the run. `neighbour` and `difference` need not be true of a run with another hash.
+    /// The hash of the saved run. `neighbour` and `difference` hold only for a replay with the same hash.
     pub hash: u64,
-    /// A decision without which the run passed.
+    /// A kept decision, such as a fault, whose removal made the run pass.
     pub neighbour: Option<Name>,
-    /// The first effect of leaving `neighbour` out, in words. It may be empty.
+    /// A description of the first thing that changes in the run if the decision `neighbour` is removed. It may be
+    /// empty.
     pub difference: String,
     /// The decisions that the run keeps. A file stores only the names that appear in `story`.
     pub kept: Kept,
     /// The kept decisions, with their times and descriptions.
     pub story: Vec<Decision>,
-    /// How many decisions were removed from the file since it was written.
+    /// How many decision lines the user has deleted from the file since it was written.
     pub removed: usize,
     /// The effects of the decisions, with their times. They are written as comments, and are not read back.
     pub comments: Vec<(Duration, String)>,
 }
 
 impl RunFile {
-    /// Reads a file in UTF-8, UTF-16 or any encoding that contains ASCII, with any line ends.
+    /// Reads a run file, which may be in UTF-8, UTF-16 or any encoding that contains ASCII, and have any line ends.
     ///
     /// # Errors
     ///
@@ -102,13 +103,14 @@ impl RunFile {
             .inspect_err(|_| _ = fs::remove_file(&new))
     }
 
-    /// The decision without which a run with this hash and the story `now` passes, if that is known.
+    /// Finds the decision whose removal makes the run pass among `now`, the decisions of a replay. Returns None unless
+    /// the replay's `hash` matches the file's.
     pub fn neighbour_of<'a>(&self, hash: u64, now: &'a [Decision]) -> Option<&'a Decision> {
         now.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
     }
 
-    /// Describes the first line of the file's story that does not match the story `now` of a replay. Returns None if
-    /// the user has removed a decision, which changes what follows on purpose.
+    /// Describes the first of the file's decisions that differs from `now`, the decisions of a replay. Returns None if
+    /// all match, or if the user has deleted a decision, which changes the run on purpose.
     pub fn misfit(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
@@ -213,7 +215,7 @@ impl FromStr for RunFile {
     }
 }
 
-/// The lines that are read, with their numbers.
+/// Returns the trimmed lines of a run file with their numbers, without empty lines and comments.
 fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let all = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
     (1..).zip(all.map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))

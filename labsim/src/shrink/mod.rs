@@ -17,7 +17,7 @@ use crate::base::decision::{Kept, Name, Taken};
 #[doc(hidden)]
 pub use crate::compat::*;
 
-/// A run that is to be tried.
+/// A candidate run that shrinking wants tried: the decisions to keep, and limits on its length.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Trial {
     /// The decisions that the trial keeps.
@@ -44,7 +44,7 @@ pub enum Verdict {
     Passed,
     /// The trial fails in another way, or was stopped.
     Other,
-    /// The trial had to be ended by force. That takes seconds, and so costs half of the budget.
+    /// The trial had to be ended by force. That takes seconds, so it is charged half of the search's budget.
     Lost,
 }
 
@@ -59,30 +59,32 @@ pub struct TrialResult {
     pub elapsed: Duration,
     /// The number of steps that the trial took.
     pub steps: u64,
-    /// The trial's other costs, counted as steps. The number must be the same on every machine.
+    /// The trial's costs besides its steps, converted to steps for the search's budget. It must be the same on every
+    /// machine.
     pub overhead: u64,
 }
 
-/// Makes trials of one program under one seed.
+/// The executor of a shrinking search, which runs candidate runs (trials) of one program under one seed.
 pub trait Runner {
-    /// Runs these trials, and returns their results in order. `None` ends the search, with the best run so far.
+    /// Runs these trials, and returns their results in order. `None` ends the search with the smallest failing run so
+    /// far.
     fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>>;
 
-    /// Returns how many trials the runner makes at a time. The result of a search does not depend on this number.
+    /// Returns how many trials the runner can run in parallel. The result of the search does not depend on this number.
     fn width(&self) -> usize {
         1
     }
 
-    /// Is called after each trial, with the steps that are spent and the best run so far.
+    /// Receives the progress after each trial: the steps spent, and the result of the smallest failing run so far.
     fn progress(&mut self, _spent: u64, _best: &TrialResult) {}
 }
 
-/// The result of a search.
+/// The result of shrinking a failed run.
 #[derive(Clone, Debug)]
 pub struct ShrinkResult {
     /// The decisions of the smallest run that was found.
     pub kept: Kept,
-    /// A kept decision without which the run passes.
+    /// A kept decision, such as a fault, whose removal makes the run pass.
     pub neighbour: Option<Name>,
     /// How many runs were tried.
     pub trials: u64,

@@ -15,22 +15,22 @@ use std::time::Duration;
 use super::{Runner, ShrinkResult, Trial, TrialResult, Verdict};
 use crate::base::decision::{Kept, Kind, Name, Taken};
 
-/// The kinds of decision that a test takes, in the order in which the search leaves them out.
+/// The kinds of decision that the test's own code takes, in the order in which the search tries to remove them.
 const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
-/// The kinds of decision that the simulator takes. Their names mean something else after most changes.
+/// The kinds of decision that the simulator takes. After most changes to a run, their names refer to other events.
 const NOISE: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
-/// How much longer than the best run a trial may take: about one election.
+/// How much longer than the smallest failing run so far a trial may last. It is about the time of one election.
 const TIME_SLACK: Duration = Duration::from_millis(500);
-/// A trial may take a quarter more steps than the best run, and this many besides.
+/// The steps that a trial may take beyond 1.25 times those of the smallest failing run so far.
 const STEP_SLACK: u64 = 20_000;
-/// What any trial costs, counted as steps.
+/// The fixed cost of a trial, in steps, which is charged to the search's budget besides its own steps.
 const TRIAL_STEPS: u64 = 300;
 /// The number of parts into which `keep_one_part` divides the decisions of a kind.
 const PARTS: usize = 16;
-/// The most decisions of one noise kind that are listed by name. With more, the whole kind is kept, since nobody could
-/// read the list.
+/// The most decisions of one simulator kind (`NOISE`) that are listed by name. With more, the whole kind is kept, since
+/// nobody could read the list.
 const STORY_MAX: usize = 200;
 
 /// Searches for the fewest decisions of `kept` with which the run still fails. `first` is the result of the run with
@@ -60,10 +60,10 @@ pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runn
     ShrinkResult { kept: search.kept, neighbour, trials: search.trials, is_minimal }
 }
 
-/// The state of a search. Its methods return `None` if their part of the budget is spent.
+/// The state of a shrinking search. Its methods return `None` when the current stage has spent its part of the budget.
 struct Search<'a> {
     runner: &'a mut dyn Runner,
-    /// The best run so far, and its result.
+    /// The decisions of the smallest failing run so far, whose result is `best`.
     kept: Kept,
     best: TrialResult,
     /// The virtual time at which the original run failed.
@@ -73,7 +73,7 @@ struct Search<'a> {
     limit: u64,
     spent: u64,
     trials: u64,
-    /// The digests of the runs that were tried.
+    /// The hashes of the decision sets that were tried, so that none is tried twice.
     known: BTreeSet<u64>,
     is_stopped: bool,
 }
@@ -84,7 +84,8 @@ impl Search<'_> {
         stage(self)
     }
 
-    /// Leaves out whole kinds and parts of the test, while the noise that is needed is still open.
+    /// Runs the coarse first stage, which removes whole kinds of decision and large parts of the test. The simulator's
+    /// kinds that are needed stay kept as a whole.
     fn take_large_steps(&mut self) -> Option<()> {
         // Clients that call as fast as they can would make more calls in a calmer run.
         if self.names(Kind::Operation).len() > STORY_MAX {
@@ -121,8 +122,8 @@ impl Search<'_> {
         }
     }
 
-    /// Tries each part of a kind's decisions alone. Most failures need only one scenario, or the calls of one moment,
-    /// usually the last. Such runs are cheap too.
+    /// Splits a kind's decisions into parts, and tries to keep only one part, the last first. Most failures need only
+    /// one scenario, or the calls of one moment. Such runs are cheap too.
     fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
         let (names, none) = (self.names(kind), self.without(&[kind]));
         if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
@@ -131,8 +132,8 @@ impl Search<'_> {
         Some(())
     }
 
-    /// Leaves out all decisions of a kind, then halves, quarters, and at last single decisions. The kinds take turns,
-    /// so that a kind which is needed does not use up the budget.
+    /// Tries to remove all decisions of a kind, then halves, quarters, and at last single ones. The kinds take turns,
+    /// so that a kind which the failure needs does not use up the budget.
     fn halve(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         let mut parts = 1;
         loop {
@@ -146,8 +147,8 @@ impl Search<'_> {
         }
     }
 
-    /// Divides the decisions of a kind by time, and leaves out each part that is not needed. Returns whether it left
-    /// out any part.
+    /// Splits a kind's decisions into `parts` by time, and removes each part that the failure does not need. Returns
+    /// whether it removed any.
     fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
         let size = self.names(kind).len().div_ceil(parts).max(1);
         let (mut from, mut has_calmed) = (0, false);
@@ -161,13 +162,13 @@ impl Search<'_> {
         }
     }
 
-    /// The names of a kind in the best run, each once.
+    /// Returns the distinct names of the decisions of one kind in the smallest failing run so far.
     fn names(&self, kind: Kind) -> Vec<Name> {
         let mut seen = BTreeSet::new();
         self.best.taken.names.iter().copied().filter(|name| name.kind() == kind && seen.insert(*name)).collect()
     }
 
-    /// Returns the decisions of the best run without these kinds.
+    /// Returns the decisions of the smallest failing run so far, without those of these kinds.
     fn without(&self, kinds: &[Kind]) -> Kept {
         let mut kept = self.kept.clone();
         kept.kinds.retain(|kind| !kinds.contains(kind));
@@ -175,7 +176,8 @@ impl Search<'_> {
         kept
     }
 
-    /// Keeps the decisions of a kind by their names, unless they are too many. This does not change the run.
+    /// Replaces "keep this whole kind" by the list of the kind's decisions in the current run, unless there are too
+    /// many. The run stays the same.
     fn close(&mut self, kind: Kind) {
         let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
         if self.best.taken.count(|other| other == kind) <= most {
@@ -183,8 +185,8 @@ impl Search<'_> {
         }
     }
 
-    /// Tries each candidate under this number of variants. The first that fails in the same way is the best run from
-    /// now on; returns its place among the candidates.
+    /// Tries the candidates, each with up to `variants` sets of random timeouts. Adopts the first that fails in the
+    /// same way as the smallest run so far, and returns its index.
     fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
         let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
         let step_limit = self.best.steps + self.best.steps / 4 + STEP_SLACK;
@@ -219,8 +221,8 @@ impl Search<'_> {
         }
     }
 
-    /// A decision without which the run passes. Of several, the last fault or preemption is most likely a cause of the
-    /// failure: an early one may only decide who leads.
+    /// Finds a decision whose removal makes the run pass. It tries the last faults and preemptions first, which are the
+    /// likeliest causes: an early one may only decide who leads.
     fn neighbour(&mut self) -> Option<Name> {
         let mut names: Vec<Name> =
             self.best.taken.names.iter().rev().copied().filter(|name| self.kept.names.contains(name)).collect();

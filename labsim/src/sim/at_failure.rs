@@ -1,4 +1,4 @@
-//! The `fail` event of a recorded run: which threads hold which locks at that moment, and what they wait for.
+//! Records the `fail` event of a run, which lists the locks that threads hold at the failure, and what they wait for.
 
 use super::causes::Causes;
 use super::core::Core;
@@ -8,11 +8,11 @@ use crate::base::failure::Failure;
 use crate::base::ids::Life;
 use crate::world::recorder::fields_of;
 
-/// The most threads that the event lists.
+/// The most threads that the `fail` event lists.
 const THREADS_MAX: usize = 100;
 
 impl Core {
-    /// Adds the event, with `further` fields, unless the run has failed before.
+    /// Records the `fail` event with the `further` fields, unless the run has failed before.
     pub(super) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
         if self.config.record && !self.world.has_failed() && !self.world.ignores(failure) {
             let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], further()].concat();
@@ -20,7 +20,7 @@ impl Core {
         }
     }
 
-    /// A thread, with the locks that it held at a moment.
+    /// Returns the event fields that describe a thread, and the locks that it held at the time `nanos`.
     pub(super) fn recorded_thread(&self, name: &str, life: Option<Life>, nanos: u64, held: &[Held]) -> Vec<Field> {
         let lock = |held: &Held| vec![("lock", held.serial.into()), ("place", self.recorded_place(held.place))].into();
         vec![
@@ -31,7 +31,8 @@ impl Core {
         ]
     }
 
-    /// The thread that fails, then those that hold a lock, then those that wait without a time-out, the longest first.
+    /// Lists the threads for the `fail` event: the failing one, then lock holders, then those that wait without a
+    /// timeout, longest first.
     fn recorded_threads(&self) -> Value {
         // A panic may come while the table is in use.
         let Ok(schedule) = self.schedule.try_borrow() else { return Value::List(Vec::new()) };

@@ -1,4 +1,4 @@
-//! Busy loops: threads that run without making progress.
+//! Detects busy loops, in which threads keep running without making progress.
 //!
 //! A loop that polls keeps the world from ever being idle. But clients that call one after the other
 //! over a network without delay do so as well. Those pass hundreds of source lines, and a loop passes a
@@ -12,15 +12,15 @@ use super::core::{Core, Samples};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 
-/// How many samples a verdict takes.
+/// How many samples of the threads' source lines are taken to decide whether the run is in a busy loop.
 const SAMPLES: u32 = 4000;
-/// A loop has no more lines than these ..
+/// The most source lines that a busy loop may have. They must account for `SHARE` percent of the samples.
 const PLACES: usize = 8;
-/// .. which account for this share, in hundredths.
+/// The percentage of the samples that must fall on the `PLACES` most frequent source lines in a busy loop.
 const SHARE: u32 = 95;
 
 impl Core {
-    /// The world was idle for a moment.
+    /// Restarts the busy-loop detection, because all threads were idle for a moment.
     #[inline]
     pub(super) fn was_idle(&self) {
         self.busy_from.set(self.steps.get());
@@ -29,7 +29,8 @@ impl Core {
         }
     }
 
-    /// A thread has got a message or a notification.
+    /// Counts a received message or notification as progress, which restarts the busy-loop detection if the rules say
+    /// so.
     #[inline]
     pub(crate) fn did_work(&self) {
         if self.config.rules.messages_are_work {
@@ -37,14 +38,15 @@ impl Core {
         }
     }
 
-    /// True if there is reason to count where threads are.
+    /// True if more than `busy_limit` steps have passed without an idle moment, so that sampling for a busy loop
+    /// begins.
     #[inline]
     pub(super) fn seems_busy(&self) -> bool {
         self.steps.get() - self.busy_from.get() > self.config.busy_limit
     }
 
-    /// Adds a sample: the thread is at `place`, or where it last lost the processor. Returns true
-    /// if the run has failed now.
+    /// Takes a sample for the busy-loop detection, at `place` or else where the thread last stopped. Returns true if
+    /// this fails the run.
     #[cold]
     pub(super) fn sample_busy(&self, slot: u32, place: Option<CallSite>) -> bool {
         let (serial, last_place) = {

@@ -1,4 +1,4 @@
-//! The causes of events: the last event of each thread, and how other threads take it over.
+//! Tracks the causes of recorded events. Each thread has a last event, which a thread that it wakes inherits.
 //!
 //! This is done only while the run is recorded, and is never a step.
 //!
@@ -14,17 +14,17 @@ use crate::base::ids::{CallSite, Life};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {
-    /// The thread's last event. The new event then becomes the last one.
+    /// The cause is the thread's last event. The new event then becomes its last event.
     Last,
-    /// The thread's last event, which stays the last one: the new event will cause nothing.
+    /// The cause is the thread's last event, which stays its last event. So the new event causes nothing.
     Aside,
-    /// These events. The new event then becomes the thread's last one.
+    /// The causes are the events with these numbers. The new event then becomes the thread's last event.
     These(&'a [u64]),
 }
 
 impl Core {
-    /// Adds an event of the running thread. Returns its number; 0 if the table of threads is in use:
-    /// a panic may come at any time.
+    /// Records an event of the running thread, and returns its number. Returns 0 if the table of threads is borrowed,
+    /// as it may be during a panic.
     pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
         let Ok(mut schedule) = self.schedule.try_borrow_mut() else { return 0 };
         let Some(thread) = schedule.slots.get_mut(self.current.get() as usize) else { return 0 };
@@ -55,8 +55,7 @@ impl Core {
         self.schedule.borrow().slots.get(self.current.get() as usize).map_or(0, |thread| thread.cause)
     }
 
-    /// Sets whether the running thread's waits go unrecorded. Returns whether they
-    /// did before.
+    /// Sets whether the running thread's waits are left out of the record. Returns the previous setting.
     pub(crate) fn set_quiet(&self, quiet: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].quiet, quiet)
@@ -83,7 +82,8 @@ impl Core {
         self.world.record.lock().place(place)
     }
 
-    /// Returns the number of the event; 0 if this wait has none.
+    /// Records a `lock_wait` event if the running thread begins to wait for a lock. Returns its number, or 0 if none is
+    /// recorded.
     #[inline]
     pub(super) fn record_wait(&self, why: WaitKind, place: CallSite) -> u64 {
         if self.config.record
@@ -102,13 +102,13 @@ impl Core {
         0
     }
 
-    /// The wait that began with this event is over.
+    /// Adds the end time to the `lock_wait` event with this number.
     #[cold]
     pub(super) fn record_wait_end(&self, event: u64) {
         self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now.get() as f64 / 1000.0))]);
     }
 
-    /// The running thread goes on because its wait has timed out.
+    /// Records a `timer` event, because the running thread's wait has timed out.
     #[cold]
     pub(super) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
         if why != WaitKind::World && self.life().is_some() && !self.is_quiet() {
@@ -136,8 +136,8 @@ impl Core {
 
     // How a thread takes over another one's last event.
 
-    /// Ends the wait of a thread, if it is still in it. The running thread's last
-    /// event causes what it does next.
+    /// Wakes a thread, and returns whether it was still in the wait `waiter`. The running thread's last event becomes
+    /// the cause of its next one.
     #[inline]
     pub(crate) fn wake(&self, waiter: Waiter) -> bool {
         let mut schedule = self.schedule.borrow_mut();
@@ -150,7 +150,8 @@ impl Core {
 }
 
 impl Schedule {
-    /// The thread in `from` has just woken the one in `to`.
+    /// Passes the last event of the thread in the slot `from` on to the thread in the slot `to`, which it has just
+    /// woken.
     #[cold]
     pub(super) fn pass_cause(&mut self, from: u32, to: u32) {
         let Some(waker) = self.slots.get(from as usize) else { return };
@@ -169,8 +170,8 @@ impl Schedule {
         }
     }
 
-    /// The thread in `from` has released a lock: the threads that it has notified see the change
-    /// only now, so its last event by now is their cause.
+    /// Passes the last event of the thread `from` on to the threads that it notified under a lock. It has just released
+    /// a lock, so they see its changes only now.
     #[cold]
     pub(super) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
@@ -189,8 +190,8 @@ impl Schedule {
         }
     }
 
-    /// The threads of `life` will be unwound. The last event of the thread in `from`, which killed
-    /// them, causes all that they still do.
+    /// Makes the last event of the thread `from`, which has crashed the node incarnation `life`, the cause of all that
+    /// the killed threads still do.
     pub(super) fn pass_cause_to_dying(&mut self, from: u32, life: Life) {
         let cause = self.slots.get(from as usize).map_or(0, |from| from.cause);
         self.slots.iter_mut().filter(|slot| slot.life == Some(life)).for_each(|slot| slot.cause = cause);

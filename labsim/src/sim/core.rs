@@ -32,104 +32,109 @@ use crate::base::stream::scramble;
 use crate::world::World;
 use crate::world::recorder::Recorder;
 
-/// The id that no simulation has: it marks objects that are used outside of any.
+/// The simulation id that marks a lock, channel or other object as used outside of any simulation.
 pub(crate) const OUTSIDE: u32 = 1;
 
-/// The panics that have ended threads, if panics may be caught.
+/// The panics that have ended threads, in a run whose rules let a `join` catch a panic.
 #[derive(Default)]
 pub(super) struct Panics {
-    /// By the serial number of the thread.
+    /// The panics of the threads that nobody has joined yet, by the thread's serial number.
     pub(super) unjoined: BTreeMap<u32, Failure>,
     pub(super) last_joined: Option<Failure>,
 }
 
-/// The samples since the run began to look busy: a thread's serial number and slot with the line
-/// that it was at, and how often.
+/// The samples of the busy-loop detection. It maps a thread's serial number, slot, file and line to a count and the
+/// call site.
 pub(super) type Samples = BTreeMap<(u32, u32, &'static str, u32), (u32, CallSite)>;
 
-/// One simulation.
+/// The whole state of one simulation: its clock, its threads, its scheduler and its limits.
 pub(crate) struct Core {
-    /// Distinguishes the simulations of one process, so that an object of one that
-    /// turns up in another is noticed. Plays no part in what a run does.
+    /// The id of this simulation in the process, which reveals an object that another simulation has used. It does not
+    /// affect the run.
     pub(crate) id: u32,
-    /// The runs that it is nested in.
+    /// The ids of the simulations that this simulation is nested in.
     pub(super) outer: Vec<u32>,
     pub(crate) config: Config,
     /// `config.time_limit` in nanoseconds.
     pub(super) time_limit: u64,
     pub(super) scheduler: Scheduler,
-    /// At how many points of 2^32 the scheduler is asked.
+    /// The fraction of scheduling points at which the scheduler may switch threads, in units of 2^-32.
     pub(super) share_of_points: u64,
-    /// There is a point just after a lock is taken.
+    /// True if a thread may also be preempted just after it has taken a lock.
     pub(super) preempts_holders: Cell<bool>,
-    /// Nanoseconds by which threads may still be delayed.
+    /// The nanoseconds of `Config::delay_limit` that the scheduler may still use to delay threads.
     pub(super) delay_left: Cell<u64>,
     pub(super) world: Arc<World>,
-    /// This run, as the watchdog sees it.
+    /// The state that this run shares with the watchdog thread, which detects a run that hangs.
     pub(super) pulse: Arc<Pulse>,
     pub(super) begun: ThreadTime,
     // Used at every step.
     pub(super) now: Cell<u64>,
     pub(super) steps: Cell<u64>,
-    /// Points left until the limits are checked again.
+    /// The number of scheduling points until the run's limits are checked again.
     pub(super) countdown: Cell<u32>,
-    /// When the running thread got the processor.
+    /// The virtual time at which the running thread was last resumed.
     pub(super) turn_began: Cell<u64>,
-    /// No timer is due before this.
+    /// A virtual time before which no timer is due.
     pub(super) next_due: Cell<u64>,
-    /// The random numbers of the running thread.
+    /// The random generator for the scheduling choices of the running thread.
     pub(super) draws: Cell<Draws>,
     pub(super) hash: Cell<u64>,
     pub(super) current: Cell<u32>,
-    /// The running fiber is being unwound: its node crashed, or the run is over.
+    /// True while the running thread is being unwound, because its node has crashed or the run is over.
     pub(super) dying: Cell<bool>,
-    /// An observer of a lock is running: no other thread may run.
+    /// True while a lock's observer callback runs. No other thread may run meanwhile.
     pub(super) observing: Cell<bool>,
-    /// Set by `watch::tolerate`.
+    /// The callback, set by `watch::tolerate`, that decides whether the run goes on after a mistake such as sleeping
+    /// with a lock.
     pub(crate) hazard_listener: RefCell<Option<HazardListener>>,
-    /// A thread has waited with a lock, and the run has gone on.
+    /// True once a thread has waited with a lock held, and the run has tolerated that.
     pub(super) has_waited_under_lock: Cell<bool>,
-    /// Calls made by destructors in the present unwinding.
+    /// The number of calls into labsim that destructors have made in the current unwinding.
     pub(super) unwinding_steps: Cell<u32>,
-    /// How often `catch_unwind` has kept dying threads alive.
+    /// How often `catch_unwind` has stopped the unwinding of the thread that is being killed.
     pub(super) revivals: Cell<u32>,
-    /// The run is over, by success or failure.
+    /// True once the run is over, by success or by failure.
     pub(super) stopping: Cell<bool>,
-    /// Some thread has to be unwound at the root.
+    /// True if some thread was killed, and the scheduler's main loop has yet to unwind it.
     pub(super) kills_pending: Cell<bool>,
     pub(super) schedule: RefCell<Schedule>,
     pub(super) order: RefCell<LockOrder>,
     // For the detection of busy loops and of waits without end.
-    /// Steps when the world was last idle.
+    /// The step count at the last moment at which all threads were idle.
     pub(super) busy_from: Cell<u64>,
     pub(super) busy_samples: Cell<u32>,
     pub(super) busy: RefCell<Samples>,
-    /// When all waits will be checked.
+    /// The virtual time of the next check for threads that are stuck in a wait.
     pub(super) next_check: Cell<u64>,
-    /// A resumed thread stores its stack in `shown_stack`, and is suspended again.
+    /// True while stacks are collected. A resumed thread then stores its stack in `shown_stack`, and suspends again.
     pub(super) showing_stack: Cell<bool>,
     pub(super) shown_stack: RefCell<Vec<usize>>,
     pub(super) stacks: RefCell<Vec<RawStack>>,
     // The rest.
-    /// Once the first thread has returned: the time and the step at which the others are stopped.
+    /// The virtual time and the step count at which the remaining threads are stopped. It is set when the main thread
+    /// returns.
     pub(super) drains_until: Cell<Option<(u64, u64)>>,
     pub(super) panics: RefCell<Panics>,
-    /// A suspended thread was unwinding when the running one was resumed; it may be that one itself.
+    /// True if some suspended thread, perhaps the running one itself, was unwinding when the running thread was
+    /// resumed.
     pub(super) some_thread_unwinds: Cell<bool>,
-    /// This run's copies of the atomics that lie in statics, by address: a version and the bits.
+    /// This run's private copies of the atomics that lie in statics. It maps an address to a version and the value's
+    /// bits.
     pub(crate) statics: RefCell<BTreeMap<usize, (u64, u64)>>,
-    /// The bounded channels that hold messages but have no receiver left: where each was made, by its serial number.
+    /// The creation site of each bounded channel that holds messages but has no receiver left, by the channel's serial
+    /// number.
     pub(crate) undeliverable: RefCell<BTreeMap<u32, CallSite>>,
     pub(super) timer_events: Cell<u64>,
     next_serial: Cell<u32>,
-    /// The program has read the clock, or set a time-out.
+    /// True once the program has read the clock, or has set a timeout.
     pub(crate) has_used_time: Cell<bool>,
     pub(crate) has_used_atomics: Cell<bool>,
     pub(super) trace: RefCell<Trace>,
 }
 
 impl Core {
-    /// A run on the calling OS thread, by `config` and its seed. Its outcome goes to `ended`.
+    /// Creates the state of a simulation that runs on the calling OS thread. Its outcome is sent to `ended`.
     pub(super) fn new(config: Config, outer: Vec<u32>, thread: OsThread, ended: Ended) -> Self {
         static NEXT_ID: AtomicU32 = AtomicU32::new(OUTSIDE + 1);
         let begun = ThreadTime::now();
@@ -209,7 +214,7 @@ impl Core {
         if self.world.own_clocks.load(Ordering::Relaxed) { self.own_clock().reading(now) } else { now }
     }
 
-    /// When the running thread's clock will show `reading`.
+    /// Returns the simulation's true time at which the running thread's clock will show `reading`.
     #[inline]
     pub(super) fn when(&self, reading: u64) -> u64 {
         if self.world.own_clocks.load(Ordering::Relaxed) { self.own_clock().when(reading) } else { reading }
@@ -220,8 +225,7 @@ impl Core {
         self.config.channel_limit
     }
 
-    /// A deadline `timeout` from now on the running thread's clock; the end of
-    /// the clock counts as never.
+    /// Returns the reading of the running thread's clock `timeout` from now, or None (never) if that overflows.
     pub(crate) fn deadline(&self, timeout: Duration) -> Option<u64> {
         self.has_used_time.set(true);
         self.clock_now().checked_add(u64::try_from(timeout.as_nanos()).ok()?)
@@ -234,7 +238,7 @@ impl Core {
         self.hash.set(mixed ^ (mixed >> 29));
     }
 
-    /// Calls `f` with the draws of the running thread.
+    /// Calls `f` with the running thread's random generator.
     #[inline]
     pub(super) fn draw<R>(&self, f: impl FnOnce(&mut Draws) -> R) -> R {
         let mut draws = self.draws.get();
@@ -243,7 +247,7 @@ impl Core {
         drawn
     }
 
-    /// The running thread's choice of one in `n`.
+    /// Draws an index below `n` from the running thread's random generator, and adds it to the run's hash.
     #[inline]
     pub(crate) fn pick(&self, n: usize) -> usize {
         let picked = self.draw(|draws| draws.below(n as u64));
@@ -257,16 +261,15 @@ impl Core {
         schedule.map_or(Cow::Borrowed("scheduler"), |schedule| schedule.name(self.current.get()))
     }
 
-    /// 64 bits for code that asks the machine for randomness.
+    /// Draws 64 bits from the seed, for code that asks the operating system for randomness.
     pub(crate) fn draw_entropy(&self) -> u64 {
         let bits = self.world.entropy.lock().next_u64();
         self.mix(bits);
         bits
     }
 
-    /// The clock, for code that reads the machine's. It costs the time of a step,
-    /// so that a loop that waits for a moment comes to an end. But no other thread
-    /// runs: a clock may be read where no thread can be unwound.
+    /// Returns the virtual time, for code that reads the system clock. Time advances by one step, so that a polling
+    /// loop ends. No other thread runs, because a clock may be read where no thread can be unwound.
     pub(crate) fn read_clock(&self) -> u64 {
         self.take_step();
         self.now.get()
@@ -277,20 +280,19 @@ impl Core {
         self.schedule.try_borrow().ok()?.life(self.current.get())
     }
 
-    /// The running thread is being unwound, or its node is down and it is about
-    /// to be.
+    /// True if the running thread is being unwound, or is about to be because its node is down.
     pub(crate) fn is_dying(&self) -> bool {
         self.dying.get()
     }
 
-    /// A failure of the running thread, now.
+    /// Creates a `Failure` with the running thread's name and node, and the current time.
     #[track_caller]
     pub(super) fn failure(&self, kind: FailureKind, message: String) -> Failure {
         let node = self.life().map(|life| self.world.name_if_free(life.node));
         Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now.get()), self.current_name()) }
     }
 
-    /// Records a failure of the running thread, and that the run is over.
+    /// Fails the run in the name of the running thread, and marks the run as over.
     #[track_caller]
     pub(crate) fn fail(&self, kind: FailureKind, message: String, place: Option<CallSite>) {
         let place = place.map(ToString::to_string);
@@ -301,7 +303,7 @@ impl Core {
         self.fail_with_fields(failure, Vec::new);
     }
 
-    /// In a recorded run, the `fail` event gets `further` fields.
+    /// Fails the run with `failure`. In a recorded run, the `fail` event also gets the `further` fields.
     pub(super) fn fail_with_fields(&self, failure: Failure, further: impl FnOnce() -> Vec<Field>) {
         let failure = self.first_cause(failure);
         self.record_failure(&failure, further);

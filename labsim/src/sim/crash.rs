@@ -22,14 +22,14 @@ use super::table::Schedule;
 use crate::base::ids::{CallSite, Life};
 use crate::base::unwinding::{Dying, OnDrop};
 
-/// How many calls a destructor may make while its thread unwinds.
+/// The most calls into labsim that destructors may make while their thread unwinds.
 const UNWINDING_STEPS_MAX: u32 = 100_000;
 
-/// How often dying threads may be kept alive by `catch_unwind` before the run
-/// is given up. Code that catches panics in a loop would go on for ever.
+/// How often a killed thread may catch its unwinding before the run is abandoned. Code that catches panics in a loop
+/// would go on for ever.
 const REVIVAL_LIMIT: u32 = 1000;
 
-/// Calls `f` from a destructor, while the calling stack unwinds.
+/// Calls `f` while `std::thread::panicking()` is true, by running it in a destructor during a short unwinding.
 fn while_panicking(f: impl FnMut()) {
     let _ = catch_unwind(AssertUnwindSafe(|| {
         let _call = OnDrop(f);
@@ -38,8 +38,7 @@ fn while_panicking(f: impl FnMut()) {
 }
 
 impl Core {
-    /// Kills the threads of `life` and, if one of them is the caller, does not
-    /// return.
+    /// Kills the threads of the node incarnation `life`. Does not return if the caller is one of them.
     pub(crate) fn crash(&self, life: Life) {
         {
             let mut schedule = self.schedule.borrow_mut();
@@ -92,8 +91,8 @@ impl Core {
         }
     }
 
-    /// Unwinds one thread. Called at the root, or while another thread is unwound that needs a lock
-    /// of this one.
+    /// Unwinds one killed thread. The scheduler's main loop calls this, or another unwinding thread that needs this
+    /// thread's lock.
     fn unwind(&self, slot: u32) {
         let fiber = self.schedule.borrow_mut().slots[slot as usize].fiber.take();
         let Some(mut fiber) = fiber else {
@@ -115,13 +114,13 @@ impl Core {
         self.draws.set(outer.3);
     }
 
-    /// A thread that holds the lock `serial`, and where it took it.
+    /// Returns the slot of a thread that holds the lock `serial`, and the source location at which it took the lock.
     pub(super) fn holder(&self, serial: u32) -> Option<(u32, CallSite)> {
         self.schedule.borrow().holders(serial).first().copied()
     }
 
-    /// Unwinds a dead thread before its turn, while the running one is unwound. Does nothing if
-    /// `slot` is alive, or is the caller.
+    /// Unwinds the killed thread in `slot` early, in the middle of unwinding the running thread. Does nothing if `slot`
+    /// is alive, or is the caller.
     fn unwind_out_of_turn(&self, slot: u32) {
         let is_dead = self.schedule.borrow().slots[slot as usize].status == Status::Dying;
         if self.dying.get() && is_dead && slot != self.current.get() {
@@ -129,8 +128,8 @@ impl Core {
         }
     }
 
-    /// The running thread cannot take a lock, and must not wait. Returns if the
-    /// lock may be free now, and otherwise does not return.
+    /// Handles a taken lock for a thread that must not wait, by unwinding the lock's killed holders. Returns only if
+    /// the lock may be free now.
     #[cold]
     pub(crate) fn lock_while_unwinding(&self, serial: u32, place: CallSite) {
         let holders = self.schedule.borrow().holders(serial);
@@ -143,8 +142,8 @@ impl Core {
         }
     }
 
-    /// As [`lock_while_unwinding`](Self::lock_while_unwinding), for a wait that ends with the
-    /// thread `serial`, or with its initialiser.
+    /// Unwinds the killed thread `serial`, whose end or initialiser the running thread needs but must not wait for.
+    /// Like [`lock_while_unwinding`](Self::lock_while_unwinding), it returns only on success.
     #[cold]
     pub(crate) fn await_while_unwinding(&self, serial: u32, why: WaitKind, place: CallSite) {
         let slot = self.schedule.borrow().slot_of(serial);
@@ -155,8 +154,7 @@ impl Core {
         }
     }
 
-    /// The end of a scope whose thread is dead: its children are dead too, and
-    /// go first. Returns only if none of them has a stack any more.
+    /// Unwinds the scoped threads of a killed thread, before their scope ends. Returns only if all of them have ended.
     pub(crate) fn unwind_children(&self, children: &[ThreadKey], place: CallSite) {
         for child in children.iter().rev().filter(|child| !self.is_finished(**child)) {
             self.unwind_out_of_turn(child.slot);
@@ -169,35 +167,36 @@ impl Core {
         }
     }
 
-    /// True if the scheduler must not switch to another thread: this one is unwinding, or runs an
-    /// observer.
+    /// True if the scheduler must not switch threads now, because the running thread is unwinding or runs an observer
+    /// callback.
     #[inline]
     pub(crate) fn must_not_switch(&self) -> bool {
         self.dying.get() || self.observing.get() || std::thread::panicking() && !self.config.rules.caught_panics
     }
 
-    /// Sets whether the running thread visits a node, and returns whether it did.
+    /// Sets whether the running thread is inside `node::visit`, and returns the previous value.
     pub(crate) fn set_visiting(&self, visits: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].visits, visits)
     }
 
-    /// The life of the node that the running thread visits, if the visit names one.
+    /// Returns the node incarnation that the running thread acts for, while it is inside `Node::visit`.
     pub(crate) fn host(&self) -> Option<Life> {
         self.schedule.try_borrow().ok()?.slots.get(self.current.get() as usize)?.host
     }
 
-    /// Sets that life, and returns the former one.
+    /// Sets the node incarnation that the running thread acts for in `Node::visit`, and returns the previous one.
     pub(crate) fn set_host(&self, host: Option<Life>) -> Option<Life> {
         std::mem::replace(&mut self.schedule.borrow_mut().slots[self.current.get() as usize].host, host)
     }
 
-    /// True if the running thread visits a node, and may be unwound for that.
+    /// True if the running thread is inside `node::visit`, and may be unwound to abort that visit.
     pub(crate) fn may_end_visit(&self) -> bool {
         !self.must_not_switch() && self.schedule.borrow().slots[self.current.get() as usize].visits
     }
 
-    /// False if a critical section ends unfinished, or within an observer.
+    /// True if an unlock may call the lock's observer now. It may not while the thread unwinds, or inside another
+    /// observer.
     #[inline]
     pub(crate) fn may_observe(&self) -> bool {
         !self.must_not_switch() && !self.is_unwinding()
@@ -210,8 +209,8 @@ impl Core {
         observer()
     }
 
-    /// The end of a critical section that was observed: if the observer failed the run, or crashed
-    /// or paused a node, that takes effect now that the lock is released.
+    /// Applies what a lock's observer has done, now that the lock is released: it may have failed the run, or crashed
+    /// or paused a node.
     pub(crate) fn settle_observed(&self, place: CallSite) {
         if self.must_not_switch() {
             return;
@@ -225,8 +224,8 @@ impl Core {
         self.stay_while_paused(place);
     }
 
-    /// Counts the calls of destructors while their thread unwinds. No other limit would end a loop
-    /// in a destructor.
+    /// Counts a call that a destructor makes while its thread unwinds, and abandons the run after too many. No other
+    /// limit would end such a loop.
     #[cold]
     pub(super) fn count_unwinding(&self, place: CallSite) {
         if self.observing.get() && !self.dying.get() && !std::thread::panicking() {
@@ -238,9 +237,8 @@ impl Core {
         }
     }
 
-    /// True if a call of the running thread must have no effect, because it
-    /// comes from a destructor of a dying thread. If instead `catch_unwind` has
-    /// kept the thread alive, unwinds it again.
+    /// True if the running thread's call must have no effect, because it comes from a destructor of a killed thread. A
+    /// killed thread that has caught its unwinding is unwound again.
     #[inline]
     pub(crate) fn is_muted(&self, place: CallSite) -> bool {
         if self.dying.get() {
@@ -262,7 +260,8 @@ impl Core {
         }
     }
 
-    /// Unwinds a dying thread that could return from its body, unless its destructors would see a panic anyway.
+    /// Unwinds the running thread, which was killed, unless a panic is already under way. In that case it can simply
+    /// return from its body.
     pub(super) fn throw_unless_panicking(&self) {
         if !std::thread::panicking() {
             self.throw();
@@ -275,8 +274,8 @@ impl Core {
         resume_unwind(Box::new(Dying))
     }
 
-    /// Ends the run, or the observer: the running thread must not wait, but its call cannot return
-    /// otherwise.
+    /// Handles a wait in a thread that must not wait. It panics in an observer callback, and abandons the run in a
+    /// destructor.
     #[cold]
     pub(super) fn refuse_to_wait(&self, why: WaitKind, place: CallSite) -> ! {
         self.throw_if_revived(place);

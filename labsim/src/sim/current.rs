@@ -1,4 +1,4 @@
-//! How a fiber, or a signal handler, finds the simulation that it runs in.
+//! Lets a simulated thread or a signal handler find the simulation that runs on its OS thread.
 
 use std::cell::Cell;
 use std::ptr::NonNull;
@@ -37,7 +37,7 @@ fn current() -> NonNull<Core> {
     CORE.get().expect("this OS thread runs a simulation")
 }
 
-/// Runs `f` on the calling thread's simulation, for an object that belongs to one. Panics if the thread is in none.
+/// Runs `f` on the calling thread's simulation. Panics, naming the call site `place`, if the thread is in none.
 #[inline]
 pub(crate) fn inside<R>(place: CallSite, f: impl FnOnce(&Core) -> R) -> R {
     if mode() != Mode::Simulated {

@@ -1,4 +1,5 @@
-//! Where a decision is kept or calmed. The run of a plain seed keeps all, and lists none.
+//! Decides whether a random decision (a fault, a preemption) happens, or is left out to shrink a failing run. A run
+//! from a seed alone keeps all decisions, and lists none.
 
 use std::time::Duration;
 
@@ -9,14 +10,14 @@ use crate::base::event::Class;
 use crate::world::Decisions;
 
 impl Core {
-    /// True if the decision is kept.
+    /// Returns true if the random decision `name` is to happen, and false if shrinking has left it out.
     #[inline]
     pub(crate) fn decide(&self, name: Name, text: impl Fn() -> String) -> bool {
         self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
     }
 
-    /// True if the run keeps a decision about the running thread, at its last point or `after` it. `text` follows the
-    /// thread's name.
+    /// Returns true if a random decision about the running thread is to happen, at its last preemption point or just
+    /// `after` it. `text` describes the decision, and follows the thread's name.
     #[inline]
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
         let draws = self.draws.get();

@@ -1,19 +1,19 @@
-//! The random numbers of the scheduler, by name.
+//! Gives each simulated thread its own stream of random numbers for the scheduler's choices.
 //!
 //! Each choice is drawn by the thread that it concerns. Its name is (the thread, the number of its last point, how
 //! many draws came since), and its value is a hash of the seed and that name. A thread is named by its parent, its
 //! node, its own name, and how many such threads its parent has spawned before. So if something is taken out of a run,
 //! all other threads keep their draws.
 //!
-//! `ready.rs` and `point.rs` decide by them.
+//! `ready.rs` and `point.rs` base their choices on these numbers.
 
 use crate::base::ids::Life;
 use crate::base::stream::{fnv1a, scramble};
 
-/// How many kinds of children a thread counts apart. Further kinds share a count.
+/// How many kinds of child threads (by name and node) a parent counts separately. Further kinds share a count.
 const KINDS_MAX: usize = 64;
 
-/// The draws of one thread.
+/// One thread's stream of random numbers for scheduling.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Draws {
     /// A hash of the seed and the thread's name.
@@ -27,7 +27,7 @@ impl Draws {
         Self { key, points: 0, last: key }
     }
 
-    /// The first draw of the thread's next point.
+    /// Advances to the thread's next preemption point, and returns the first random number for it.
     #[inline]
     pub(super) fn next_point(&mut self) -> u64 {
         self.points += 1;
@@ -41,19 +41,19 @@ impl Draws {
         self.last
     }
 
-    /// A number in `0..n`.
+    /// Returns a random number in `0..n`.
     #[inline]
     pub(super) fn below(&mut self, n: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(n)) >> 64) as u64
     }
 }
 
-/// How many threads of each kind one thread has spawned.
+/// Counts the threads that one thread has spawned, separately for each thread name and node.
 #[derive(Default)]
 pub(super) struct Children(Vec<(u64, u64)>);
 
 impl Children {
-    /// Counts one more child of `parent`, and returns its draws.
+    /// Counts one more child thread of `parent`, and returns the child's stream of random numbers.
     pub(super) fn add(&mut self, parent: Draws, name: &str, life: Option<Life>) -> Draws {
         let kind = fnv1a(name.as_bytes()) ^ life.map_or(0, |life| (u64::from(life.node.0) + 1) << 32);
         let at = self.0.iter().position(|(known, _)| *known == kind).unwrap_or_else(|| {

@@ -1,4 +1,4 @@
-//! The end of a run: the threads that are left, and the outcome.
+//! Ends a run: stops or unwinds the remaining threads, and builds the run's outcome.
 //!
 //! How one thread is unwound is in `crash.rs`.
 
@@ -17,7 +17,7 @@ use crate::base::outcome::Outcome;
 use crate::base::rules::LeftBehind;
 use crate::base::stack;
 
-/// See [`LeftBehind::Drain`].
+/// How long the remaining threads may run after the main thread returns. See [`LeftBehind::Drain`].
 const DRAIN_NANOS: u64 = 1_000_000_000;
 const DRAIN_STEPS: u64 = 10_000;
 
@@ -33,7 +33,7 @@ impl Core {
         }
     }
 
-    /// Stops the run if the threads that were left behind have had their time. Returns whether they have.
+    /// Stops the run if the threads that outlive the main thread have used up their time or steps. Returns true if so.
     #[inline]
     pub(super) fn is_drained(&self) -> bool {
         let is_over = |(nanos, steps)| self.now.get() >= nanos || self.steps.get() >= steps;
@@ -43,14 +43,14 @@ impl Core {
         }
     }
 
-    /// No thread is ready, and no timer is set.
+    /// Reports a deadlock when no thread is ready and no timer is set, unless all have ended or only leftovers wait.
     pub(super) fn all_wait_for_ever(&self) {
         if self.drains_until.get().is_none() && self.schedule.borrow().count() > 0 {
             self.report_deadlock();
         }
     }
 
-    /// Gives the last verdicts, and clears up.
+    /// Reports the panics and deadlocks that are left at the end of the run, and cleans up the remaining threads.
     pub(super) fn end(&self) {
         self.report_unjoined_panic();
         self.report_unfinished_panic();
@@ -104,8 +104,7 @@ impl Core {
         }
     }
 
-    /// Ends the run from within the running thread. Its threads are never unwound, and its OS
-    /// thread never returns.
+    /// Fails and ends the run from within the running thread. No thread is unwound, and the OS thread parks for ever.
     #[cold]
     pub(crate) fn abandon(&self, what: &str, place: CallSite) -> ! {
         let message = format!("thread `{}` {what}", self.current_name());
@@ -114,8 +113,7 @@ impl Core {
         park_for_ever()
     }
 
-    /// The running thread did something that no simulation can control. Ends the
-    /// run, and does not return.
+    /// Fails and ends the run because the running thread did something that no simulation can control.
     #[cold]
     pub(crate) fn leave_world(&self, what: &str) -> ! {
         self.fail_outside(format!("thread `{}` {what}", self.current_name()));
@@ -123,8 +121,8 @@ impl Core {
         park_for_ever()
     }
 
-    /// The running thread ends the process, but must wait for the result to say that it may, and with
-    /// which code. The outcome of the run is sent first.
+    /// Fails the run and sends its outcome because the running thread called `process::exit`. The thread must wait on
+    /// the returned channel for permission to exit, and for the exit code.
     #[cold]
     pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
         self.fail_outside(format!("thread `{}` ended the program by process::exit({status})", self.current_name()));
@@ -138,7 +136,7 @@ impl Core {
         self.fail_with(Failure { addresses, ..self.failure(FailureKind::OutsideWorld, message) });
     }
 
-    /// The scheduler itself has panicked: a bug of this crate.
+    /// Fails the run because the scheduler itself has panicked, which is a bug in this crate.
     pub(super) fn report_own_panic(&self, message: &str) {
         let at = Duration::from_nanos(self.now.get());
         let message = format!("the simulator could not go on: {message}");
@@ -152,7 +150,7 @@ impl Core {
         }
     }
 
-    /// `None` if the watchdog has taken it.
+    /// Takes the run's outcome, with its counts and trace. Returns `None` if the watchdog has taken it already.
     pub(super) fn take_outcome(&self, fate: Fate) -> Option<Outcome<()>> {
         self.publish_position();
         // To a program without a clock, a delay is a preemption like any other.

@@ -1,4 +1,4 @@
-//! The end of a process that cannot outlive a run, whose outcome is *fatal*.
+//! Ends the process after a *fatal* run, which is one that the process cannot survive.
 //!
 //! The code that started the run gets some seconds to report the failure, and ends the process with
 //! [`exit`]. If it does not, the watchdog does: that code may itself wait for a lock that the stopped
@@ -13,14 +13,14 @@ use super::signals;
 use super::watchdog::is_traced;
 use crate::base::failure::Failure;
 
-/// See [`Outcome::fatal`](crate::Outcome::fatal).
+/// How long the process may go on after a fatal run. See [`Outcome::fatal`](crate::Outcome::fatal).
 const END_WITHIN: Duration = Duration::from_secs(5);
 
-/// The first fatal outcome: the failure, printed if nothing else reports it, and how long the code
-/// that started the run may still take to do so.
+/// The failure report of the first fatal run, and the time left before the watchdog ends the process. The report is
+/// printed if the code that started the run does not report the failure in that time.
 static FATAL: Mutex<Option<(String, Duration)>> = Mutex::new(None);
 
-/// Lets the simulated thread go on that is about to end the process, with this code or its own.
+/// Releases the simulated thread that waits inside `process::exit`. `Some(code)` replaces its exit code.
 static LEAVING: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
 
 /// Ends the process with `code`, even if a simulated thread is about to end it.
@@ -37,20 +37,20 @@ pub fn exit(code: i32) -> ! {
     std::process::exit(code)
 }
 
-/// A simulated thread is about to end the process. It must wait for the result to say that it may.
+/// Registers that a simulated thread is about to end the process. Returns the channel that tells it when it may.
 pub(super) fn leave() -> Receiver<Option<i32>> {
     let (may_go_tx, may_go_rx) = mpsc::channel();
     *LEAVING.lock() = Some(may_go_tx);
     may_go_rx
 }
 
-/// Notes that the outcome of a run is fatal. The first one counts.
+/// Starts the countdown to the end of the process after a fatal run. Only the first call counts.
 pub(super) fn note_fatal(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
 }
 
-/// Counts down the time that the process has left, and ends it when that is used up.
+/// Subtracts `time` from the countdown that a fatal run has started, and ends the process at zero.
 pub(super) fn pass(time: Duration) {
     let mut fatal = FATAL.lock();
     let Some((report, left)) = &mut *fatal else { return };
@@ -65,7 +65,7 @@ pub(super) fn pass(time: Duration) {
     }
 }
 
-/// The calling thread can neither go on nor end.
+/// Parks the calling OS thread for ever, for when it can neither continue nor end.
 pub(super) fn park_for_ever() -> ! {
     loop {
         std::thread::park();

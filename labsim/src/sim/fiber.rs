@@ -1,4 +1,4 @@
-//! Fibers: the stacks that simulated threads run on, and the switches between them.
+//! Implements fibers: the stacks that simulated threads run on, and the switches between them.
 //!
 //! A fiber runs until it suspends itself; then the code that resumed it goes on.
 //! Stacks come from a pool, because mapping a new one costs more than a hundred
@@ -18,20 +18,19 @@ use crate::base::unwinding::OnDrop;
 /// at the usual size, of which only touched pages take memory.
 const POOL_LIMIT: usize = 1024;
 
-/// Stacks of finished simulations, with their size.
+/// The stacks of finished simulations, each with its size, kept for reuse.
 static POOL: Mutex<Vec<(usize, DefaultStack)>> = Mutex::new(Vec::new());
 
 thread_local! {
-    /// Suspends the fiber that runs on this OS thread. `None` if none runs, and during a switch
-    /// into a fiber or out of it.
+    /// The handle that suspends this OS thread's running fiber. `None` if no fiber runs, and during a switch.
     static CURRENT: Cell<Option<NonNull<Yielder<(), ()>>>> = const { Cell::new(None) };
 
-    /// The lowest address of the stack of that fiber; 0 if none runs.
+    /// The lowest stack address of the fiber that runs on this OS thread, or 0 if none runs.
     static LIMIT: Cell<usize> = const { Cell::new(0) };
 }
 
-/// No guard page is larger. It begins at the stack's lowest address; addresses above it never
-/// fault.
+/// An upper bound on the size of a stack's guard page. The page begins at the stack's lowest address, and the stack
+/// above it never faults.
 const GUARD_BYTES_MAX: usize = 64 * 1024;
 
 /// True if `address` is in the guard page of the fiber that runs on this OS
@@ -49,19 +48,19 @@ pub(super) fn is_switching() -> bool {
 
 /// The stack of one simulated thread, and where on it the thread stopped.
 pub(super) struct Fiber {
-    /// Dropping one that has not ended would unwind it. The end of a process or a failure of the
-    /// scheduler may drop it where it cannot run any more, so then it is leaked.
+    /// The coroutine that runs the thread. A drop would unwind it, so an unfinished one is leaked: at the end of the
+    /// process, or after a failure of the scheduler, it cannot run any more.
     coroutine: ManuallyDrop<Coroutine<(), (), (), DefaultStack>>,
     limit: usize,
 }
 
 impl Fiber {
-    /// False until the first `resume`.
+    /// Returns true once the fiber has been resumed for the first time.
     pub(super) fn has_begun(&self) -> bool {
         self.coroutine.started()
     }
 
-    /// A fiber that will run `body` on `stack` when first resumed.
+    /// Creates a fiber that runs `body` on `stack` when it is first resumed.
     ///
     /// `body` must not unwind: what it throws would surface in `resume`.
     /// Nor may it be large: it lies at the top of the stack that it runs on, and
@@ -90,7 +89,7 @@ impl Fiber {
         matches!(result, CoroutineResult::Return(()))
     }
 
-    /// Gives the stack of a fiber that has ended back for another one.
+    /// Returns the stack of a finished fiber, so that another fiber can reuse it.
     pub(super) fn into_stack(self) -> DefaultStack {
         ManuallyDrop::into_inner(self.coroutine).into_stack()
     }
@@ -115,7 +114,7 @@ pub(super) fn suspend() {
     CURRENT.set(Some(yielder));
 }
 
-/// A simulation's own supply of stacks, taken from the pool and returned to it.
+/// The free fiber stacks of one simulation, taken from the process-wide pool and returned to it on drop.
 pub(super) struct Stacks {
     bytes: usize,
     free: Vec<DefaultStack>,

@@ -1,4 +1,4 @@
-//! The locks that each thread holds.
+//! Tracks the locks that each thread holds, and fails the run if a thread waits while it holds one.
 //!
 //! The locks themselves are in `sync`.
 
@@ -33,7 +33,7 @@ impl Core {
         found.expect("a guard was dropped by another thread than the one that took the lock").place
     }
 
-    /// Where the running thread took the lock `serial`, if it holds it.
+    /// Returns where the running thread took the lock with the number `serial`, or `None` if it does not hold it.
     pub(crate) fn where_taken(&self, serial: u32) -> Option<CallSite> {
         self.schedule
             .borrow_mut()
@@ -43,13 +43,13 @@ impl Core {
             .map(|held| held.place)
     }
 
-    /// Where the running thread took the last of the locks that it holds.
+    /// Returns where the running thread took the most recent of the locks that it holds.
     #[inline]
     pub(crate) fn last_taken(&self) -> Option<CallSite> {
         self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place)
     }
 
-    /// Where the running thread's present critical section began, or else its last one.
+    /// Returns where the running thread's current critical section began or, if it is in none, its previous one.
     pub(crate) fn last_section(&self) -> Option<CallSite> {
         let schedule = self.schedule.borrow();
         let thread = schedule.slots.get(self.current.get() as usize)?;
@@ -62,19 +62,18 @@ impl Core {
         self.schedule.borrow().slots.iter().any(holds)
     }
 
-    /// Sets whether the running thread may wait with a lock, and returns whether it could.
+    /// Sets whether the running thread may wait while it holds a lock, and returns the previous setting.
     pub(crate) fn set_waits_briefly(&self, waits_briefly: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].waits_briefly, waits_briefly)
     }
 
-    /// Where the locks that the running thread holds were taken.
+    /// Returns the call sites at which the running thread took the locks that it holds.
     pub(crate) fn locks_held(&self) -> Vec<CallSite> {
         self.schedule.borrow_mut().held(self.current.get()).iter().map(|held| held.place).collect()
     }
 
-    /// Fails the run if the running thread holds a lock where it is about to
-    /// wait for something that may take long.
+    /// Fails the run if the running thread holds a lock. Called before a wait that may take long.
     #[inline]
     pub(crate) fn no_lock_held(&self, doing: &str, place: CallSite) {
         if let Some(taken) = self.last_taken() {
@@ -100,7 +99,8 @@ impl Core {
         }
     }
 
-    /// Tells the listener of a hazard of the running thread. Returns the message if the run has to fail.
+    /// Asks the hazard listener whether to tolerate a risky act of the running thread, such as a wait under a lock.
+    /// Returns the message if the run must fail.
     pub(super) fn unless_tolerated(&self, kind: HazardKind, message: String, place: CallSite) -> Option<String> {
         let node = self.host().or_else(|| self.life()).map(|life| life.node);
         let hazard = Hazard { kind, thread: self.current_name().into_owned(), node, place, message };

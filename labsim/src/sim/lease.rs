@@ -1,4 +1,4 @@
-//! Which run may use the locks, conditions and atomics that lie in statics.
+//! Lets only one run at a time use the locks, condition variables and atomics that are stored in statics.
 //!
 //! Tests run side by side, and such an object exists only once, or guards data that does.
 //! So a run takes the *lease* when it first touches one,
@@ -15,14 +15,14 @@ pub(super) fn holder() -> Option<u32> {
     *HOLDER.lock()
 }
 
-/// Blocks the OS thread until `run` has the lease.
+/// Blocks the OS thread until `run` has the lease, which is the exclusive right to use statics.
 pub(super) fn acquire(run: u32) {
     let mut holder = HOLDER.lock();
     RELEASED.wait_while(&mut holder, |holder| holder.is_some_and(|holder| holder != run));
     *holder = Some(run);
 }
 
-/// Does nothing unless `run` has the lease.
+/// Gives up the exclusive right of `run` to use statics. Does nothing if `run` does not have it.
 pub(super) fn release(run: u32) {
     if HOLDER.lock().take_if(|holder| *holder == run).is_some() {
         RELEASED.notify_one();

@@ -1,4 +1,4 @@
-//! The thread-locals of simulated threads.
+//! Stores and destroys the thread-local values of simulated threads.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
@@ -7,7 +7,8 @@ use std::rc::Rc;
 use super::core::Core;
 
 impl Core {
-    /// The running thread's value under `key`, which `make` makes at the first use. `None` once it is destroyed.
+    /// Returns the running thread's value for `key`, created by `make` at first use. Returns `None` once it is
+    /// destroyed.
     pub(crate) fn local(&self, key: usize, make: impl FnOnce() -> Rc<dyn Any>) -> Option<Rc<dyn Any>> {
         let slot = self.current.get() as usize;
         let find = || self.schedule.borrow().slots[slot].locals.iter().rfind(|(known, _)| *known == key).cloned();

@@ -1,4 +1,4 @@
-//! Which locks were taken while others were held, and whether that makes a cycle.
+//! Records which locks were taken while others were held, and finds cycles that could deadlock.
 //!
 //! `order.rs` feeds it, and says which cycles count.
 
@@ -8,31 +8,31 @@ use std::collections::{BTreeMap, VecDeque};
 use super::slot::Held;
 use crate::base::ids::Life;
 
-/// How many acquisitions of one pair are remembered. A thread that repeats an acquisition counts
-/// once; a forgotten one is remembered again when it next occurs.
+/// How many acquisitions are remembered for each pair of a held and a taken lock. A thread's repeats count once, and a
+/// forgotten acquisition is remembered again when it next occurs.
 const ACQUISITIONS_MAX: usize = 8;
 
-/// How many pairs are remembered: a program may make locks without end.
+/// How many pairs of locks are remembered. The limit is needed because a program may create locks without end.
 const PAIRS_MAX: usize = 4096;
 
-/// A thread took a lock while it held another one.
+/// A record that a thread took a lock while it held another one.
 #[derive(Clone)]
 pub(super) struct Acquisition {
     /// The thread's serial number.
     pub(super) thread: u32,
     pub(super) name: Cow<'static, str>,
     pub(super) life: Option<Life>,
-    /// How many threads had been started by then.
+    /// How many threads had been spawned when the lock was taken.
     pub(super) threads_made: u32,
     pub(super) nanos: u64,
     pub(super) held: Held,
     pub(super) taken: Held,
-    /// All locks that it held, except the one taken.
+    /// All locks that the thread held, except the one that it has just taken.
     pub(super) all_held: Vec<Held>,
 }
 
 impl Acquisition {
-    /// True if the same thread takes the same lock again, with the same locks held.
+    /// Returns true if both acquisitions are by the same thread, of the same lock, with the same locks held.
     fn repeats(&self, other: &Self) -> bool {
         let marks = |held: &Held| (held.serial, held.is_shared);
         self.thread == other.thread
@@ -47,24 +47,24 @@ impl Acquisition {
         self.thread != other.thread && both_exist && !self.all_held.iter().any(is_guard)
     }
 
-    /// True if the lock held here keeps `other` from the lock that it takes.
+    /// Returns true if the lock held in this acquisition would block `other` from the lock that it takes.
     fn blocks(&self, other: &Self) -> bool {
         self.held.excludes(&other.taken)
     }
 }
 
 impl Held {
-    /// True if no two threads can hold the lock in these ways at the same time.
+    /// Returns true if both are the same lock and at least one of them holds it exclusively.
     fn excludes(&self, other: &Held) -> bool {
         self.serial == other.serial && !(self.is_shared && other.is_shared)
     }
 }
 
-/// The acquisitions so far, by the pair of locks: the one that was held, and the one taken.
+/// The graph of the nested lock acquisitions so far, keyed by the lock that was held and the lock that was taken.
 #[derive(Default)]
 pub(super) struct LockOrder {
     acquisitions: BTreeMap<(u32, u32), VecDeque<Acquisition>>,
-    /// The pairs, in the order in which they first occurred.
+    /// The pairs of a held and a taken lock, oldest first.
     pairs: VecDeque<(u32, u32)>,
 }
 
@@ -98,8 +98,7 @@ impl LockOrder {
         self.acquisitions.get(&pair).into_iter().flatten()
     }
 
-    /// Finds a thread that takes what `first` holds while it holds what `first` takes; or two
-    /// threads that close a cycle by a third lock.
+    /// Finds a lock-order cycle through `first`: with one other thread, or with two others and a third lock.
     fn find_cycle(&self, first: Acquisition) -> Option<Vec<Acquisition>> {
         let (a, b) = (first.held.serial, first.taken.serial);
         let closes = |last: &&Acquisition| last.may_overlap(&first) && first.blocks(last);

@@ -1,4 +1,4 @@
-//! The simulation: threads as fibers, a scheduler, a clock, crashes.
+//! The core of the simulator, which runs threads as fibers under a scheduler, with a virtual clock and crashes.
 //!
 //! Begin with `schedule.rs`. One simulation runs on one OS thread, and its state is that thread's: [`with`] finds it
 //! without an argument, which is how a student's `Mutex::lock` reaches the scheduler. `docs/inside.md` explains the
@@ -78,7 +78,7 @@ pub(crate) fn simulate<T: Send + 'static>(
     Outcome::of(body, report, |body| run(config, body, place))
 }
 
-/// Makes one run of a body that reports its own panic.
+/// Runs one simulation of `body`, which must report its own panic, and adds source locations and hints to a failure.
 fn run(config: Config, body: Box<dyn FnOnce() + Send>, place: CallSite) -> Outcome<()> {
     nested::run_inside(place, |outer| {
         let is_nested = !outer.is_empty();

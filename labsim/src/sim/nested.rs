@@ -1,4 +1,4 @@
-//! A simulation that is started inside another one, by a thread or an observer.
+//! Runs a simulation that a thread or an observer starts inside another simulation.
 //!
 //! While the outer run waits, its OS thread is an ordinary thread of the program, and the watchdog does
 //! not treat its sleep as a stall: the inner run has limits of its own. But the CPU time of the inner
@@ -14,7 +14,7 @@ use crate::base::mode::{Mode, mode, set_mode};
 use crate::base::outcome::Outcome;
 use crate::base::unwinding::OnDrop;
 
-/// Makes a run, which gets the ids of the simulations that the calling thread is in. These wait meanwhile.
+/// Calls `run` with the ids of the simulations that enclose the calling thread. They wait until it returns.
 pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<()>) -> Outcome<()> {
     if mode() != Mode::Simulated {
         return run(Vec::new());
@@ -31,7 +31,7 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
 }
 
 impl Core {
-    /// Runs `wait`, which waits for another run, as an ordinary thread of the program.
+    /// Calls `wait`, which blocks on another run, with this OS thread temporarily outside of its simulation.
     pub(super) fn wait_for_another<R>(&self, wait: impl FnOnce() -> R) -> R {
         let set_waiting = |waits| {
             self.pulse.waits_for_another.store(waits, Ordering::Relaxed);

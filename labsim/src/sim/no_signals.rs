@@ -1,7 +1,7 @@
-//! Where there are no Unix signals: a stack overflow or an abort ends the
-//! process, and the watchdog cannot ask a thread where it is.
+//! Stands in for `signals.rs` on systems without Unix signals. There, a stack overflow or an abort ends the process,
+//! and the watchdog cannot get a thread's stack trace.
 
-/// An OS thread that cannot be asked.
+/// A stand-in for the handle of an OS thread. Without signals, it cannot be asked for a stack trace.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OsThread {
     pub(super) id: i32,
@@ -22,7 +22,7 @@ impl OsThread {
     pub(super) fn ask(&self) {}
 }
 
-/// There are no signal handlers that would need one.
+/// An empty stand-in for the alternate signal stack, as this system has no signal handlers.
 pub(super) struct AlternateStack;
 
 impl AlternateStack {

@@ -1,4 +1,4 @@
-//! Locks that two threads take in opposite orders.
+//! Detects possible deadlocks from locks that threads take in opposite orders.
 //!
 //! Whether such threads block each other depends on a few steps: most schedules miss it. But the danger
 //! shows in any schedule in which both take their locks, even one after the other. So
@@ -30,7 +30,7 @@ use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::CallSite;
 
 impl Core {
-    /// The running thread has just taken a lock that it would have waited for.
+    /// Checks the lock order after the running thread has taken a lock with a blocking call. A cycle fails the run.
     #[inline]
     pub(crate) fn check_order(&self, place: CallSite) {
         if self.config.lock_order && self.schedule.borrow_mut().held(self.current.get()).len() > 1 {
@@ -51,7 +51,7 @@ impl Core {
         }
     }
 
-    /// The acquisitions of the running thread's last lock, one for each other lock that it holds.
+    /// Returns one `Acquisition` for each other lock that the running thread held when it took its latest lock.
     fn acquisitions(&self) -> Vec<Acquisition> {
         let schedule = self.schedule.borrow();
         let thread = &schedule.slots[self.current.get() as usize];
@@ -70,7 +70,7 @@ impl Core {
         others.clone().map(acquisition).collect()
     }
 
-    /// Fails the run with a line for each thread of the cycle.
+    /// Fails the run for a lock-order cycle, with a line for each thread of the cycle.
     #[cold]
     fn report_order(&self, cycle: &[Acquisition], place: CallSite) {
         const LOCKS: [&str; 3] = ["the first one", "the second one", "the third one"];

@@ -1,4 +1,4 @@
-//! The simulation that an object belongs to.
+//! Binds each lock, channel or other synchronization object to one simulation, and panics at a use from elsewhere.
 //!
 //! Each type in `sync` resets its own state when a static passes to the next run.
 
@@ -10,13 +10,14 @@ use super::lease;
 use crate::base::ids::CallSite;
 use crate::base::statics;
 
-/// The simulation that an object belongs to: the one that used it first.
+/// Records which simulation a synchronization object belongs to: the one that used it first.
 ///
 /// A lock that simulated threads share with others would block an OS thread, and one that outlives its run carries
 /// state into the next. So a later use from elsewhere panics. Only a static passes from one run to the next.
 #[derive(Debug, Default)]
 pub(crate) struct Owner {
-    /// The simulation's id and the object's serial number in it; 0 at first.
+    /// The simulation's id (high 32 bits) and the object's serial number in it (low 32 bits), or 0 before the first
+    /// use.
     bound: AtomicU64,
 }
 
@@ -25,19 +26,20 @@ impl Owner {
         Self { bound: AtomicU64::new(0) }
     }
 
-    /// True if `core` has used the object before.
+    /// Returns true if the object already belongs to the simulation `core`.
     #[inline]
     pub(crate) fn is_in(&self, core: &Core) -> bool {
         self.run_id() == core.id
     }
 
-    /// The object's serial number in `core`, whose thread uses it at `place`.
+    /// Binds the object to the simulation `core`, which uses it at `place`, and returns its serial number there.
     #[inline]
     pub(crate) fn in_simulation(&self, core: &Core, place: CallSite) -> u32 {
         self.enter(core, place, || {})
     }
 
-    /// Returns the object's serial number in `core`. A static that comes from another run is `reset` first.
+    /// Returns the object's serial number in the simulation `core`. Calls `reset` first if it is a static new to this
+    /// run.
     #[inline]
     pub(crate) fn enter(&self, core: &Core, place: CallSite, reset: impl FnOnce()) -> u32 {
         if !self.is_in(core) && self.move_in(core, place) {
@@ -60,7 +62,7 @@ impl Owner {
         (self.bound.load(Ordering::Relaxed) >> 32) as u32
     }
 
-    /// Returns whether it is a static.
+    /// Binds the object to the simulation `core`. Returns true if it is a static, which may pass from run to run.
     #[cold]
     fn move_in(&self, core: &Core, place: CallSite) -> bool {
         let is_lent = statics::address_of(self).is_some() && core.lease_statics();
@@ -89,7 +91,7 @@ impl Owner {
 }
 
 impl Core {
-    /// Waits until no other run uses statics. False if a run does that this one is nested in.
+    /// Waits until this run has exclusive use of statics. Returns false at once if an enclosing run has it.
     pub(crate) fn lease_statics(&self) -> bool {
         let is_outer = lease::holder().is_some_and(|run| self.outer.contains(&run));
         if !is_outer {
@@ -98,7 +100,7 @@ impl Core {
         !is_outer
     }
 
-    /// Notes that this run has found the static at `address` reset, for the report of a later failure.
+    /// Records that the static at `address` was reset for this run, so that the report of a later failure can say so.
     pub(crate) fn note_static_reset(&self, address: usize, place: CallSite) {
         // The failure of a nested run may become a part of the outer run, which must not depend on earlier runs.
         if self.outer.is_empty() && !self.stopping.get() {

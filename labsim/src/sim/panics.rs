@@ -1,4 +1,4 @@
-//! When a panic fails the run: at once, or only if nothing catches it and no thread joins it.
+//! Decides when a panic fails the run: at once, or only if nothing catches it and no thread joins it.
 //!
 //! The hook that sees panics is in `dispatch`.
 
@@ -11,7 +11,8 @@ use crate::base::ids::CallSite;
 use crate::base::unwinding::{self, Dying};
 
 impl Core {
-    /// The running thread begins to panic.
+    /// Handles a new panic of the running thread. Fails the run, or only records the panic if the rules allow catching
+    /// it.
     pub(crate) fn panicked(&self, failure: Failure) {
         if self.config.rules.caught_panics
             && !self.must_not_switch()
@@ -25,7 +26,7 @@ impl Core {
         }
     }
 
-    /// A panic has ended the body of the running thread, which was `spawned` there.
+    /// Handles a panic that has ended the running thread's closure. `spawned` is where the thread was spawned.
     #[cold]
     pub(crate) fn body_panicked(&self, payload: &(dyn Any + Send), spawned: CallSite) {
         if payload.is::<Dying>() || self.dying.get() || self.world.has_failed() {
@@ -49,8 +50,8 @@ impl Core {
         }
     }
 
-    /// Runs `wait` between the moment at which a scope catches a panic and that at which it throws it again. If the run
-    /// ends meanwhile, nothing has taken the panic.
+    /// Runs `wait` while a thread scope holds a caught panic that it will rethrow. If the run ends meanwhile, the panic
+    /// counts as unjoined.
     pub(crate) fn holding_panic<R>(&self, wait: impl FnOnce() -> R) -> R {
         let (slot, serial) = (self.current.get() as usize, self.current_serial());
         let own = self.schedule.borrow_mut().slots[slot]
@@ -64,7 +65,7 @@ impl Core {
         waited
     }
 
-    /// At the end of a run: fails it if a thread is still in the middle of a panic.
+    /// Fails the run if, at its end, a thread is still unwinding from a panic.
     pub(super) fn report_unfinished_panic(&self) {
         if std::thread::panicking() && !self.config.rules.unjoined_panics {
             let panic =
@@ -73,7 +74,7 @@ impl Core {
         }
     }
 
-    /// The result of a thread is with the program now, be it a panic.
+    /// Notes that the program has received the result of the thread `key`, so its panic no longer counts as unjoined.
     pub(crate) fn hand_over_panic(&self, key: ThreadKey) {
         let mut panics = self.panics.borrow_mut();
         if let Some(failure) = panics.unjoined.remove(&key.serial) {
@@ -81,7 +82,7 @@ impl Core {
         }
     }
 
-    /// The running thread has no handle any more: a panic of it will never be joined.
+    /// Fails the run if the running thread has panicked and, being detached, can never be joined.
     pub(crate) fn report_detached_panic(&self) {
         let own = self.panics.borrow_mut().unjoined.remove(&self.current_serial());
         own.into_iter().for_each(|failure| self.fail_with(failure));
@@ -93,7 +94,7 @@ impl Core {
         }
     }
 
-    /// If a thread has died of a panic that no other thread knows of, a later failure is a consequence.
+    /// Returns the failure to report: the earliest unjoined panic, as the root cause, or else `failure`.
     pub(super) fn first_cause(&self, failure: Failure) -> Failure {
         let failure = self.take_unjoined_panic().unwrap_or(failure);
         if self.config.rules.caught_panics && !self.world.has_failed() {
@@ -107,14 +108,14 @@ impl Core {
         std::mem::take(&mut self.panics.borrow_mut().unjoined).into_values().min_by_key(|failure| failure.at)
     }
 
-    /// True if the running thread unwinds by a panic of its own. std counts the panics of all threads together.
+    /// Returns true if the running thread is unwinding from its own panic. std cannot tell simulated threads apart.
     #[inline]
     pub(crate) fn is_unwinding(&self) -> bool {
         let is_own = || self.schedule.borrow().slots[self.current.get() as usize].unwinds;
         std::thread::panicking() && !self.dying.get() && (!self.some_thread_unwinds.get() || is_own())
     }
 
-    /// Remembers whether the running thread unwinds, before it is suspended. Returns that.
+    /// Records and returns whether the running thread is unwinding from a panic. Called before it is suspended.
     pub(super) fn note_unwinding(&self) -> bool {
         let unwinds = self.is_unwinding();
         self.schedule.borrow_mut().slots[self.current.get() as usize].unwinds = unwinds;

@@ -1,4 +1,4 @@
-//! Pauses: threads that are frozen where they are, and later go on as if nothing had happened.
+//! Pauses and resumes nodes. A paused node's threads freeze, and later continue as if nothing had happened.
 //!
 //! A frozen thread is woken like any other, by a notification, a lock, a timer. But it does not
 //! enter the list of ready threads: its status is `Paused` until the node is resumed. So code that
@@ -13,13 +13,12 @@ use super::timers::Timer;
 use crate::base::clock::NodeClock;
 use crate::base::ids::{CallSite, Life, NodeId};
 
-/// What a pause and its end add to the run's hash.
+/// The tag that pausing a node mixes into the run's hash.
 const PAUSED: u64 = 1 << 32;
 const RESUMED: u64 = 2 << 32;
 
 impl Core {
-    /// Freezes the threads of `life`. If one of them is the caller, returns
-    /// when they are resumed.
+    /// Freezes the threads of the node incarnation `life`. If the caller is one of them, returns once they are resumed.
     pub(crate) fn pause(&self, life: Life, place: CallSite) {
         let is_own = self.life() == Some(life);
         self.schedule.borrow_mut().freeze(life);
@@ -35,7 +34,7 @@ impl Core {
         self.mix(RESUMED | u64::from(life.number));
     }
 
-    /// Keeps the running thread here for as long as its node is paused.
+    /// Suspends the running thread for as long as its node is paused.
     #[inline]
     pub(super) fn stay_while_paused(&self, place: CallSite) {
         if self.schedule.borrow().is_frozen(self.current.get()) {
@@ -49,8 +48,7 @@ impl Core {
         self.life().map_or_else(NodeClock::default, |life| self.world.nodes.lock().clock(life.node))
     }
 
-    /// A node's clock was changed: its threads' waits now end when the changed clock shows their
-    /// deadlines.
+    /// Moves a node's timers after its clock has changed, so that each fires when the new clock shows its deadline.
     pub(crate) fn clock_changed(&self, node: NodeId, former: NodeClock, clock: NodeClock) {
         let mut schedule = self.schedule.borrow_mut();
         schedule.move_timers(node, |due| clock.when(if due == u64::MAX { due } else { former.reading(due) }));
@@ -94,7 +92,7 @@ impl Schedule {
                 .any(|timer| Self::is_waiting(&self.slots, timer.waiter()) && !self.is_frozen(timer.waiter().slot))
     }
 
-    /// Moves the timers that go by the clock of `node`.
+    /// Replaces the due time of each timer that follows the clock of `node` with `moved(due)`.
     fn move_timers(&mut self, node: NodeId, moved: impl Fn(u64) -> u64) {
         let slots = &self.slots;
         let goes_by_it = |waiter: Waiter| {

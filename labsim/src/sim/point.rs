@@ -1,6 +1,6 @@
-//! Steps, what they cost, and the points at which a running thread may lose the processor.
+//! Charges virtual time for each step of a thread, and implements the *points* at which it may be preempted.
 //!
-//! `ready.rs` decides whether it gives way.
+//! `ready.rs` decides whether the thread is preempted at a point.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -18,16 +18,16 @@ use crate::base::scheduler::Scheduler;
 use crate::base::stack;
 use crate::world::Remark;
 
-/// Virtual nanoseconds that a step costs: `512..1536`, about a microsecond.
+/// The least virtual time that a step costs, in nanoseconds. The cost is in `512..1536`, about a microsecond.
 const STEP_NANOS_MIN: u64 = 512;
 const STEP_NANOS_BITS: u32 = 10;
 
-/// Limits are checked at one point in this many. It is prime, so that the samples of a loop fall on all of its lines.
+/// The number of preemption points between two checks of the run's limits. It is prime, so that the samples of a loop
+/// fall on all of its lines.
 const CHECK_EVERY: u32 = 31;
 
 impl Core {
-    /// A visible operation: takes a step of virtual time, lets timers fire that
-    /// came due, and may hand the processor to another thread.
+    /// Marks a preemption point: spends a step of virtual time, fires due timers, and may switch to another thread.
     ///
     /// Called at the start of what others can notice (a lock, a send), and at
     /// its end where leaving it is noticeable too (an unlock).
@@ -49,8 +49,8 @@ impl Core {
         }
     }
 
-    /// A point at either end of a critical section, which takes no time. Only a thread that tries locks can notice it. So a
-    /// quarter of the runs have it from the start, and the others from the first `try_lock` on.
+    /// Marks a free preemption point just inside either end of a critical section. Only `try_lock` can notice it, so a
+    /// quarter of the runs enable it from the start, and the others at the first `try_lock`.
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {
         if self.preempts_holders.get() && self.draw(|draws| draws.below(1 << 32)) < self.share_of_points {
@@ -58,18 +58,18 @@ impl Core {
         }
     }
 
-    /// The running thread asks whether a lock is free.
+    /// Notes that the program tests whether locks are free, so threads may now be preempted while they hold a lock.
     pub(crate) fn tries_lock(&self) {
         self.preempts_holders.set(true);
     }
 
-    /// A step that is no point.
+    /// Spends one step of virtual time, without a chance of preemption.
     #[inline]
     pub(super) fn take_step(&self) {
         self.spend(self.draw(Draws::next));
     }
 
-    /// Counts a step and lets it cost its time.
+    /// Counts a step, and advances the virtual clock by its cost, which the random `bits` vary.
     ///
     /// Were steps free, a thread would do all of its work at one instant, timers would only ever
     /// fire between two waits, and a loop that polls for a moment would never end. The cost is
@@ -80,8 +80,8 @@ impl Core {
         self.now.set(self.now.get() + STEP_NANOS_MIN + (bits >> (64 - STEP_NANOS_BITS)));
     }
 
-    /// Checks the limits and fires the timers, as the scheduler's loop does between two threads, for a thread that runs
-    /// on.
+    /// Checks the run's limits and fires due timers, for a thread that keeps running without returning to the
+    /// scheduler.
     #[cold]
     #[inline(never)]
     fn do_chores(&self, place: CallSite) {
@@ -109,7 +109,7 @@ impl Core {
         }
     }
 
-    /// Offers the processor to the other threads.
+    /// Lets the scheduler decide whether to preempt or delay the running thread at this point.
     #[inline(never)]
     fn offer(&self, point: Point, with_lock: bool, place: CallSite) {
         if self.must_not_switch() || self.is_unwinding() {
@@ -143,8 +143,8 @@ impl Core {
         self.suspend();
     }
 
-    /// Lets the running thread stand still: until the next timer, to race with its thread; as long as it may; or for a
-    /// random time.
+    /// Stalls the running thread. The stall lasts until the next timer (to race with the thread that it wakes), for the
+    /// whole remaining delay budget, or for a random time.
     #[cold]
     fn delay(&self, with_lock: bool, place: CallSite) {
         let (left, to_timer) = (self.delay_left.get(), self.next_due.get().saturating_sub(self.now.get()));
@@ -186,7 +186,7 @@ impl Core {
         self.suspend();
     }
 
-    /// Puts the running thread, which gives way by itself at `place`, among the ready ones.
+    /// Adds the running thread to the ready queue when it yields voluntarily at `place`.
     pub(super) fn queue_up(&self, place: CallSite) {
         let schedule = &mut *self.schedule.borrow_mut();
         let scheduling = &mut schedule.slots[self.current.get() as usize].scheduling;
@@ -225,7 +225,7 @@ impl Core {
         !self.dying.get()
     }
 
-    /// Stores the stack of a thread that was resumed only to show it, until the thread is resumed for another reason.
+    /// Records this thread's stack trace and suspends again, for as long as the scheduler resumes it only for that.
     #[cold]
     fn show_stack(&self) {
         while self.showing_stack.get() {
@@ -234,8 +234,8 @@ impl Core {
         }
     }
 
-    /// Waits for the end of the run, which has failed: the root will unwind this thread. Returns
-    /// only if the thread must not wait.
+    /// Blocks the running thread after a failure, until the scheduler unwinds it. Returns only if the thread must not
+    /// wait.
     pub(crate) fn stop_here(&self, place: CallSite) {
         if self.must_not_switch() {
             return;

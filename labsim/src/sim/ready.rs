@@ -1,4 +1,4 @@
-//! The ready threads, and which of them is next: all schedulers are in this file.
+//! Holds the queue of ready threads, and all the scheduling strategies that pick the next one.
 //!
 //! They have one form. A thread draws a *rank* when it becomes ready, and the lowest rank runs next. At a point the
 //! running thread may draw a new rank, and is preempted if another one is lower. So a thread only ever draws for
@@ -14,46 +14,47 @@ use super::draws::Draws;
 use crate::base::scheduler::{Preemption, Scheduler};
 use crate::base::stream::scramble;
 
-/// Priorities hold for a *round* of this many nanoseconds, about 130 steps. A thread that was ready in an earlier round
-/// comes before all others: a rank is the start of the round, plus a priority below the round's length.
+/// The length of a *round*, for which thread priorities hold, in nanoseconds (about 130 steps). A thread that became
+/// ready in an earlier round runs first: its rank is the round's start plus a priority below this length.
 const ROUND: u64 = 1 << 17;
-/// The length of a round in a run whose threads may be delayed in any case.
+/// The nanoseconds for which thread priorities hold in a run that may delay threads anyway.
 const LONG_ROUND: u64 = 1 << 20;
-/// In a selective walk, a thread gives way at one of this many other points. Else one that polls never would.
+/// `Scheduler::SelectiveWalk` preempts at one in this many points of the kinds that it does not focus on. Otherwise a
+/// polling thread would never yield.
 const UNSELECTED: u64 = 64;
-/// In a walk, a thread guesses that it has up to 2^6 steps left.
+/// The random-walk schedulers guess that a thread has up to `2^GUESS_BITS` steps left.
 const GUESS_BITS: u64 = 6;
 
 /// The kinds of points at which a thread may be preempted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Point {
-    /// Before a lock is taken.
+    /// The point before a lock is taken.
     Lock,
-    /// Before an operation of an atomic.
+    /// The point before an atomic operation.
     Atomic,
-    /// Any other one.
+    /// A preemption point that is at neither a lock nor an atomic operation.
     Other,
 }
 
-/// What the schedulers remember of a thread.
+/// The state that the scheduling strategies keep for each thread.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SchedulingState {
-    /// The thread's rank since it last fell behind. This rank counts until the round is over.
+    /// The rank (queue position) that the thread got when its priority was last lowered. It holds until the round ends.
     fallen_to: u64,
-    /// The thread's guess of how many steps it has left.
+    /// A random guess of how many steps the thread has left. The random-walk schedulers favour a high one.
     steps_left: u32,
 }
 
 pub(super) struct Ready {
     scheduler: Scheduler,
-    /// The points that a selective walk is about.
+    /// The kind of preemption point that `Scheduler::SelectiveWalk` focuses on in this run.
     selected: Point,
-    /// Each is a rank, followed by 32 bits of slot: one comparison orders two of them.
+    /// The ready threads, lowest rank first. An entry packs a rank above a 32-bit slot, so one comparison orders two.
     queue: BinaryHeap<Reverse<u128>>,
-    /// The rank of the running thread. A race goes on from there.
+    /// The rank of the running thread. The random schedulers draw new ranks as offsets from it.
     running: u64,
     round_nanos: u64,
-    /// Virtual time, as of the last choice.
+    /// The virtual time of the last scheduling choice, in nanoseconds.
     now: u64,
 }
 
@@ -64,7 +65,7 @@ impl Ready {
         Self { scheduler, selected, round_nanos, queue: BinaryHeap::new(), running: 0, now: 0 }
     }
 
-    /// The rank of a thread that becomes ready.
+    /// Draws the rank of a thread that becomes ready. The thread with the lowest rank runs next.
     #[inline(always)]
     pub(super) fn rank(&self, scheduling: &mut SchedulingState, draws: &mut Draws) -> u64 {
         let round = self.round();
@@ -84,7 +85,7 @@ impl Ready {
         }
     }
 
-    /// The running thread is at a point. Returns its new rank, if it must give way.
+    /// Decides whether to preempt the running thread at a preemption point. If so, returns its new rank in the queue.
     #[inline]
     pub(super) fn at_point(
         &mut self,
@@ -116,13 +117,13 @@ impl Ready {
         Some((self.queue.peek()?.0 >> 32) as u64)
     }
 
-    /// The new rank of a thread that has run for this long, if that is too long while others are ready.
+    /// Returns a new rank for the running thread if, after `nanos`, its time slice is over and another thread is ready.
     pub(super) fn after_time_slice(&self, nanos: u64) -> Option<u64> {
         let is_over = nanos > 2 * self.round_nanos && self.scheduler != Scheduler::Rate(Preemption::Never);
         self.first_rank().filter(|_| is_over).map(|first| first + 1)
     }
 
-    /// At how many points of 2^32 `at_point` is to be called.
+    /// Returns the fraction of preemption points at which `at_point` is to be called, scaled so that 2^32 means all.
     pub(super) fn share_of_points(&self) -> u64 {
         match self.scheduler {
             Scheduler::Rate(Preemption::Never) => 0,
@@ -131,7 +132,7 @@ impl Ready {
         }
     }
 
-    /// Gives a thread the lowest priority so far: those of the second half of the round are kept for this.
+    /// Gives a thread the lowest priority so far. The ranks in the second half of each round are reserved for this.
     #[inline]
     pub(super) fn fall_behind(&self, scheduling: &mut SchedulingState) {
         scheduling.fallen_to = self.now.midpoint(self.round().saturating_add(self.round_nanos));
@@ -152,7 +153,7 @@ impl Ready {
         self.queue.push(Reverse(u128::from(rank) << 32 | u128::from(slot)));
     }
 
-    /// Takes the next thread out.
+    /// Removes the ready thread with the lowest rank from the queue, and returns its slot.
     #[inline]
     pub(super) fn pop(&mut self) -> Option<u32> {
         let Reverse(first) = self.queue.pop()?;
@@ -165,8 +166,8 @@ impl Ready {
     }
 }
 
-/// Minus the logarithm of a random fraction, times 2^20. The bits of a float are nearly its logarithm, and unlike `ln`
-/// they are the same on every machine.
+/// Draws a roughly exponential random number: minus the logarithm of a random fraction, times 2^20. It uses a float's
+/// bits as the logarithm because, unlike `ln`, they are the same on every machine.
 #[inline]
 fn exponential(draws: &mut Draws) -> u64 {
     (f64::from(u32::MAX).to_bits() - f64::from(draws.next() as u32 | 1).to_bits()) >> 32

@@ -1,4 +1,4 @@
-//! The loop that picks the next thread.
+//! Holds the scheduler's main loop, which picks the next thread and runs it.
 //!
 //! It takes the timers that are due, picks the ready thread with the lowest rank, and switches to it
 //! until it waits, ends, or is preempted. If no thread is ready it moves the clock to the next timer. If
@@ -33,7 +33,7 @@ impl Core {
         self.end();
     }
 
-    /// Picks the next thread. Moves the clock if it must; `None` ends the run.
+    /// Picks the next thread to run, and advances the clock if none is ready. Returns `None` if the run is over.
     fn next_thread(&self) -> Option<u32> {
         self.take_step();
         if self.obey_watchdog(None) {
@@ -149,7 +149,7 @@ impl Core {
         trace.steps.push(TraceStep { hash: self.hash.get(), nanos: self.now.get(), thread: *thread, place });
     }
 
-    /// Fails the run if it is past one of its limits. Returns whether it is over.
+    /// Fails the run if it is past its time limit or step limit. Returns true if the run is over.
     #[inline]
     pub(super) fn is_past_limit(&self) -> bool {
         if self.is_drained() {

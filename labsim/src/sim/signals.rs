@@ -1,5 +1,4 @@
-//! Signals: how the process survives a fault in a simulation, and how the watchdog asks a run where
-//! it is.
+//! Handles Unix signals, so that the process survives a fault in a simulation and the watchdog can sample stacks.
 //!
 //! | signal | means | here |
 //! |---|---|---|
@@ -8,12 +7,11 @@
 //! | SIGABRT | a destructor panicked during unwinding, or something called `abort` | the same |
 //! | SIGURG | the watchdog asks where the thread is | noted; the thread goes on |
 //!
-//! All are noted only on the OS thread of a simulation, while it simulates;
-//! anywhere else the handler that was there before decides, and so it does for
-//! signals that were sent to the process. Handlers belong to the process: a program
-//! that installs its own handlers later loses these reports and nothing else.
+//! A signal is recorded only on a simulation's OS thread, while it simulates. Otherwise, and for a signal sent to the
+//! whole process, the previous handler decides. A program that installs its own handlers later loses these reports and
+//! nothing else.
 //!
-//! `trap.rs` stores what is noted; the watchdog judges it, on another thread.
+//! `trap.rs` stores what a handler records. The watchdog evaluates it on another thread.
 
 use std::mem::MaybeUninit;
 use std::ptr;
@@ -25,15 +23,13 @@ use super::fiber;
 use super::trap::Caught;
 use crate::base::mode::{Mode, mode};
 
-/// The signal that asks a thread where it is. It is ignored by default, so a
-/// stray one does no harm.
+/// The signal that asks a thread for its stack trace. It is ignored by default, so a stray one does no harm.
 const ASK: libc::c_int = libc::SIGURG;
 
-/// Bytes for the handlers to run on. The unwinder alone takes several thousand.
+/// The size of the stack that signal handlers run on. The unwinder alone takes several thousand bytes.
 const ALTERNATE_STACK_BYTES: usize = 64 * 1024;
 
-/// The code of a signal that `kill` sent. Other ways of sending have codes below
-/// it, and faults have codes above.
+/// The `si_code` of a signal that `kill` sent. Other ways of sending have lower codes, and faults have higher ones.
 const SENT_BY_KILL: libc::c_int = 0;
 
 /// The handlers that were installed before, for signals that a simulation does not handle.
@@ -72,7 +68,7 @@ fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Opt
     }
 }
 
-/// A stack overflow, another fault or an abort, or what looks like one.
+/// Handles a fatal signal. Records it and sleeps for ever if a simulated thread caused it, and else passes it on.
 extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
     if mode() == Mode::Simulated {
         // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with
@@ -111,7 +107,7 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
     }
 }
 
-/// What happened to the running simulated thread; `None` if the signal is meant for the process.
+/// Classifies a signal that arrived on a simulation's OS thread. Returns `None` if it is meant for the process.
 fn meaning(signal: libc::c_int, code: libc::c_int, address: usize) -> Option<Caught> {
     match signal {
         // A signal from another process is meant for the process, and not for a thread.
@@ -133,7 +129,7 @@ extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context
     }
 }
 
-/// Stores where the thread is, and which simulated thread runs.
+/// Stores the stack trace and the name of the running simulated thread for the watchdog. Runs in a signal handler.
 ///
 /// Allocates nothing, takes no lock and makes no system call, so that `errno`
 /// stays: reads thread-locals that need no initialisation, and writes atomics.
@@ -179,7 +175,7 @@ fn sleep_for_ever() -> ! {
     }
 }
 
-/// Ends the process, whatever state its locks are in. `text` goes to standard error.
+/// Writes `text` to standard error and ends the process at once, without taking any lock.
 pub(super) fn end_at_once(text: &str, code: i32) -> ! {
     // SAFETY: the text is valid for reads of its length; a standard error that is
     // closed makes `write` fail, which changes nothing. `_exit` runs no handler
@@ -190,13 +186,13 @@ pub(super) fn end_at_once(text: &str, code: i32) -> ! {
     }
 }
 
-/// An OS thread that can be asked where it is.
+/// A handle to an OS thread, by which the watchdog can signal it to record its stack trace.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OsThread {
-    /// A `pthread_t`, which is a number on some systems and a pointer on others,
-    /// and here a number, since it is passed to the watchdog's thread.
+    /// The thread's `pthread_t`. Some systems make that a pointer, so it is kept as a number to be sent to the
+    /// watchdog.
     thread: usize,
-    /// The kernel's number for it; 0 where there is none.
+    /// The kernel's id of the thread on Linux, and 0 on other systems.
     pub(super) id: i32,
 }
 
@@ -213,8 +209,8 @@ impl OsThread {
         Self { thread, id }
     }
 
-    /// Makes the thread note where it is. It must not have ended: the caller
-    /// holds the lock under which a thread takes itself off the list.
+    /// Signals the thread to record its stack trace. The thread must still exist, so the caller holds the lock under
+    /// which a thread unregisters itself.
     pub(super) fn ask(&self) {
         // SAFETY: the thread exists, as said above, so its handle is valid. The
         // handler was installed before any simulation began.
@@ -222,14 +218,14 @@ impl OsThread {
     }
 }
 
-/// A stack for the handlers of the calling OS thread: its own may be full.
+/// A separate stack for the signal handlers of an OS thread, whose own stack may have overflowed.
 pub(super) struct AlternateStack {
     _bytes: Box<[MaybeUninit<u8>]>,
     previous: libc::stack_t,
 }
 
 impl AlternateStack {
-    /// From now until the result is dropped, on the same thread.
+    /// Gives the calling OS thread a separate stack for signal handlers, until it drops the result.
     pub(super) fn install() -> Option<Self> {
         let mut bytes = Box::new_uninit_slice(ALTERNATE_STACK_BYTES);
         let new = libc::stack_t { ss_sp: bytes.as_mut_ptr().cast(), ss_flags: 0, ss_size: ALTERNATE_STACK_BYTES };

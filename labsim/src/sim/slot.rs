@@ -1,4 +1,4 @@
-//! What a simulation knows of one thread.
+//! Defines the state that a simulation keeps for each thread.
 //!
 //! Each thread has a *slot*, which is reused when the thread has ended. Lists and timers remember a
 //! wait as the pair (slot, *epoch*): the epoch counts up whenever a thread is woken, so that an
@@ -19,33 +19,32 @@ use crate::base::ids::{CallSite, Life};
 /// Why a thread waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum WaitKind {
-    /// The thread has not begun, or has lost the processor.
+    /// The thread has not started yet, or was preempted, and only waits for its turn to run.
     Ready,
-    /// For the lock with this serial number.
+    /// The thread waits for the lock with this serial number.
     Lock(u32),
-    /// To read under the lock with this number, after a writer that waits for it too.
+    /// The thread waits to read the lock with this serial number, queued behind a waiting writer.
     BehindWriter(u32),
-    /// For the initialisation that the thread with this serial number runs.
+    /// The thread waits for a one-time initialisation, which the thread with this serial number is running.
     Once(u32),
     Barrier,
-    /// For a notification.
+    /// The thread waits for a notification of a `Condvar`.
     Condvar,
-    /// For a notification that ends a `wait_while`.
+    /// The thread waits for a notification in `Condvar::wait_while`, so its condition can be checked.
     Condition,
     Receive,
     Send,
-    /// For a receiver to take the message.
+    /// The thread is sending on a channel, and waits for a receiver to take the message.
     HandOver,
-    /// For one of several channels.
+    /// The thread waits in a select for one of several channels.
     Select,
     Sleep,
     Park,
-    /// For the end of the thread with this serial number.
+    /// The thread waits for the end of the thread with this serial number.
     Join(u32),
-    /// For something between or below the nodes, by the world's time: a message
-    /// on its way, a disk.
+    /// The thread waits for the network or a disk, timed by the simulation's global clock and not by a node's.
     World,
-    /// For the rest of the run, which has failed.
+    /// The run has failed, and the thread waits to be unwound.
     Failed,
 }
 
@@ -54,25 +53,26 @@ pub(crate) enum WaitKind {
 pub(crate) struct Held {
     pub(crate) serial: u32,
     pub(crate) place: CallSite,
-    /// For reading: others may hold it too.
+    /// Whether the lock is held for reading, so that other threads may hold it too.
     pub(crate) is_shared: bool,
 }
 
-/// A simulated thread in one particular wait.
+/// Identifies one particular wait of a simulated thread, so that a wake-up for an earlier wait can be ignored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Waiter {
     pub(super) slot: u32,
     pub(super) epoch: u32,
 }
 
-/// A thread that was notified by the holder of a lock, and the cause that it got.
+/// A thread that a lock's holder has notified, with the id of the recorded event that counts as the cause of its
+/// wake-up.
 pub(super) struct Notified {
     pub(super) slot: u32,
     pub(super) serial: u32,
     pub(super) cause: u64,
 }
 
-/// Names a thread for as long as there is a handle to it.
+/// Identifies a simulated thread, and stays unique after the thread has ended and its slot is reused.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct ThreadKey {
     pub(super) simulation: u32,
@@ -84,7 +84,7 @@ pub(crate) struct ThreadKey {
 pub(super) enum Status {
     /// The slot is empty.
     Free,
-    /// In the list of ready threads.
+    /// The thread is in the queue of ready threads.
     Ready,
     /// The thread would be ready, but its node is paused.
     Paused,
@@ -97,8 +97,8 @@ pub(super) enum Status {
 pub(super) struct Slot {
     pub(super) status: Status,
     pub(super) fiber: Option<Fiber>,
-    /// Counts waits, through all threads of the slot. An entry of a wait list or a timer with
-    /// another number belongs to an earlier wait.
+    /// Counts the waits of all threads that have used this slot. A wait-list entry or timer with another count is
+    /// stale.
     pub(super) epoch: u32,
     pub(super) serial: u32,
     pub(super) name: Cow<'static, str>,
@@ -106,24 +106,25 @@ pub(super) struct Slot {
     pub(super) why: WaitKind,
     pub(super) place: CallSite,
     pub(super) since: u64,
-    /// The wait has no time-out.
+    /// Whether the thread's current wait has no time-out.
     pub(super) waits_for_ever: bool,
-    /// The wait was ended by `check_waits`, and not by a notification.
+    /// Whether `check_waits` ended the thread's wait only to check its condition, with no notification.
     pub(super) woken_to_check: bool,
     pub(super) timed_out: bool,
-    /// `unpark` came before `park`.
+    /// Whether an `unpark` is pending, so that the thread's next `park` returns at once.
     pub(super) parking_token: bool,
-    /// The thread uses the memory of a node that it does not belong to; see `node::visit`.
+    /// Whether the thread is accessing the memory of a node that it does not belong to. See `node::visit`.
     pub(super) visits: bool,
-    /// The life of the node that it visits; see `Node::visit`.
+    /// The incarnation of the node that the thread acts on during `Node::visit`.
     pub(super) host: Option<Life>,
-    /// The thread is inside `sync::brief_wait`.
+    /// Whether the thread is inside `sync::brief_wait`, where it may wait while it holds a lock.
     pub(super) waits_briefly: bool,
     pub(super) held: Vec<Held>,
-    /// Where it took the lock that it released last; at first, where it was spawned.
+    /// Where the thread took the lock that it released last. Until the first release, it is where the thread was
+    /// spawned.
     pub(super) last_section: CallSite,
     pub(super) joiners: Vec<Waiter>,
-    /// While it runs, these are in the core.
+    /// The thread's stream of random numbers. While the thread runs, the current copy is in `Core`.
     pub(super) draws: Draws,
     pub(super) scheduling: SchedulingState,
     pub(super) children: Children,
@@ -131,24 +132,24 @@ pub(super) struct Slot {
     pub(super) locals: Vec<(usize, Option<Rc<dyn Any>>)>,
     /// The thread's last panic, if panics may be caught.
     pub(super) panic: Option<Box<Failure>>,
-    /// The thread was unwinding by a panic when it was last suspended.
+    /// Whether the thread was unwinding from a panic when it was last suspended.
     pub(super) unwinds: bool,
-    /// If it is killed now, it returns from its body and need not be unwound; see `crash.rs`.
+    /// Whether the thread, if killed now, returns from its closure and needs no unwinding. See `crash.rs`.
     pub(super) returns_if_killed: bool,
     /// The thread's stack is larger than usual, and does not go back to the pool.
     pub(super) has_own_stack: bool,
     // While the run is recorded; see `causes.rs`.
-    /// Its last event, which causes the next one; 0 if there is none.
+    /// The id of the thread's last recorded event, which is the cause of its next one, or 0 if there is none.
     pub(super) cause: u64,
-    /// The thread's number in the record.
+    /// The number that identifies the thread in the run's recorded events.
     pub(super) recorded_as: Option<u32>,
     pub(super) notified: Vec<Notified>,
-    /// The thread's waits are not recorded.
+    /// Whether the thread's waits are left out of the run's recorded events.
     pub(super) quiet: bool,
 }
 
 impl Slot {
-    /// Forgets the thread that has ended. Its lists keep their room for the next one.
+    /// Resets the slot after its thread has ended. The lists keep their capacity for the next thread.
     pub(super) fn clear(&mut self) {
         (self.status, self.why, self.scheduling) = (Status::Free, WaitKind::Ready, SchedulingState::default());
         self.epoch = self.epoch.wrapping_add(1);

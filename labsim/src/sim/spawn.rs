@@ -1,4 +1,4 @@
-//! How a thread begins, and how it is cleared away when it has ended.
+//! Spawns simulated threads, and cleans up after those that have ended.
 //!
 //! Unwinding is in `crash.rs`.
 
@@ -18,18 +18,18 @@ use crate::base::ids::{CallSite, Life};
 
 /// The arguments of `Core::spawn`, except the body.
 pub(crate) struct NewThread {
-    /// If it is empty, the thread is named by its number.
+    /// The thread's name. If it is empty, the thread is named by its number.
     pub(crate) name: Cow<'static, str>,
     pub(crate) life: Option<Life>,
-    /// Virtual nanoseconds until it may take its first step.
+    /// The virtual nanoseconds until the new thread may start to run.
     pub(crate) delay_nanos: u64,
-    /// The least size of its stack.
+    /// The minimum size of the new thread's stack, in bytes.
     pub(crate) stack_bytes: usize,
     pub(crate) place: CallSite,
 }
 
 impl NewThread {
-    /// A thread that belongs to no node.
+    /// Returns the arguments for a thread that belongs to no node.
     #[track_caller]
     pub(super) fn of_the_world(name: &'static str) -> Self {
         Self {
@@ -54,13 +54,13 @@ fn name_by_number(serial: u32) -> String {
 }
 
 impl Core {
-    /// The name that the running thread was spawned with; empty if there was none.
+    /// Returns the name that the running thread was spawned with, which is empty for an unnamed thread.
     pub(crate) fn given_name(&self) -> Cow<'static, str> {
         let name = self.current_name();
         if name.starts_with('#') && name == name_by_number(self.current_serial()) { Cow::default() } else { name }
     }
 
-    /// Makes a thread. `None` if there are too many, which fails the run.
+    /// Spawns a simulated thread. If there are too many, fails the run and returns `None`.
     pub(crate) fn spawn(&self, new: NewThread, body: impl FnOnce() + 'static) -> Option<ThreadKey> {
         let stack = self.stack_for_a_thread(new.stack_bytes, new.place)?;
         // The panic hook has reported a student's panic already. The payload that arrives here is
@@ -76,7 +76,7 @@ impl Core {
         Some(self.add_thread(new, fiber))
     }
 
-    /// Begins the running thread. Returns false if it was killed before its first step.
+    /// Records the start of the running thread. Returns false if it was killed before its first step.
     fn begin_thread(&self) -> bool {
         if self.dying.get() {
             self.throw_unless_panicking();
@@ -87,7 +87,7 @@ impl Core {
         true
     }
 
-    /// Takes a stack. `None` if there are too many threads, which fails the run.
+    /// Gets a stack for a new thread. If there are too many threads or no memory, fails the run and returns `None`.
     fn stack_for_a_thread(&self, bytes: usize, place: CallSite) -> Option<DefaultStack> {
         let mut schedule = self.schedule.borrow_mut();
         if schedule.count() >= self.config.thread_limit {
@@ -144,7 +144,7 @@ impl Core {
         ThreadKey { simulation: self.id, slot, serial }
     }
 
-    /// Clears up after a thread that has returned or was unwound.
+    /// Frees the slot and the stack of a thread that has ended, and wakes the threads that join it.
     pub(super) fn finish(&self, slot: u32, fiber: Fiber) {
         let stack = fiber.into_stack();
         self.record_end();

@@ -1,4 +1,4 @@
-//! Waits that will never end, while other threads go on.
+//! Detects threads that will wait for ever while others keep running: stuck lock waits and missed notifications.
 //!
 //! A thread without work may rightly wait for ever. Two kinds of wait are certainly wrong. One is a wait
 //! of seconds for a lock, since no thread may sleep while it holds one. The other is a `wait_while`
@@ -7,7 +7,7 @@
 //! notice. If two checks in a row, a second apart, find the condition true, the notification is missing:
 //! the thread that made it true had all that time to notify.
 //!
-//! `threads.rs` describes them.
+//! `threads.rs` describes the stuck threads in the report.
 
 use std::collections::BTreeSet;
 
@@ -18,14 +18,14 @@ use crate::base::failure::FailureKind;
 use crate::base::hazard::HazardKind;
 use crate::base::ids::CallSite;
 
-/// How often all waits are checked, in virtual nanoseconds.
+/// The interval between two checks for stuck threads, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
 
-/// A holder of a lock whose wait was tolerated is stuck after this many times `Config::stuck_after`.
+/// A thread that was allowed to wait while it holds a lock counts as stuck after this many times `Config::stuck_after`.
 const SLOW_HOLDER: u64 = 2;
 
 impl Core {
-    /// Checks all waits, if it is time. Returns whether the run has failed.
+    /// Checks all waiting threads for being stuck, if the next check is due. Returns true if the run has failed.
     pub(super) fn check_waits(&self) -> bool {
         let now = self.now.get();
         if now < self.next_check.get() {
@@ -97,8 +97,8 @@ impl Core {
         self.fail_among(FailureKind::Stuck, message, Some(place), &self.involved(slot));
     }
 
-    /// The running thread's condition came true a second ago at least, and no notification has
-    /// come. Called while it checks its condition.
+    /// Reports a missed notification: the running thread's `wait_while` could have ended at least a second ago. Called
+    /// while the thread checks its condition.
     #[cold]
     pub(crate) fn report_lost_wake_up(&self, since: u64, place: CallSite) {
         let waited = seconds(self.now.get() - since);
@@ -113,8 +113,8 @@ impl Core {
         }
     }
 
-    /// True if the chain of waits that begins at `slot` ends in a thread whose wait will end, or is young. After a
-    /// tolerated wait under a lock, that is a slow holder of the lock, and no stuck one.
+    /// Returns true if the lock that thread `slot` waits for has a slow holder, not a stuck one. That is so if the last
+    /// thread in the chain of waits is not blocked for ever, or only recently.
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
         let last = *self.involved(slot).last().expect("the chain begins with `slot`");
         let holder = &self.schedule.borrow().slots[last as usize];
@@ -123,7 +123,7 @@ impl Core {
             || !matches!(holder.why, WaitKind::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
     }
 
-    /// The run is over, and the caller should stop.
+    /// Returns true if the run is stopping, so the caller should stop too.
     pub(crate) fn has_failed(&self) -> bool {
         self.stopping.get()
     }

@@ -13,19 +13,18 @@ use super::timers::{Timer, Timers};
 use crate::base::config::Config;
 use crate::base::ids::{CallSite, Life};
 
-/// Stale timers are cleared when there are this many timers, plus twice the number that the last
-/// clearing left.
+/// Stale timers are removed when the number of timers exceeds this plus twice the number that the last removal left.
 const TIMERS_BEFORE_CLEARING: usize = 64;
 
-/// All threads, and all that is needed to choose between them.
+/// The scheduler's table of all threads, with the ready queue and the timers.
 pub(super) struct Schedule {
     pub(super) slots: Vec<Slot>,
     pub(super) free: Vec<u32>,
     pub(super) ready: Ready,
     pub(super) timers: Timers,
-    /// The lives of paused nodes.
+    /// The node incarnations that are paused now.
     pub(super) paused: Vec<Life>,
-    /// How many timers the last clearing left.
+    /// How many timers were left after the last removal of stale timers.
     timers_kept: usize,
     pub(super) threads_made: u32,
     pub(super) stacks: Stacks,
@@ -49,7 +48,7 @@ impl Schedule {
         self.slots.get(slot as usize).map_or(Cow::Borrowed("scheduler"), |slot| slot.name.clone())
     }
 
-    /// The name that most of a node's threads have, and how many have it.
+    /// Returns the size, thread name and node of the largest group of threads that share a name and a node.
     pub(super) fn most_common_name(&self) -> Option<(usize, Cow<'static, str>, Option<Life>)> {
         let mut crowds: BTreeMap<_, (usize, Option<Life>)> = BTreeMap::new();
         for slot in self.slots.iter().filter(|slot| slot.status != Status::Free) {
@@ -69,7 +68,7 @@ impl Schedule {
         &mut self.slots[slot as usize].held
     }
 
-    /// The threads that hold the lock `serial`, and where each took it, the youngest first.
+    /// Returns the threads that hold the lock `serial`, newest thread first, each with where it took the lock.
     pub(super) fn holders(&self, serial: u32) -> Vec<(u32, CallSite)> {
         let threads = self.slots.iter().enumerate();
         let mut holders: Vec<(u32, CallSite)> = threads
@@ -82,7 +81,7 @@ impl Schedule {
         holders
     }
 
-    /// The slot of the thread `serial`, if it has not ended.
+    /// Returns the slot of the thread with the number `serial`, or `None` if it has ended.
     pub(super) fn slot_of(&self, serial: u32) -> Option<u32> {
         let at = self.slots.iter().position(|slot| slot.serial == serial && slot.status != Status::Free);
         at.map(|slot| slot as u32)
@@ -93,7 +92,7 @@ impl Schedule {
         self.slots.len() - self.free.len()
     }
 
-    /// The threads that exist, oldest first.
+    /// Returns the slots of all threads that have not ended, oldest thread first.
     pub(super) fn alive(&self) -> Vec<u32> {
         let mut alive: Vec<u32> =
             (0..self.slots.len() as u32).filter(|slot| self.slots[*slot as usize].status != Status::Free).collect();
@@ -121,7 +120,7 @@ impl Schedule {
         }
     }
 
-    /// Ends the wait that `waiter` names, if its thread is still in it.
+    /// Makes the thread of `waiter` ready, if it is still in that wait. Returns true if it was.
     #[inline]
     pub(super) fn wake(&mut self, waiter: Waiter) -> bool {
         if !Self::is_waiting(&self.slots, waiter) {
@@ -131,8 +130,8 @@ impl Schedule {
         true
     }
 
-    /// Lets a thread check its condition without a notification. Returns whether to
-    /// switch to it now; it is not in the list of ready threads.
+    /// Wakes a thread only to check its `wait_while` condition. If this returns true, the caller must switch to the
+    /// thread, which is not put in the ready queue.
     pub(super) fn wake_to_check(&mut self, waiter: Waiter) -> bool {
         let is_woken = Self::is_waiting(&self.slots, waiter);
         if is_woken {
@@ -150,7 +149,7 @@ impl Schedule {
         thread.status == Status::Waiting && thread.epoch == waiter.epoch
     }
 
-    /// Drops the next timers as long as no thread waits for them any more.
+    /// Drops timers from the front of the queue until it reaches one that a thread still waits for.
     pub(super) fn drop_stale_timers(&mut self) {
         while let Some(timer) = self.timers.peek()
             && !Self::is_waiting(&self.slots, timer.waiter())
@@ -168,7 +167,7 @@ impl Schedule {
         self.timers_kept = self.timers.len();
     }
 
-    /// Sets a timer. Returns the earliest deadline there is now.
+    /// Sets a timer that wakes `waiter` at the time `at`. Returns the earliest deadline of all timers.
     #[inline]
     pub(super) fn set_timer(&mut self, at: u64, waiter: Waiter) -> u64 {
         if self.timers.len() > 2 * self.timers_kept + TIMERS_BEFORE_CLEARING {

@@ -1,4 +1,4 @@
-//! How reports describe threads: what each waits for, where, since when, and which thread holds it.
+//! Writes deadlock reports, which say what each thread waits for, where, since when, and who holds it.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use crate::base::hazard::{WaitReason, WaitingThread};
 use crate::base::ids::{CallSite, Life, NodeId};
 use crate::base::stack;
 
-/// Threads listed in a report; of a larger deadlock only these are shown.
+/// The most threads that a deadlock report lists.
 const THREADS_SHOWN: usize = 16;
 
-/// Holders named for each lock, which many threads may read at once.
+/// The most holders that a report names for one lock, which many readers may hold at once.
 const HOLDERS_SHOWN: usize = 4;
 
 fn is_receiving(thread: &Slot) -> bool {
@@ -23,7 +23,7 @@ fn is_receiving(thread: &Slot) -> bool {
 }
 
 impl Core {
-    /// Fails the run with a line for each waiting thread.
+    /// Fails the run for a deadlock, with a line for each waiting thread.
     #[cold]
     pub(super) fn report_deadlock(&self) {
         self.report_unfinished_panic();
@@ -39,7 +39,8 @@ impl Core {
         self.fail_among(FailureKind::Deadlock, message, None, &alive);
     }
 
-    /// Fails the run if some threads wait for each other in a circle, each in a way that `counts`.
+    /// Fails the run if threads wait for each other in a cycle. Only the kinds of wait that `counts` accepts are
+    /// included.
     pub(super) fn report_cycle(&self, headline: &str, counts: fn(WaitKind) -> bool) {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
@@ -61,14 +62,14 @@ impl Core {
         }
     }
 
-    /// Fails the run because of the waits of `threads`.
+    /// Fails the run, and adds to the failure the source locations at which `threads` wait.
     #[track_caller]
     pub(super) fn fail_among(&self, kind: FailureKind, message: String, place: Option<CallSite>, threads: &[u32]) {
         let waits = threads.iter().map(|slot| self.schedule.borrow().slots[*slot as usize].place).collect();
         self.fail_with(Failure { place: place.map(ToString::to_string), waits, ..self.failure(kind, message) });
     }
 
-    /// A thread takes a lock that it holds already: it would wait for ever.
+    /// Fails the run for a deadlock if the running thread already holds the lock `serial`, which it is about to take.
     #[cold]
     pub(crate) fn report_relock(&self, serial: u32, place: CallSite) {
         let Some(taken) = self.where_taken(serial) else { return };
@@ -86,7 +87,7 @@ impl Core {
         self.stop_here(place);
     }
 
-    /// An initialiser needs its own result: it would wait for ever.
+    /// Fails the run for a deadlock because a one-time initialiser waits for its own result.
     #[cold]
     pub(crate) fn report_reinit(&self, place: CallSite) {
         let name = self.current_name();
@@ -109,7 +110,7 @@ impl Core {
         }
     }
 
-    /// The chain of waits that begins with the thread in `slot`: each of them waits for the next.
+    /// Returns the chain of threads that begins with the one in `slot`, in which each thread waits for the next.
     pub(super) fn involved(&self, slot: u32) -> Vec<u32> {
         let mut involved = vec![slot];
         while let Some(last) = involved.last()
@@ -121,7 +122,7 @@ impl Core {
         involved
     }
 
-    /// The thread that the one in `slot` waits for: the holder of a lock, for example.
+    /// Returns the thread that the one in `slot` waits for, such as the holder of a lock.
     fn waits_on(&self, slot: u32) -> Option<u32> {
         let why = self.schedule.borrow().slots[slot as usize].why;
         match why {
@@ -135,7 +136,7 @@ impl Core {
         }
     }
 
-    /// `headline`, a line for each of `threads`, and a line on unread messages that they may be waiting for.
+    /// Formats a report of `headline`, a line for each of `threads`, and a hint if an unread message may block them.
     pub(super) fn describe(&self, headline: &str, threads: &[u32]) -> String {
         let mut text = headline.to_owned();
         for slot in threads.iter().take(THREADS_SHOWN) {
@@ -156,7 +157,7 @@ impl Core {
         text
     }
 
-    /// Adds the wait of the run's first thread to `headline`, if an unread message may be the reason for that wait.
+    /// Appends the main thread's wait to `headline`, if a message in a channel without receivers may be its cause.
     pub(super) fn with_wait_for_unread(&self, headline: String) -> String {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
@@ -169,7 +170,7 @@ impl Core {
         }
     }
 
-    /// The threads of `node` whose wait has no time-out.
+    /// Returns the threads of `node` that are waiting without a time-out.
     pub(crate) fn waiting_threads(&self, node: NodeId) -> Vec<WaitingThread> {
         let waits: Vec<u32> = {
             let schedule = self.schedule.borrow();
@@ -248,8 +249,7 @@ impl Core {
         }
     }
 
-    /// The stack of every thread that has begun: each is resumed, stores its own stack, and is
-    /// suspended again.
+    /// Collects the stack trace of every started thread, by resuming each one just long enough to record it.
     pub(super) fn collect_stacks(&self) -> Vec<RawStack> {
         let alive = self.schedule.borrow().alive();
         self.showing_stack.set(true);

@@ -1,11 +1,11 @@
-//! The timers that end waits, in the order in which they are due.
+//! Holds the priority queue of the timers that end sleeps and time-outs.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::slot::Waiter;
 
-/// The end of a wait by time, as one number: a heap of timers does little else than compare them.
+/// A deadline and the wait that it ends, packed into one number so that the heap compares timers quickly.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Timer(Reverse<u128>);
 

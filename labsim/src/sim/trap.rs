@@ -1,4 +1,4 @@
-//! The mailbox in which a signal handler leaves data for the watchdog.
+//! Holds the mailbox in which a signal handler leaves a stack trace for the watchdog.
 //!
 //! A handler may interrupt anything, an allocator or a lock included, so it may only store into
 //! memory that was allocated before: a few hundred atomics for each run. The handler fills them in
@@ -13,34 +13,33 @@ use crate::base::stack::DEPTH_MAX;
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;
 
-/// How many of the [`DEPTH_MAX`] frames are the innermost. The rest is a ring that keeps the
-/// outermost.
+/// How many of the [`DEPTH_MAX`] stored frames are the stack's innermost. The rest form a ring for the outermost.
 const INNERMOST: usize = DEPTH_MAX / 2;
 
-/// The index in `addresses` of the frame at a depth.
+/// Returns the index in `Trap::addresses` at which the stack frame at `depth` is stored.
 fn index_of(depth: usize) -> usize {
     if depth < INNERMOST { depth } else { INNERMOST + (depth - INNERMOST) % (DEPTH_MAX - INNERMOST) }
 }
 
 const EMPTY: u32 = 0;
 
-/// Added to the state while the mailbox is being filled.
+/// The flag that is set in `Trap::state` while a signal handler is filling the mailbox.
 const BEING_FILLED: u32 = 1 << 8;
 
-/// Why a signal handler runs on a simulation's OS thread. All but the last are fatal: the OS thread
-/// then sleeps in the handler for ever.
+/// The reason why a signal handler ran on a simulation's OS thread. All but `Sampled` are fatal, and leave the thread
+/// asleep in the handler for ever.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Caught {
     /// A simulated thread ran into the guard page of its stack.
     StackOverflow = 1,
     /// The process was about to be aborted.
     Abort = 2,
-    /// A fault of the processor's, by its signal.
+    /// The thread caused a segmentation fault (SIGSEGV) that is not a stack overflow.
     Segv = 3,
     Bus = 4,
     Ill = 5,
     Fpe = 6,
-    /// Nothing: the watchdog asked where it is. It goes on.
+    /// The watchdog only asked for a stack trace, and the thread continues.
     Sampled = 7,
 }
 
@@ -52,7 +51,7 @@ impl Caught {
         Self::ALL.into_iter().find(|caught| *caught as u32 == code)
     }
 
-    /// The name of a fault's signal, and what leads to it.
+    /// Returns the signal's name and its likely cause for a processor fault, and `None` otherwise.
     pub(super) fn fault(self) -> Option<(&'static str, &'static str)> {
         match self {
             Self::Segv => Some(("SIGSEGV", "unsafe code touched memory that is not its own")),
@@ -67,25 +66,24 @@ impl Caught {
     }
 }
 
-/// The mailbox of one run.
+/// The mailbox in which a run's signal handlers leave a stack trace for the watchdog.
 ///
-/// Filled by the handlers of one OS thread, which may interrupt each other, and
-/// emptied by the watchdog. A fatal catch is never lost: it replaces a sample, even
-/// one that is being read.
+/// The handlers of one OS thread fill it, and may interrupt each other. The watchdog empties it. The record of a fatal
+/// signal is never lost: it replaces a sample, even one that is being read.
 pub(super) struct Trap {
     state: AtomicU32,
     depth: AtomicUsize,
     addresses: [AtomicUsize; DEPTH_MAX],
     name_bytes: AtomicUsize,
     name: [AtomicU8; NAME_BYTES],
-    /// The node of the thread, by number and one more; 0 for none.
+    /// The id of the interrupted thread's node plus one, or 0 if it has no node.
     node: AtomicU32,
 }
 
 pub(super) struct Catch {
     pub(super) caught: Caught,
     pub(super) addresses: Vec<usize>,
-    /// Empty if it could not be read.
+    /// The name of the interrupted thread, or an empty string if it could not be read.
     pub(super) thread: String,
     pub(super) node: Option<u32>,
 }
@@ -103,8 +101,8 @@ impl Trap {
         }
     }
 
-    /// Begins to fill it in. False if the caller must store nothing: the last sample was not taken
-    /// out yet, or a fatal catch is in there. Called by a signal handler.
+    /// Claims the mailbox for a signal handler. Returns false, and the handler must store nothing, if it holds a fatal
+    /// signal, or an unread sample that `caught` may not replace.
     pub(super) fn begin(&self, caught: Caught) -> bool {
         let is_free = |state: u32| {
             let holds_sample = state & !BEING_FILLED == Caught::Sampled as u32;
@@ -122,9 +120,8 @@ impl Trap {
         true
     }
 
-    /// Adds a caller's address. Of a deep stack the innermost frames are kept, and
-    /// the outermost: its beginning shows which locks it holds. Called by a signal
-    /// handler.
+    /// Stores the address of one stack frame, from a signal handler. A deep stack keeps its innermost frames, and also
+    /// its outermost, which show the locks that it holds.
     pub(super) fn add(&self, address: usize) {
         let depth = self.depth.load(Ordering::Relaxed);
         self.addresses[index_of(depth)].store(address, Ordering::Relaxed);
@@ -141,12 +138,12 @@ impl Trap {
         self.node.store(node.map_or(0, |node| node.saturating_add(1)), Ordering::Relaxed);
     }
 
-    /// Marks it as complete. Called by a signal handler.
+    /// Marks the mailbox as completely filled, so that the watchdog may read it. Called by a signal handler.
     pub(super) fn finish(&self) {
         self.state.fetch_and(!BEING_FILLED, Ordering::Release);
     }
 
-    /// Returns the content, if it is complete. A sample is taken out; a fatal catch stays.
+    /// Returns the mailbox's content, if it is complete. A stack sample is removed, but a fatal signal's record stays.
     pub(super) fn take(&self) -> Option<Catch> {
         let state = self.state.load(Ordering::Acquire);
         let caught = Caught::from_code(state)?;
@@ -220,8 +217,7 @@ mod tests {
         }
     }
 
-    /// One thread stores samples and then a fatal catch; another one, which reads, must get the
-    /// fatal one, and no mixture.
+    /// Shows that a concurrent reader gets the record of a fatal signal intact, and never mixed with an earlier sample.
     #[test]
     fn a_fatal_catch_is_not_lost_while_a_sample_is_read() {
         for round in 0..2000 {

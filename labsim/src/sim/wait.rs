@@ -1,4 +1,4 @@
-//! How a thread waits and is woken; joining and parking.
+//! Blocks and wakes simulated threads, including for `join` and `park`.
 //!
 //! Which thread is woken first is decided where the list is kept; when it runs is decided in `schedule.rs`.
 
@@ -12,7 +12,7 @@ use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 
 impl Core {
-    /// Names the running thread's next wait, for an entry in a list.
+    /// Returns the id of the running thread's next wait, to be put in a wait list before the thread blocks.
     #[inline]
     pub(crate) fn next_wait(&self) -> Waiter {
         let slot = self.current.get();
@@ -24,8 +24,7 @@ impl Core {
         Schedule::is_waiting(&self.schedule.borrow().slots, waiter)
     }
 
-    /// Waits until woken, or until the thread's clock shows `until`. Returns
-    /// whether the time was up.
+    /// Blocks until woken, or until the clock of the thread's node shows `until`. Returns true on a time-out.
     ///
     /// The code that will wake the thread must have its `next_wait` by now.
     #[inline]
@@ -39,13 +38,13 @@ impl Core {
         self.wait_in_world(since, why, place, until.map(|until| self.when(until)))
     }
 
-    /// Waits for `duration` of the world's time, whatever a node's clock shows.
+    /// Sleeps for `duration` on the simulation's global clock, whatever the node's own clock shows.
     pub(crate) fn sleep_in_world(&self, duration: Duration, place: CallSite) {
         let now = self.now.get();
         self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
     }
 
-    /// Waits as `sleep_in_world` does. If the thread is killed meanwhile, returns false instead of unwinding it.
+    /// Sleeps on the global clock. If the thread is killed meanwhile, returns false instead of unwinding it.
     pub(crate) fn sleep_unless_killed(&self, duration: Duration, place: CallSite) -> bool {
         let now = self.now.get();
         let set_flag =
@@ -61,14 +60,15 @@ impl Core {
         true
     }
 
-    /// Waits until woken, or until the world's clock shows `until`. Returns whether the time was up.
+    /// Blocks until woken, or until the simulation's global clock shows `until`. Returns true on a time-out.
     fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let event = self.begin_wait(since, why, place, until);
         self.suspend();
         self.end_wait(event, since, why, place)
     }
 
-    /// Marks the running thread as waiting, and sets its timer. Returns the number of the wait's event, or 0.
+    /// Marks the running thread as waiting, and sets its timer. Returns the id of the recorded wait event, or 0 if
+    /// none.
     #[inline(always)]
     fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
         if self.must_not_switch() {
@@ -99,7 +99,7 @@ impl Core {
         event
     }
 
-    /// Records the end of the running thread's wait. Returns whether the time was up.
+    /// Records the end of the running thread's wait. Returns true if it timed out.
     #[inline(always)]
     fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
         if event != 0 {
@@ -115,12 +115,12 @@ impl Core {
         timed_out
     }
 
-    /// The running thread's last wait was ended only for a check of its condition.
+    /// Returns true if the running thread was last woken only to check its `wait_while` condition.
     pub(crate) fn was_woken_to_check(&self) -> bool {
         self.schedule.borrow().slots[self.current.get() as usize].woken_to_check
     }
 
-    /// True if the wait that the running thread begins is to end for no reason.
+    /// Decides at random whether the wait that the running thread is about to begin ends with a spurious wake-up.
     pub(crate) fn wakes_spuriously(&self) -> bool {
         self.config.rules.spurious_wake_ups
             && self.pick(8) == 0
@@ -129,7 +129,7 @@ impl Core {
 
     // Joining and parking.
 
-    /// Panics if the thread is one of another simulation.
+    /// Panics if the thread `key` belongs to another simulation.
     fn own(&self, key: ThreadKey) {
         assert!(key.simulation == self.id, "a thread of another simulation was joined or unparked in this one");
     }
@@ -157,7 +157,7 @@ impl Core {
         ThreadKey { simulation: self.id, slot: self.current.get(), serial: self.current_serial() }
     }
 
-    /// Waits for the thread's parking token and takes it.
+    /// Blocks the running thread until it is unparked or `until` is reached. Returns at once if an unpark is pending.
     pub(crate) fn park(&self, place: CallSite, until: Option<u64>) {
         let current = self.current.get();
         let take_token = || {
@@ -171,7 +171,7 @@ impl Core {
         take_token();
     }
 
-    /// Gives a thread its parking token, and wakes it if it waits for it.
+    /// Wakes the thread `key` if it is parked, or else makes its next `park` return at once.
     pub(crate) fn unpark(&self, key: ThreadKey) {
         self.own(key);
         let mut schedule = self.schedule.borrow_mut();

@@ -13,9 +13,8 @@ use super::slot::Waiter;
 
 #[derive(Debug, Default)]
 pub(crate) struct WaitList {
-    /// How many entries there are, so that the lock is not taken for an empty list.
-    /// One OS thread runs a simulation: the lock is never contended, and the two
-    /// never disagree.
+    /// The number of entries, kept outside the lock so that an empty list needs no locking. Only one OS thread runs a
+    /// simulation, so it always matches `entries`.
     len: AtomicUsize,
     entries: Mutex<Vec<Waiter>>,
 }
@@ -36,7 +35,7 @@ impl WaitList {
         self.len.store(0, Ordering::Relaxed);
     }
 
-    /// Adds the calling thread's next wait.
+    /// Adds the calling thread to the list for the wait that it is about to begin, and returns the entry.
     pub(crate) fn add(&self, core: &Core) -> Waiter {
         let waiter = core.next_wait();
         let mut entries = self.entries.lock();
@@ -45,7 +44,7 @@ impl WaitList {
         waiter
     }
 
-    /// Takes `waiter` out, if it is still in. Returns whether it was.
+    /// Removes `waiter` from the list. Returns true if it was still there.
     pub(crate) fn remove(&self, waiter: Waiter) -> bool {
         let mut entries = self.entries.lock();
         let Some(at) = entries.iter().rposition(|entry| *entry == waiter) else {
@@ -71,7 +70,7 @@ impl WaitList {
         self.call(core, |_| 0).map(|waiter| core.schedule.borrow().slots[waiter.slot as usize].serial)
     }
 
-    /// `choose` gets the number of waiters, and returns the index of one.
+    /// Wakes and returns one waiter. `choose` gets the number of waiters, and returns the index of the one to wake.
     #[inline]
     fn call(&self, core: &Core, choose: impl Fn(usize) -> usize) -> Option<Waiter> {
         while !self.is_empty() {

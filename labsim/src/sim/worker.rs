@@ -1,4 +1,4 @@
-//! The OS thread that a simulation runs on.
+//! Runs each simulation on a new OS thread, and waits for its outcome.
 //!
 //! Each run gets a new OS thread. It cannot use its caller's, because it may never return. Nor can it use the thread of
 //! an earlier run: std, rand and the program keep state in thread-locals, such as the keys of every `HashMap`, and
@@ -21,11 +21,12 @@ use crate::base::outcome::Outcome;
 use crate::base::{load, unwinding};
 
 thread_local! {
-    /// The last thread-local that a run's thread drops: they are dropped in the reverse order of their first use.
+    /// A sender whose drop signals that a run's OS thread has dropped its other thread-locals. It is used first, so it
+    /// is dropped last.
     static LAST_TO_GO: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
 }
 
-/// Makes one run on a new OS thread. `outer` has the ids of the runs that it is nested in.
+/// Runs one simulation on a new OS thread. `outer` has the ids of the runs that it is nested in.
 pub(super) fn run_on_new_thread(config: Config, outer: Vec<u32>, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
     signals::install();
     watchdog::start_watchdog();
@@ -53,7 +54,7 @@ pub(super) fn run_on_new_thread(config: Config, outer: Vec<u32>, body: Box<dyn F
     outcome
 }
 
-/// Returns `None` if the watchdog has sent the outcome.
+/// Runs the simulation on this OS thread and returns its outcome, or `None` if the watchdog has sent that already.
 fn run(core: &Core, body: Box<dyn FnOnce() + Send>) -> Option<Outcome<()>> {
     if let Err(payload) = within(core, || catch_unwind(AssertUnwindSafe(|| core.run(body)))) {
         core.report_own_panic(&unwinding::message(payload.as_ref()));

@@ -12,17 +12,17 @@ pub struct Sender<T>(channel::Sender<T>);
 /// The sending end of a [`sync_channel`].
 pub struct SyncSender<T>(channel::Sender<T>);
 
-/// The receiving end. Each way to receive fails if there is no message, and every sender is gone.
+/// The receiving end of a channel. Receiving fails once the channel is empty and every sender is dropped.
 pub struct Receiver<T>(channel::Receiver<T>);
 
-/// A channel that holds any number of messages.
+/// Creates a channel that holds any number of messages.
 #[track_caller]
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     let (tx, rx) = channel::unbounded();
     (Sender(tx), Receiver(rx))
 }
 
-/// A channel that holds `bound` messages. Unread messages are dropped with the receiver.
+/// Creates a channel that holds at most `bound` messages. Unread messages are dropped with the receiver.
 #[track_caller]
 pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
     let (tx, rx) = channel::bounded_as_in_std(bound);
@@ -32,7 +32,8 @@ pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
 macro_rules! senders {
     ($($sender:ident)*) => {$(
         impl<T> $sender<T> {
-            /// Sends, when there is room. If the receiver is gone, the message comes back in the error.
+            /// Sends a message, waiting for room if the channel is full. If the receiver is gone, the error returns the
+            /// message.
             #[track_caller]
             pub fn send(&self, message: T) -> Result<(), SendError<T>> {
                 self.0.send(message).map_err(|error| SendError(error.0))
@@ -49,7 +50,7 @@ macro_rules! senders {
 senders!(Sender SyncSender);
 
 impl<T> SyncSender<T> {
-    /// Sends, if there is room; else fails.
+    /// Sends a message without waiting. Fails if the channel is full or the receiver is gone.
     #[track_caller]
     pub fn try_send(&self, message: T) -> Result<(), TrySendError<T>> {
         self.0.try_send(message).map_err(|error| match error {
@@ -72,7 +73,7 @@ impl<T> Receiver<T> {
         self.0.try_recv().map_err(|error| if error.is_empty() { TryRecvError::Empty } else { RecvError.into() })
     }
 
-    /// Takes the oldest message, waiting for one for `timeout` at most; then fails.
+    /// Takes the oldest message, waiting at most `timeout` for one. Fails if none arrives.
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         self.0
@@ -80,12 +81,12 @@ impl<T> Receiver<T> {
             .map_err(|error| if error.is_timeout() { RecvTimeoutError::Timeout } else { RecvError.into() })
     }
 
-    /// Messages as they come, until every sender is gone.
+    /// Returns an iterator that waits for each message, and ends when every sender is gone.
     pub fn iter(&self) -> Iter<'_, T> {
         self.0.iter()
     }
 
-    /// The messages that are there, without waiting for more.
+    /// Returns an iterator over the queued messages, which never waits for more.
     pub fn try_iter(&self) -> TryIter<'_, T> {
         self.0.try_iter()
     }

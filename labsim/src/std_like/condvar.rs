@@ -30,7 +30,7 @@ impl Condvar {
         guard.lock.poison.check(guard)
     }
 
-    /// Waits for as long as `condition` holds of the data.
+    /// Waits for notifications until `condition` returns false for the locked data.
     #[track_caller]
     pub fn wait_while<'a, T: ?Sized, F: FnMut(&mut T) -> bool>(
         &self,
@@ -54,7 +54,7 @@ impl Condvar {
         guard.lock.poison.check((guard, result))
     }
 
-    /// Waits while `condition` holds of the data, for at most `timeout` in all.
+    /// Waits until `condition` returns false for the locked data, or until `timeout` has passed in total.
     #[track_caller]
     pub fn wait_timeout_while<'a, T: ?Sized, F: FnMut(&mut T) -> bool>(
         &self,
@@ -80,7 +80,7 @@ impl Condvar {
         WaitTimeoutResult { timed_out: result.timed_out && !is_spurious }
     }
 
-    /// Wakes one waiting thread, in a simulation one chosen by the seed.
+    /// Wakes one waiting thread. In a simulation, the seed decides which.
     #[track_caller]
     pub fn notify_one(&self) {
         self.0.notify_one();

@@ -43,7 +43,7 @@ pub struct RwLockWriteGuard<'a, T: ?Sized> {
 
 pub(super) struct Poison(AtomicBool);
 
-/// Poisons a lock if a panic begins while it exists. It is a guard's first field, and so it goes before the lock does.
+/// Poisons a lock on drop if a panic began while it was held. As a guard's first field, it drops before the unlock.
 struct Section<'a>(Option<&'a Poison>);
 
 impl Poison {
@@ -122,7 +122,7 @@ fn reader<T: ?Sized>(guard: sync::RwLockReadGuard<'_, T>) -> RwLockReadGuard<'_,
 }
 
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
-    /// Goes on as a reader, with no writer in between.
+    /// Turns the write guard into a read guard, without letting another writer in between.
     #[track_caller]
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         reader(sync::RwLockWriteGuard::downgrade(guard.held))
@@ -137,19 +137,19 @@ macro_rules! lock {
                 Self { poison: Poison(AtomicBool::new(false)), inner: $new(value) }
             }
 
-            /// Consumes the lock and returns the value; in the error, if it is poisoned.
+            /// Consumes the lock and returns its value. If the lock is poisoned, the value is in the error.
             pub fn into_inner(self) -> LockResult<T> {
                 self.poison.check(self.inner.data.into_inner())
             }
         }
 
         impl<T: ?Sized> $lock<T> {
-            /// The value, with no need to lock; in the error, if it is poisoned.
+            /// Returns a mutable reference to the value, without locking. If the lock is poisoned, it is in the error.
             pub fn get_mut(&mut self) -> LockResult<&mut T> {
                 self.poison.check(sync::for_writing(self.inner.data.get_mut()))
             }
 
-            /// True if a thread has panicked while it could change the data.
+            /// Returns true if a thread has panicked while it held the lock exclusively.
             #[track_caller]
             pub fn is_poisoned(&self) -> bool {
                 self.poison.0.load(Ordering::Relaxed)

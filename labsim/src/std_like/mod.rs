@@ -1,4 +1,4 @@
-//! The modules of std with std's own signatures, for code that was written against them.
+//! Drop-in replacements for std's `sync`, `thread` and `time`, so that code written for std can be simulated.
 //!
 //! Write `labsim::std_like::` for `std::`, and change nothing else: threads need no name, locks are poisoned by a
 //! panic, and channels are `mpsc`. To keep labsim out of a release, choose in one place:
@@ -42,7 +42,7 @@ pub mod sync {
 pub mod hint {
     pub use std::hint::{assert_unchecked, black_box, unreachable_unchecked};
 
-    /// Says that the thread polls. In a simulation it yields.
+    /// Hints that the thread is in a spin loop. In a simulation, it yields to other threads.
     #[track_caller]
     pub fn spin_loop() {
         if crate::dispatch::is_simulated() { crate::thread::yield_now() } else { std::hint::spin_loop() }
@@ -56,15 +56,15 @@ pub mod thread {
         AccessError, LocalKey, Result, ThreadId, available_parallelism, panicking, park, park_timeout, sleep, yield_now,
     };
 
-    /// Starts a thread with a name, or with a stack of its own size.
+    /// A builder that sets the name or stack size of a new thread, like `std::thread::Builder`.
     pub type Builder = thread::BuilderOf<Unnamed>;
-    /// A thread that can be unparked.
+    /// A handle to a thread, by which it can be unparked.
     pub type Thread = thread::Thread<Unnamed>;
-    /// Waits for a thread's end.
+    /// A handle for joining a thread, like `std::thread::JoinHandle`.
     pub type JoinHandle<T> = thread::JoinHandle<T, Unnamed>;
-    /// Where scoped threads are spawned.
+    /// A scope for spawning threads that borrow local data, like `std::thread::Scope`.
     pub type Scope<'scope, 'env> = thread::Scope<'scope, 'env, Unnamed>;
-    /// Waits for a scoped thread's end.
+    /// A handle for joining a scoped thread, like `std::thread::ScopedJoinHandle`.
     pub type ScopedJoinHandle<'scope, T> = thread::ScopedJoinHandle<'scope, T, Unnamed>;
 
     /// Starts a thread. Reports call it by its number: `#1` is the first one that a run spawns.
@@ -79,7 +79,7 @@ pub mod thread {
         thread::open_scope(body)
     }
 
-    /// The calling thread.
+    /// Returns a handle to the calling thread.
     pub fn current() -> Thread {
         Thread::current()
     }

@@ -1,4 +1,4 @@
-//! Initialisation that runs once.
+//! Implements the interface of `std::sync::Once` on top of the module `sync`.
 
 use std::ops::Deref;
 
@@ -27,7 +27,7 @@ impl Once {
         Self(sync::Once::new())
     }
 
-    /// Runs `initialise`, unless an initialiser has returned.
+    /// Runs `initialise` unless an earlier initialiser has completed, even if an earlier one has panicked.
     #[track_caller]
     pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialise: F) {
         self.0.call_once_force(|state| initialise(&OnceState { poisoned: state.poisoned() }));

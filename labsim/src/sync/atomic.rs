@@ -31,7 +31,7 @@ use crate::sim::Point;
 
 pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 
-/// Applies `operation`: to the run's own copy, if the word is a static.
+/// Applies `operation` to the atomic `word`. In a simulation, a static atomic is replaced by the run's own copy.
 #[inline]
 #[track_caller]
 fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> R {
@@ -52,11 +52,11 @@ fn step(place: CallSite) {
     .unwrap_or_else(dispatch::check);
 }
 
-/// Methods that take a step, and then do what std's of the same name do.
+/// Defines atomic methods that take a simulation step and then call std's method of the same name.
 macro_rules! steps {
     ($value:ty: $($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*
-        /// Returns the value before.
+        /// Returns the previous value.
         #[inline]
         #[track_caller]
         pub fn $name(&self, value: $value, order: Ordering) -> $value {
@@ -93,12 +93,12 @@ macro_rules! atomic {
         }
 
         impl$(<$t>)? $name$(<$t>)? {
-            /// An atomic that holds `value`.
+            /// Creates an atomic that holds `value`.
             pub const fn new(value: $value) -> Self {
                 Self { word: std::sync::atomic::$name::new(value) }
             }
 
-            /// The value.
+            /// Returns the current value.
             #[inline]
             #[track_caller]
             pub fn load(&self, order: Ordering) -> $value {
@@ -120,7 +120,7 @@ macro_rules! atomic {
                 swap;
             }
 
-            /// Sets the value to `new` if it is `current`; if it is another, that is the error.
+            /// Sets the value to `new` if it equals `current`. Returns the previous value, as an error if it differed.
             #[inline]
             #[track_caller]
             pub fn compare_exchange(
@@ -140,7 +140,7 @@ macro_rules! atomic {
                 exchanged.inspect(|_| note_store(&self.word))
             }
 
-            /// Calls [`compare_exchange`](Self::compare_exchange), so it never fails without a reason.
+            /// Calls [`compare_exchange`](Self::compare_exchange), so it never fails spuriously.
             #[inline]
             #[track_caller]
             pub fn compare_exchange_weak(
@@ -149,15 +149,15 @@ macro_rules! atomic {
                 self.compare_exchange(current, new, success, failure)
             }
 
-            /// Sets the value to `new` if it is `current`. Returns the value before.
+            /// Sets the value to `new` if it equals `current`. Returns the previous value.
             #[deprecated(note = "as in std: use `compare_exchange`")]
             #[track_caller]
             pub fn compare_and_swap(&self, current: $value, new: $value, _order: Ordering) -> $value {
                 self.compare_exchange(current, new, Ordering::SeqCst, Ordering::SeqCst).unwrap_or_else(|found| found)
             }
 
-            /// Changes the value by `update`, all at once, unless that returns `None`, which is an
-            /// error. Returns the value found.
+            /// Atomically replaces the value with what `update` returns. Returns the previous value, as an error if
+            /// `update` gave `None`.
             #[track_caller]
             pub fn fetch_update(
                 &self, set_order: Ordering, fetch_order: Ordering, mut update: impl FnMut($value) -> Option<$value>
@@ -180,7 +180,7 @@ macro_rules! atomic {
                 self.fetch_update(set_order, fetch_order, update)
             }
 
-            /// Changes the value by `update`, all at once. Returns the value before.
+            /// Atomically replaces the value with what `update` returns. Returns the previous value.
             #[track_caller]
             pub fn update(
                 &self, set_order: Ordering, fetch_order: Ordering, mut update: impl FnMut($value) -> $value
@@ -188,12 +188,12 @@ macro_rules! atomic {
                 self.fetch_update(set_order, fetch_order, |found| Some(update(found))).unwrap_or_else(|found| found)
             }
 
-            /// The value, with no need to be atomic.
+            /// Returns a mutable reference to the value, which needs no atomic operation.
             pub fn get_mut(&mut self) -> &mut $value {
                 super::for_writing(self.word.get_mut())
             }
 
-            /// The address of the value. An access through it is no step.
+            /// Returns a raw pointer to the value. The simulator does not see accesses through it.
             pub const fn as_ptr(&self) -> *mut $value {
                 self.word.as_ptr()
             }
@@ -227,13 +227,13 @@ macro_rules! atomic {
 macro_rules! logic {
     ($value:ty) => {
         steps! { $value:
-            /// "And" with `value`.
+            /// Sets the value to its bitwise AND with `value`.
             fetch_and;
-            /// "Not and" with `value`.
+            /// Sets the value to its bitwise NAND with `value`.
             fetch_nand;
-            /// "Or" with `value`.
+            /// Sets the value to its bitwise OR with `value`.
             fetch_or;
-            /// "Exclusive or" with `value`.
+            /// Sets the value to its bitwise XOR with `value`.
             fetch_xor;
         }
     };
@@ -246,13 +246,13 @@ macro_rules! integers {
         impl $name {
             logic!($value);
             steps! { $value:
-                /// Adds, wrapping around.
+                /// Adds `value`, wrapping on overflow.
                 fetch_add;
-                /// Subtracts, wrapping around.
+                /// Subtracts `value`, wrapping on overflow.
                 fetch_sub;
-                /// Keeps the greater of two values.
+                /// Stores the maximum of the current value and `value`.
                 fetch_max;
-                /// Keeps the lesser of two values.
+                /// Stores the minimum of the current value and `value`.
                 fetch_min;
             }
         }
@@ -269,13 +269,13 @@ atomic!(AtomicPtr<T>, *mut T, true, |value: *mut T| value.expose_provenance() as
 impl AtomicBool {
     logic!(bool);
 
-    /// Negates the value. Returns the value before.
+    /// Negates the value. Returns the previous value.
     #[track_caller]
     pub fn fetch_not(&self, order: Ordering) -> bool {
         self.fetch_xor(true, order)
     }
 
-    /// Applies `operation` without a step.
+    /// Applies `operation` to the flag without taking a simulation step, so the thread cannot be preempted.
     pub(crate) fn quietly<R>(&self, operation: impl Fn(&std::sync::atomic::AtomicBool) -> R) -> R {
         apply(&self.word, Operation::Reads, operation)
     }
@@ -291,7 +291,7 @@ macro_rules! moves {
     ($($(#[$doc:meta])* $name:ident: $moved:expr;)*) => {
         impl<T> AtomicPtr<T> {$(
             $(#[$doc])*
-            /// Returns the pointer before.
+            /// Returns the previous pointer.
             #[track_caller]
             pub fn $name(&self, value: usize, order: Ordering) -> *mut T {
                 self.update(order, Ordering::Relaxed, |pointer| $moved(pointer, value))
@@ -301,18 +301,18 @@ macro_rules! moves {
 }
 
 moves! {
-    /// Moves forward by `value` elements.
+    /// Moves the pointer forward by `value` elements.
     fetch_ptr_add: <*mut T>::wrapping_add;
-    /// Moves back by `value` elements.
+    /// Moves the pointer back by `value` elements.
     fetch_ptr_sub: <*mut T>::wrapping_sub;
-    /// Moves forward by `value` bytes.
+    /// Moves the pointer forward by `value` bytes.
     fetch_byte_add: <*mut T>::wrapping_byte_add;
-    /// Moves back by `value` bytes.
+    /// Moves the pointer back by `value` bytes.
     fetch_byte_sub: <*mut T>::wrapping_byte_sub;
-    /// "And" of the address with `value`.
+    /// Sets the pointer's address to its bitwise AND with `value`.
     fetch_and: |pointer: *mut T, value| pointer.map_addr(|address| address & value);
-    /// "Or" of the address with `value`.
+    /// Sets the pointer's address to its bitwise OR with `value`.
     fetch_or: |pointer: *mut T, value| pointer.map_addr(|address| address | value);
-    /// "Exclusive or" of the address with `value`.
+    /// Sets the pointer's address to its bitwise XOR with `value`.
     fetch_xor: |pointer: *mut T, value| pointer.map_addr(|address| address ^ value);
 }

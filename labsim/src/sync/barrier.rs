@@ -10,7 +10,7 @@ use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, WaitKind};
 
-/// Lets threads go on when a number of them has arrived, as `std::sync::Barrier`.
+/// Blocks threads until a given number of them have arrived, like `std::sync::Barrier`.
 ///
 /// It is ready for the next round at once. A thread that dies while it waits does not count: the
 /// others wait for one more.
@@ -36,9 +36,9 @@ pub struct Barrier {
 
 #[derive(Debug)]
 struct Round {
-    /// How many rounds are over.
+    /// How many times the barrier has released its threads.
     number: u64,
-    /// How many threads wait in this one. Invariant: `arrived < size`, or both are 0.
+    /// How many threads wait at the barrier now. Invariant: `arrived < size`, or both are 0.
     arrived: usize,
 }
 
@@ -61,7 +61,7 @@ impl Barrier {
         Self { size, round: Monitor::new(Round { number: 0, arrived: 0 }) }
     }
 
-    /// Waits until the barrier's number of threads has arrived.
+    /// Blocks until as many threads have called this as the barrier was created for.
     ///
     /// A thread that is being unwound neither counts nor waits.
     ///

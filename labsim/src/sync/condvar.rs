@@ -1,4 +1,4 @@
-//! Conditions: wait until another thread notifies that something changed.
+//! Implements `Condvar`, on which a thread waits until another one notifies it of a change.
 //!
 //! In a simulation a wait ends only by a notification or a time-out. There are
 //! no spurious wake-ups, as with parking_lot. Code should check its condition again
@@ -44,11 +44,11 @@ pub struct Condvar {
     owner: Owner,
     /// Simulated threads that wait.
     pub(super) waiters: WaitList,
-    /// The number of the lock that they have released.
+    /// The serial number of the mutex that the simulated waiters have released.
     lock: AtomicU32,
-    /// Threads of a real world that wait.
+    /// The waiting OS threads of a run on real threads and real time.
     real_waiters: real::Waiters,
-    /// Threads outside of any world that wait.
+    /// The condition variable for waiting threads that belong to no run, simulated or real.
     condvar: parking_lot::Condvar,
 }
 
@@ -59,14 +59,14 @@ pub struct WaitTimeoutResult {
 }
 
 impl WaitTimeoutResult {
-    /// True if the time was up, and not because of a notification.
+    /// Returns true if the wait ended by its time-out, and not by a notification.
     pub fn timed_out(&self) -> bool {
         self.timed_out
     }
 }
 
 impl Condvar {
-    /// A condition that no thread waits for.
+    /// Creates a condition variable.
     pub const fn new() -> Self {
         Self {
             owner: Owner::new(),
@@ -83,8 +83,8 @@ impl Condvar {
         self.wait_timeout(guard, None, Location::caller());
     }
 
-    /// As [`wait`](Self::wait), but waits no longer than `timeout`. Taking the
-    /// lock again may take longer.
+    /// Waits for a notification like [`wait`](Self::wait), for at most `timeout`. Taking the lock again may take
+    /// longer.
     #[track_caller]
     pub fn wait_for<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, timeout: Duration) -> WaitTimeoutResult {
         self.wait_timeout(guard, Some(timeout), Location::caller())
@@ -101,7 +101,7 @@ impl Condvar {
         self.wait_timeout(guard, Some(deadline.saturating_duration_since(now)), Location::caller())
     }
 
-    /// Waits for as long as `condition` holds of the data.
+    /// Waits for notifications until `condition` returns false for the locked data.
     #[track_caller]
     pub fn wait_while<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, mut condition: impl FnMut(&mut T) -> bool) {
         let place = Location::caller();
@@ -130,8 +130,8 @@ impl Condvar {
         });
     }
 
-    /// As [`wait_while`](Self::wait_while), for `timeout` in all at most. The
-    /// result shows whether the condition still held then.
+    /// Waits like [`wait_while`](Self::wait_while), for at most `timeout` in total. It times out if `condition` is
+    /// still true then.
     #[track_caller]
     pub fn wait_while_for<T: ?Sized>(
         &self,
@@ -170,8 +170,7 @@ impl Condvar {
         WaitTimeoutResult { timed_out: false }
     }
 
-    /// Wakes one waiting thread, in a simulation one chosen by the seed.
-    /// Returns whether there was one.
+    /// Wakes one waiting thread, and returns whether there was one. In a simulation, the seed decides which.
     #[track_caller]
     pub fn notify_one(&self) -> bool {
         self.notify(|| match mode() {
@@ -201,8 +200,7 @@ impl Condvar {
         woken
     }
 
-    /// Wakes all waiting threads. Unlike a notification this is no step, and also has an effect if
-    /// a dead thread calls it.
+    /// Wakes all waiting threads. Unlike `notify_all`, it takes no step, and works even if the caller has been killed.
     pub(super) fn wake_all(&self) -> usize {
         match mode() {
             Mode::Simulated => sim::with(|core| self.waiters.wake_all(core)),
@@ -210,7 +208,7 @@ impl Condvar {
         }
     }
 
-    /// Waits on an OS thread, in the way of `mode`. Returns whether the time was up.
+    /// Blocks an OS thread outside of a simulation until it is notified. Returns true on a time-out.
     pub(super) fn wait_outside<T: ?Sized>(
         &self,
         mode: Mode,
@@ -235,7 +233,8 @@ impl Condvar {
         self.wait_with(&lock.inner, held, &|data| lock.end_section(data), timeout, place, None)
     }
 
-    /// Panics as parking_lot does, where the rules are those of OS threads.
+    /// Panics, as parking_lot does, if threads wait here with different mutexes. Checks only under
+    /// `Rules::caught_panics`.
     fn assert_one_lock(&self, lock: &Exclusive, place: CallSite) {
         dispatch::in_simulation(|core| {
             if core.config.rules.caught_panics {
@@ -248,7 +247,7 @@ impl Condvar {
         });
     }
 
-    /// Takes a step, and checks that the condition belongs to the caller's world.
+    /// Takes a step, and panics if this `Condvar` belongs to a different simulation than the caller.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         dispatch::step(place);
@@ -258,8 +257,8 @@ impl Condvar {
         }
     }
 
-    /// Releases `held`, waits, and takes it again. In a simulation `check` is called now and then meanwhile, with no other
-    /// thread running; see `sim/stuck.rs`.
+    /// Releases the lock `held`, waits for a notification, and locks again. In a simulation, `check` is called now and
+    /// then during the wait, with no other thread running. See `sim/stuck.rs`.
     pub(crate) fn wait_with<'a, T: ?Sized>(
         &self,
         lock: &'a Unobserved<T>,
@@ -288,7 +287,8 @@ impl Condvar {
         WaitTimeoutResult { timed_out }
     }
 
-    /// Returns the lock, and whether the time was up; `None` if the thread has kept its lock.
+    /// Waits for a notification in a simulation, and returns the retaken lock and whether the wait timed out. Returns
+    /// `None` if a killed thread skips the wait and keeps its lock.
     fn wait_simulated<'a>(
         &self,
         lock: &'a Exclusive,

@@ -1,4 +1,4 @@
-//! Which simulated thread has a mutex.
+//! Tracks whether a simulated mutex is locked, and which threads wait for it.
 //!
 //! A thread that finds it taken waits in the scheduler. When it is woken it does not have the lock yet: it tries
 //! again, and another thread may have come first. Only a fair unlock keeps the lock for the thread that it wakes.
@@ -17,10 +17,10 @@ use crate::sim::{Core, Owner, WaitKind, WaitList};
 pub(super) struct Exclusive {
     pub(super) owner: Owner,
     waiters: WaitList,
-    /// How often its holder has taken it; 0 if it is free.
+    /// How many times the holder has taken the lock (more than once if it is reentrant), or 0 if it is free.
     depth: AtomicU32,
     heir: Heir,
-    /// The lock is a static, whose data is not yet reset for this run.
+    /// Whether the lock is a static whose data has not yet been reset for this run.
     pub(super) is_stale: AtomicBool,
 }
 
@@ -35,7 +35,7 @@ impl Exclusive {
         }
     }
 
-    /// The lock's number in this run.
+    /// Returns the lock's serial number in this run. Resets the lock first if it is a static that is new to this run.
     #[inline]
     pub(super) fn serial(&self, core: &Core, place: CallSite) -> u32 {
         self.owner.enter(core, place, || {
@@ -63,7 +63,7 @@ impl Exclusive {
         is_free
     }
 
-    /// Takes the lock once more, if the running thread has it. Returns whether it did.
+    /// Takes the lock reentrantly if the running thread already holds it. Returns true if it did.
     pub(super) fn take_again(&self, core: &Core, place: CallSite) -> bool {
         let is_own = core.where_taken(self.serial(core, place)).is_some();
         self.depth.fetch_add(is_own.into(), Relaxed);
@@ -79,7 +79,7 @@ impl Exclusive {
         wait_in(&self.waiters, core, WaitKind::Lock(serial), place, until);
     }
 
-    /// Returns where the lock was taken, if it is free now.
+    /// Releases the lock once. If it is now free, wakes a waiter and returns where the lock was taken.
     #[inline]
     pub(super) fn release(&self, core: &Core, is_fair: bool) -> Option<CallSite> {
         let depth = self.depth.load(Relaxed) - 1;

@@ -1,8 +1,8 @@
-//! The methods that all locks have in common, and all guards.
+//! Macros that generate the methods that all lock types, and all their guards, have in common.
 //!
 //! A guard has the fields `lock` and `held`. `held` is empty while the lock is released for a moment.
 //!
-//! What a call does is in `hold.rs`.
+//! The actual locking and unlocking is in `hold.rs`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -14,12 +14,12 @@ use crate::sim;
 
 pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";
 
-/// Prints data under parking_lot's lock, of which a simulation knows nothing. So no other thread may run meanwhile.
+/// Runs `print` with no thread switch, because it takes parking_lot's lock without the simulation knowing.
 pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
     if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
 }
 
-/// `Default` and `From` for a lock.
+/// Implements `Default` and `From` for a lock type by calling its `new`.
 macro_rules! made_by_new {
     ($lock:ident) => {
         impl<T: Default> Default for $lock<T> {
@@ -37,16 +37,16 @@ macro_rules! made_by_new {
 }
 pub(crate) use made_by_new;
 
-/// A lock owns a value, which lies in the parking_lot lock at this path.
+/// Implements `get_mut`, `into_inner`, `Debug` and others for a lock whose parking_lot lock is the field `$data`.
 macro_rules! owns_value {
     ($lock:ident, $($data:ident).+) => {
         impl<T: ?Sized> $lock<T> {
-            /// The value, with no need to lock: there is no other reference to the lock.
+            /// Returns a mutable reference to the value without locking, which `&mut self` makes safe.
             pub fn get_mut(&mut self) -> &mut T {
                 super::for_writing(self.$($data).+.get_mut())
             }
 
-            /// The address of the value.
+            /// Returns a raw pointer to the value.
             pub fn data_ptr(&self) -> *mut T {
                 let data = self.$($data).+.data_ptr();
                 super::static_reset::note_store(data);
@@ -72,7 +72,7 @@ macro_rules! owns_value {
 }
 pub(super) use owns_value;
 
-/// The four ways to take a lock, by a method that takes a time-out.
+/// Defines the blocking, `try`, time-out and deadline methods of a lock, all on top of the method `$take`.
 macro_rules! ways_to_take {
     ($(#[$doc:meta])* $take:ident -> $guard:ident: $wait:ident, $try:ident, $for:ident, $until:ident) => {
         $(#[$doc])*
@@ -103,7 +103,7 @@ macro_rules! ways_to_take {
 }
 pub(super) use ways_to_take;
 
-/// The ways to release the lock of a guard. `$take` takes it again.
+/// Defines `unlock_fair`, `unlocked`, `bump` and others for a guard. `$take` is the method that locks again.
 macro_rules! ways_to_release {
     ($guard:ident, $name:ident -> $lock:ident, $take:ident) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
@@ -120,7 +120,7 @@ macro_rules! ways_to_release {
                 hold.unlock(true);
             }
 
-            /// Releases the lock while `f` runs.
+            /// Releases the lock while `f` runs, and takes it again afterwards.
             #[track_caller]
             pub fn unlocked<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
                 Self::released_by(guard, drop, f)
@@ -150,11 +150,11 @@ macro_rules! ways_to_release {
 }
 pub(super) use ways_to_release;
 
-/// The ways to make a `$mapped` of a `$guard`, which has the functions `parts` and `of_parts`.
+/// Defines the `map` methods that turn a `$guard` into a `$mapped`. `$guard` must have `parts` and `of_parts`.
 macro_rules! ways_to_map {
     ($guard:ident -> $mapped:ident $(, $mut:tt)?) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
-            /// A guard for the part of the data that `f` returns.
+            /// Turns the guard into one for the part of the data that `f` returns.
             pub fn map<U: ?Sized, F: FnOnce(&$($mut)? T) -> &$($mut)? U>(guard: Self, f: F) -> $mapped<'a, U> {
                 let (_, MappedGuard { hold, $($mut)? data }) = Self::parts(guard);
                 $(super::for_writing(&$mut *data);)?
@@ -188,7 +188,7 @@ macro_rules! ways_to_map {
 }
 pub(super) use ways_to_map;
 
-/// Defines `$mapped`, and the ways to it.
+/// Defines the mapped guard type `$mapped`, and the `map` methods that create it from a `$guard`.
 macro_rules! mapped_guard {
     ($lock:ident, $guard:ident -> $mapped:ident $(, $mut:tt)?) => {
         #[doc = concat!("A [`", stringify!($guard), "`] for a part of the data.")]
@@ -220,7 +220,7 @@ macro_rules! mapped_guard {
 }
 pub(super) use mapped_guard;
 
-/// A guard prints as its data does, and dereferences to it.
+/// Implements `Deref`, `Debug` and `Display` for a guard by forwarding to its data, and `DerefMut` if given `mut`.
 macro_rules! gives_access {
     ($guard:ident) => {
         impl<T: ?Sized> std::ops::Deref for $guard<'_, T> {
@@ -256,13 +256,13 @@ macro_rules! gives_access {
 }
 pub(super) use gives_access;
 
-/// What a guard tells its lock. Only a `Mutex` can have an observer.
+/// The hook by which a guard shows the data to its lock's observer. Only a `Mutex` can have an observer.
 pub(super) trait Observable<T: ?Sized> {
     fn is_observed(&self) -> bool {
         false
     }
 
-    /// The lock is about to be released.
+    /// Shows the data to the lock's observer, if there is one, just before the lock is released.
     fn end_section(&self, _data: &T) {}
 }
 

@@ -1,10 +1,10 @@
-//! Taking and releasing a lock of any kind, in any world.
+//! Takes and releases locks of every kind, both in a simulation and on OS threads.
 //!
 //! The data lies in a lock of parking_lot in every world. A simulated thread first gets a [`Hold`] from the simulation,
 //! and then finds parking_lot's lock free. So the simulation decides which thread gets a lock, and parking_lot provides
 //! the memory safety.
 //!
-//! Which thread gets it is decided in `exclusive.rs` and `shared.rs`.
+//! `exclusive.rs` and `shared.rs` decide which simulated thread gets a lock.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,7 +24,7 @@ pub(super) const ENDLESS: &str = "a wait without a time-out ends with the lock";
 pub(super) const FREE: &str =
     "a lock in a static is held by an OS thread, or by a thread that an earlier run has leaked";
 
-/// A lock, and the way in which it is wanted.
+/// A lock to take, together with the kind of access that is wanted.
 #[derive(Clone, Copy)]
 pub(super) enum LockRequest<'a> {
     Plain(&'a Exclusive),
@@ -39,14 +39,14 @@ pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
 /// A guard that gives access to a part of a lock's data. Dropping it releases the lock.
 #[must_use = "if unused the lock is released at once"]
 pub struct MappedGuard<'a, D> {
-    /// parking_lot's guard. It is dropped first: another thread may run when `hold` is.
+    /// parking_lot's guard. It must be dropped before `hold`, whose drop may let another thread run.
     pub(super) data: D,
     pub(super) hold: Hold<'a>,
 }
 
 impl<'a> LockRequest<'a> {
-    /// Takes the lock within `timeout`. `lock` takes parking_lot's: at once, or within a time. `reset` gives the data
-    /// of a static its initial value back.
+    /// Takes the lock within `timeout`. `lock` takes the underlying parking_lot lock, at once or within a given time.
+    /// `reset` restores the initial data of a static.
     #[inline]
     #[track_caller]
     pub(super) fn take<D>(
@@ -91,7 +91,7 @@ impl<'a> LockRequest<'a> {
         })
     }
 
-    /// Takes the simulation's lock, without a point.
+    /// Takes the lock in the simulation's bookkeeping, with no preemption point. Returns `None` on a time-out.
     #[inline]
     pub(super) fn acquire(self, core: &Core, place: CallSite, timeout: Timeout) -> Option<Hold<'a>> {
         let is_taken = match self {
@@ -106,7 +106,7 @@ impl<'a> LockRequest<'a> {
         Some(hold)
     }
 
-    /// True if the lock's holders keep out what is wanted. `outside` answers for OS threads.
+    /// Returns true if the lock's current holders would block this request. On OS threads, `outside` gives the answer.
     #[track_caller]
     pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
         let place = Location::caller();
@@ -136,7 +136,7 @@ fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
 }
 
 impl Hold<'_> {
-    /// Releases the lock without a point. Returns where it was taken, if other threads can notice.
+    /// Releases the lock with no preemption point. Returns where it was taken, unless it is still held reentrantly.
     #[inline]
     pub(super) fn release(&mut self, core: &Core, is_fair: bool) -> Option<CallSite> {
         match self.0.take()? {
@@ -162,7 +162,8 @@ impl Hold<'_> {
         });
     }
 
-    /// Returns whether the upgradable reader may write now. Always true on OS threads, where parking_lot decides.
+    /// Upgrades a simulated read lock to a write lock within `timeout`, and returns whether it did. Always returns true
+    /// on OS threads, where parking_lot decides.
     pub(super) fn upgrade(&mut self, place: CallSite, timeout: Timeout) -> bool {
         let Some(LockRequest::Shared(lock, access)) = &mut self.0 else { return true };
         sim::with(|core| {
@@ -188,8 +189,8 @@ impl Drop for Hold<'_> {
     }
 }
 
-/// Where the locks that the calling thread holds were taken, first one first. Always empty on OS
-/// threads, where they are not tracked.
+/// Returns where the calling thread took each lock that it holds, oldest first. The list is always empty on OS threads,
+/// where locks are not tracked.
 pub fn locks_held() -> Vec<&'static Location<'static>> {
     match mode() {
         Mode::Simulated => sim::with(Core::locks_held),
@@ -197,13 +198,13 @@ pub fn locks_held() -> Vec<&'static Location<'static>> {
     }
 }
 
-/// Where the calling thread's present critical section began; if it holds no lock, where its last one began; if it has
-/// had none, where the thread was spawned. None on OS threads. Costs no step.
+/// Returns where the calling thread's current or latest critical section began, or else where it was spawned. Returns
+/// `None` on OS threads. Takes no simulation step.
 pub fn last_section() -> Option<&'static Location<'static>> {
     dispatch::in_simulation(Core::last_section).flatten()
 }
 
-/// Runs `wait`, which may wait while the calling thread holds locks, as the sync of a disk may.
+/// Runs `wait`, and allows it to block while the calling thread holds locks, as the sync of a disk may.
 ///
 /// This is for a library function that waits for a thread of its own, which takes none of its caller's locks and
 /// answers soon.
@@ -225,9 +226,9 @@ pub fn brief_wait<T>(wait: impl FnOnce() -> T) -> T {
     wait()
 }
 
-/// Fails the run if the calling thread holds a lock where it is about to wait
-/// for another thread. `doing` completes the sentence "thread `x` .. while it holds
-/// a lock". Notices nothing on OS threads, or if the [`Rules`](crate::Rules) allow it.
+/// Fails the run if the calling thread holds a lock. Call it before waiting for another thread. `doing` completes the
+/// message "thread `x` .. while it holds a lock". Does nothing on OS threads, or if the [`Rules`](crate::Rules) allow
+/// such waits.
 #[track_caller]
 pub fn assert_no_lock_held(doing: &str) {
     let place = Location::caller();

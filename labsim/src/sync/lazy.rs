@@ -1,6 +1,6 @@
-//! Values that are made once.
+//! Implements `OnceLock` and `LazyLock`, whose values are initialised once.
 //!
-//! Which thread makes it is decided in `once.rs`.
+//! `once.rs` decides which thread runs the initialiser.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -11,7 +11,7 @@ use parking_lot::OnceState;
 use super::once::Initialisation;
 use super::static_reset::PerRun;
 
-/// A value that is made once, as `std::sync::OnceLock`.
+/// A value that is initialised at most once, like `std::sync::OnceLock`.
 ///
 /// ```
 /// use labsim::sync::{Arc, OnceLock};
@@ -55,12 +55,12 @@ impl<T> Slot<T> {
 }
 
 impl<T> OnceLock<T> {
-    /// No value yet.
+    /// Creates an empty `OnceLock`.
     pub const fn new() -> Self {
         Self(PerRun::new(Slot::new()))
     }
 
-    /// The value, if it has been made. Does not wait.
+    /// Returns the value if it has been initialised, without waiting.
     #[track_caller]
     pub fn get(&self) -> Option<&T> {
         self.slot().progress.state().done().then(|| self.slot().made())
@@ -73,7 +73,7 @@ impl<T> OnceLock<T> {
         self.slot().made()
     }
 
-    /// Makes `value` the value, waiting for an initialiser that runs.
+    /// Initialises the value to `value`. If another thread is initialising it, waits for that thread first.
     ///
     /// # Errors
     ///
@@ -85,8 +85,8 @@ impl<T> OnceLock<T> {
         value.map_or(Ok(()), Err)
     }
 
-    /// The value; if there is none, `make` makes it. If another thread is making
-    /// it, waits for that.
+    /// Returns the value, and calls `make` to initialise it if there is none. Waits if another thread is initialising
+    /// it.
     ///
     /// If `make` panics there is still no value, and the next caller makes it. The
     /// same holds if its node crashes. A simulated `make` that needs the value
@@ -96,12 +96,12 @@ impl<T> OnceLock<T> {
         self.slot().init(|_| make())
     }
 
-    /// The value, with no need to wait: there is no other reference to the lock.
+    /// Returns a mutable reference to the value, if it is initialised. It never waits, as the borrow is exclusive.
     pub fn get_mut(&mut self) -> Option<&mut T> {
         self.0.state.value.get_mut()
     }
 
-    /// Takes the value out, so that it can be made again.
+    /// Takes the value out, so that it can be initialised again.
     pub fn take(&mut self) -> Option<T> {
         std::mem::take(self).into_inner()
     }
@@ -124,7 +124,7 @@ impl<T> Default for OnceLock<T> {
 }
 
 impl<T> From<T> for OnceLock<T> {
-    /// The value is there from the start.
+    /// Creates a `OnceLock` that is already initialised with `value`.
     fn from(value: T) -> Self {
         Self(PerRun::new(Slot { progress: Initialisation::new(OnceState::Done), value: value.into() }))
     }
@@ -150,7 +150,7 @@ impl<T: fmt::Debug> fmt::Debug for OnceLock<T> {
     }
 }
 
-/// A value that is made when it is first used, as `std::sync::LazyLock`.
+/// A value that is initialised when it is first used, like `std::sync::LazyLock`.
 ///
 /// In a static it is made once for each run, so `F` is `Fn`. Like any static's, that value is never dropped.
 ///
@@ -170,12 +170,12 @@ pub struct LazyLock<T, F = fn() -> T> {
 }
 
 impl<T, F: Fn() -> T> LazyLock<T, F> {
-    /// No value yet.
+    /// Creates a `LazyLock` that calls `make` at its first use.
     pub const fn new(make: F) -> Self {
         Self { value: OnceLock::new(), make }
     }
 
-    /// The value, which is made if there is none.
+    /// Returns the value, and initialises it first if necessary.
     ///
     /// # Panics
     ///
@@ -188,20 +188,20 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
         })
     }
 
-    /// Makes the value if it does not exist yet, and returns a mutable reference to it.
+    /// Initialises the value if necessary, and returns a mutable reference to it.
     #[track_caller]
     pub fn force_mut(lazy: &mut Self) -> &mut T {
         Self::force(lazy);
         lazy.value.get_mut().expect("it was made just now")
     }
 
-    /// The value, if it has been made.
+    /// Returns the value, or `None` if it is not initialised yet.
     #[track_caller]
     pub fn get(lazy: &Self) -> Option<&T> {
         lazy.value.get()
     }
 
-    /// A mutable reference to the value, or None if the value was not made yet.
+    /// Returns a mutable reference to the value, or `None` if it is not initialised yet.
     pub fn get_mut(lazy: &mut Self) -> Option<&mut T> {
         lazy.value.get_mut()
     }

@@ -1,5 +1,5 @@
-//! Locks, conditions, barriers and atomics, with the names and signatures of
-//! parking_lot 0.12 and, where it has none, of std's `sync`.
+//! Locks, condition variables, barriers and atomics that the simulator controls. They have the names and signatures of
+//! parking_lot 0.12 or, where it has none, of `std::sync`.
 //!
 //! | | like | |
 //! |---|---|---|
@@ -54,7 +54,7 @@ mod waiting;
 
 pub use std::sync::{Arc, Weak};
 
-/// Types of which a report shows only the name: what they hold need not be `Debug`.
+/// Implements a `Debug` that prints only the type's name, so that its contents need not be `Debug`.
 macro_rules! opaque {
     ($($name:ident $(<$($parameter:tt),+>)?),*) => {$(
         impl$(<$($parameter),+>)? std::fmt::Debug for $name$(<$($parameter),+>)? {

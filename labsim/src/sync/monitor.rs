@@ -1,4 +1,4 @@
-//! A state whose changes threads wait for.
+//! Implements `Monitor`: a locked state, and a condition variable on which threads wait for its changes.
 //!
 //! The common part of [`Once`](super::Once) and [`Barrier`](super::Barrier). The state is locked
 //! for a few instructions, never across a switch and never while a student's code runs. Every
@@ -24,7 +24,7 @@ impl<S> Monitor<S> {
         Self { state: parking_lot::Mutex::new(state), changed: Condvar::new() }
     }
 
-    /// Takes a step, and checks that the object belongs to this world.
+    /// Takes a step, and panics if the monitor belongs to a different simulation than the caller.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         self.changed.enter(place);
@@ -35,9 +35,8 @@ impl<S> Monitor<S> {
         f(&mut self.state.lock())
     }
 
-    /// Calls `decide` until it returns a decision, and waits in between, for the
-    /// reason that it gives. `decide` may change the state, and must call no
-    /// student's code.
+    /// Calls `decide` on the state until it returns `Ok`, and waits for a change after each `Err`, which says why.
+    /// `decide` may change the state, and must not call a student's code.
     pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, WaitKind>) -> R {
         if mode() == Mode::Simulated {
             return sim::with(|core| {
@@ -74,8 +73,7 @@ impl<S> Monitor<S> {
         wait_in(&self.changed.waiters, core, why, place, None);
     }
 
-    /// Lets all threads that wait check again, also if a dead thread calls it: others learn of its
-    /// death by it.
+    /// Wakes all waiters to check the state again. It works in a killed thread too, so that others learn of its death.
     pub(super) fn wake_all(&self) {
         self.changed.wake_all();
     }

@@ -1,6 +1,6 @@
-//! Mutexes, and the observed mutex, which publishes its data.
+//! Implements `Mutex`, which can show its data to an observer at each unlock.
 //!
-//! Which thread gets it is decided in `exclusive.rs`.
+//! `exclusive.rs` decides which simulated thread gets a mutex.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,13 +18,13 @@ use crate::{dispatch, real};
 
 type Show<T> = Box<dyn FnMut(&T, &Watch) + Send>;
 
-/// The observer of a lock's data.
+/// The callback that sees a mutex's data at each unlock, with its state.
 struct Observer<T: ?Sized> {
-    /// Only the thread that has the data locked runs it: its own lock is always free.
+    /// The observer's callback. Its lock is never contended, since only the holder of the mutex calls it.
     show: parking_lot::Mutex<Show<T>>,
-    /// Knows the node on which the lock was made.
+    /// The handle through which the callback publishes values, on behalf of the node that created the mutex.
     watch: Watch,
-    /// A thread was killed while it held the lock: its half-made change remains.
+    /// Whether a thread was killed while it held the lock, so that the data may be half changed.
     is_half_done: AtomicBool,
 }
 
@@ -42,13 +42,13 @@ impl<T: ?Sized> Observer<T> {
     }
 }
 
-/// A mutex that no observer can watch, and whose data can therefore lose its size by a coercion.
+/// A mutex without an observer. That lets its data be coerced to an unsized type, such as a trait object.
 pub(crate) struct Unobserved<T: ?Sized> {
     pub(super) state: Exclusive,
     pub(crate) data: parking_lot::Mutex<T>,
 }
 
-/// A thread's access to a mutex. It is None while the thread waits on a condition, also if the thread dies there.
+/// The guard of a held mutex. It is `None` while the thread waits on a `Condvar`, and stays so if it dies there.
 pub(crate) type Locked<'a, T> = Option<MappedGuard<'a, parking_lot::MutexGuard<'a, T>>>;
 
 impl<T> Unobserved<T> {
@@ -67,7 +67,7 @@ impl<T: ?Sized> Unobserved<T> {
     }
 }
 
-/// A lock around `T`, as `parking_lot::Mutex`: no poisoning.
+/// A mutex around `T` that a panic does not poison, like `parking_lot::Mutex`.
 ///
 /// A simulated thread that locks twice is reported at once. Any thread that sleeps, receives or makes a call while it
 /// holds a lock fails the run, unless the [`Rules`](crate::Rules) allow that.
@@ -79,7 +79,7 @@ pub struct Mutex<T: ?Sized, Shown: ?Sized = T> {
 }
 
 impl<T, Shown: ?Sized> Mutex<T, Shown> {
-    /// As [`new`](Mutex::new), for a lock that is to become one of a trait object or a slice.
+    /// Creates a mutex like [`new`](Mutex::new), but one that can be coerced to hold a trait object or a slice.
     ///
     /// ```
     /// use labsim::sync::{Arc, Mutex};
@@ -92,12 +92,12 @@ impl<T, Shown: ?Sized> Mutex<T, Shown> {
 }
 
 impl<T> Mutex<T> {
-    /// A lock that is free.
+    /// Creates an unlocked mutex.
     pub const fn new(value: T) -> Self {
         Self::coercible(value)
     }
 
-    /// A lock that shows its data to `observer` each time it is released.
+    /// Creates a mutex that shows its data to `observer` each time it is released.
     ///
     /// `observer` runs at the end of every critical section, just before the
     /// lock is free: at each unlock, and at each wait on a [`Condvar`]. So
@@ -179,7 +179,7 @@ pub struct MutexGuard<'a, T: ?Sized> {
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
-    /// The data, with the lock held for ever.
+    /// Leaks the guard, so that the lock stays held for ever, and returns a mutable reference to the data.
     pub fn leak(mut guard: Self) -> &'a mut T {
         let MappedGuard { data, hold } = guard.held.take().expect(HELD);
         std::mem::forget(hold);

@@ -1,4 +1,4 @@
-//! Initialisation that runs once.
+//! Implements `Once`, and the one-time initialisation that `OnceLock` shares with it.
 //!
 //! The initialiser runs with no lock held. In a simulation it may sleep, receive
 //! and be preempted, and threads that need its result wait in virtual time. If its
@@ -22,7 +22,7 @@ pub use parking_lot::OnceState;
 
 const POISONED: &str = "Once instance has previously been poisoned: an earlier initialiser panicked";
 
-/// How far the initialisation has got.
+/// The state of a one-time initialisation, and the thread that runs it.
 #[derive(Debug)]
 struct Stage {
     state: OnceState,
@@ -30,7 +30,7 @@ struct Stage {
     runner: u32,
 }
 
-/// One initialisation.
+/// The state machine behind `Once` and `OnceLock`, which lets one thread initialise while the others wait.
 pub(super) struct Initialisation(Monitor<Stage>);
 
 impl Initialisation {
@@ -38,7 +38,7 @@ impl Initialisation {
         Self(Monitor::new(Stage { state, runner: 0 }))
     }
 
-    /// The state, without a step.
+    /// Returns the state of the initialisation, without taking a simulation step.
     pub(super) fn peek(&self) -> OnceState {
         self.0.with(|stage| stage.state)
     }
@@ -49,7 +49,8 @@ impl Initialisation {
         self.peek()
     }
 
-    /// Waits until an initialiser has returned. Panics if one has panicked, unless it `retries`.
+    /// Waits until an initialiser has returned. If one has panicked, keeps waiting if `retries` is set, and else
+    /// panics.
     #[track_caller]
     pub(super) fn wait(&self, retries: bool) {
         self.0.enter(Location::caller());
@@ -121,7 +122,7 @@ impl Initialisation {
 pub struct Once(PerRun<Initialisation>);
 
 impl Once {
-    /// Nothing has been done yet.
+    /// Creates a `Once` whose initialiser has not run.
     pub const fn new() -> Self {
         Self(PerRun::new(Initialisation::new(OnceState::New)))
     }
@@ -140,8 +141,8 @@ impl Once {
         self.progress().run(false, Location::caller(), |_| initialise());
     }
 
-    /// As [`call_once`](Self::call_once), but tries again after a panic. The
-    /// argument shows whether there was one.
+    /// Runs `initialise` like [`call_once`](Self::call_once), but also after an earlier one has panicked. Its argument
+    /// says whether one has.
     #[track_caller]
     pub fn call_once_force(&self, initialise: impl FnOnce(OnceState)) {
         self.progress().run(true, Location::caller(), initialise);
@@ -153,7 +154,7 @@ impl Once {
         self.state().done()
     }
 
-    /// How far the initialisation has got at this moment.
+    /// Returns whether the initialisation is new, in progress, done or poisoned.
     #[track_caller]
     pub fn state(&self) -> OnceState {
         self.progress().state()
@@ -169,7 +170,7 @@ impl Once {
         self.progress().wait(false);
     }
 
-    /// Waits until an initialiser has completed. Unlike [`wait`](Self::wait), it waits on after an initialiser's panic.
+    /// Waits until an initialiser has completed. Unlike [`wait`](Self::wait), it keeps waiting if one panics.
     #[track_caller]
     pub fn wait_force(&self) {
         self.progress().wait(true);

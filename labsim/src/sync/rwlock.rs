@@ -1,6 +1,6 @@
 //! Read-write locks: many readers or one writer.
 //!
-//! Which threads get it is decided in `shared.rs`.
+//! `shared.rs` decides which simulated threads get the lock.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -17,8 +17,7 @@ use super::waiting::Timeout;
 use crate::time::Instant;
 use crate::{dispatch, real};
 
-/// A lock that many threads may have for reading, or one for writing, as
-/// `parking_lot::RwLock`: no poisoning.
+/// A lock for many readers or one writer that a panic does not poison, like `parking_lot::RwLock`.
 ///
 /// A thread that reads must not read again before it is done: if a writer has
 /// come in between, the writer waits for the first reading to end, and the second
@@ -49,7 +48,7 @@ pub struct RwLock<T: ?Sized> {
 }
 
 impl<T> RwLock<T> {
-    /// A lock that is free.
+    /// Creates an unlocked `RwLock`.
     pub const fn new(value: T) -> Self {
         Self { state: Shared::new(), data: Inner::new(value) }
     }
@@ -57,7 +56,7 @@ impl<T> RwLock<T> {
 
 impl<T: ?Sized> RwLock<T> {
     ways_to_take! {
-        /// Takes the lock for reading, when no thread writes or waits to write.
+        /// Takes the lock for reading. Blocks while a thread writes or waits to write.
         take_read -> RwLockReadGuard:
             read, try_read, try_read_for, try_read_until
     }
@@ -68,7 +67,7 @@ impl<T: ?Sized> RwLock<T> {
     }
 
     ways_to_take! {
-        /// Takes the lock for writing, when it is free.
+        /// Takes the lock for writing. Blocks until no thread holds it.
         take_write -> RwLockWriteGuard:
             write, try_write, try_write_for, try_write_until
     }
@@ -90,7 +89,8 @@ impl<T: ?Sized> RwLock<T> {
     }
 
     ways_to_take! {
-        /// Takes the lock for reading, as the only reader that may go on to write.
+        /// Takes a read lock that can later be upgraded to a write lock. Only one thread at a time can hold such a
+        /// lock.
         take_upgradable -> RwLockUpgradableReadGuard:
             upgradable_read, try_upgradable_read, try_upgradable_read_for, try_upgradable_read_until
     }
@@ -159,13 +159,13 @@ impl<'a, T: ?Sized, D> RwLockGuard<'a, T, D> {
 }
 
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
-    /// Goes on as a reader, with no writer in between.
+    /// Turns the write guard into a read guard, without letting another writer in between.
     #[track_caller]
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         Self::downgrade_by(guard, Access::Read, parking_lot::RwLockWriteGuard::downgrade)
     }
 
-    /// Goes on as the upgradable reader, with no writer in between.
+    /// Turns the write guard into an upgradable read guard, without letting another writer in between.
     #[track_caller]
     pub fn downgrade_to_upgradable(guard: Self) -> RwLockUpgradableReadGuard<'a, T> {
         Self::downgrade_by(guard, Access::Upgradable, parking_lot::RwLockWriteGuard::downgrade_to_upgradable)
@@ -173,19 +173,19 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
 }
 
 impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
-    /// Goes on as an ordinary reader.
+    /// Turns the upgradable read guard into an ordinary read guard.
     #[track_caller]
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         Self::downgrade_by(guard, Access::Read, parking_lot::RwLockUpgradableReadGuard::downgrade)
     }
 
-    /// Goes on as the writer, when the other readers are done.
+    /// Waits until the other readers are done, and turns the upgradable read guard into a write guard.
     #[track_caller]
     pub fn upgrade(guard: Self) -> RwLockWriteGuard<'a, T> {
         Self::upgrade_within(guard, Timeout::Never).ok().expect(ENDLESS)
     }
 
-    /// Upgrades while `f` runs.
+    /// Upgrades to a write lock, calls `f` with the data, and downgrades again.
     #[track_caller]
     pub fn with_upgraded<R, F: FnOnce(&mut T) -> R>(&mut self, f: F) -> R {
         Self::upgraded_within(self, Timeout::Never, f).expect(ENDLESS)

@@ -1,4 +1,4 @@
-//! Which simulated threads have a read-write lock.
+//! Tracks which simulated threads hold a read-write lock, and decides which get it next.
 //!
 //! - A reader that comes while a writer waits, waits too. Else readers that keep
 //!   coming would keep the writer out for ever.
@@ -33,12 +33,12 @@ pub(super) enum Access {
 
 #[derive(Clone, Copy)]
 struct State {
-    /// How many threads read, without the upgradable one.
+    /// How many threads hold the lock for reading, not counting the upgradable reader.
     reading: usize,
     is_upgradable: bool,
     is_written: bool,
     is_being_upgraded: bool,
-    /// Writers that had to wait, from then until they have the lock, give up, or die.
+    /// How many writers are waiting for the lock. Each counts until it has the lock, gives up, or dies.
     writers_pending: usize,
 }
 
@@ -50,7 +50,8 @@ impl State {
         self.reading > 0 || self.is_upgradable
     }
 
-    /// As in parking_lot, a writer that waits for an upgradable reader keeps no reader out.
+    /// Returns true if new readers must wait for a pending writer or upgrade. As in parking_lot, a writer that waits
+    /// for an upgradable reader blocks no reader.
     fn keeps_readers_out(self) -> bool {
         self.is_being_upgraded || self.writers_pending > 0 && !self.is_upgradable
     }
@@ -83,7 +84,7 @@ pub(super) struct Shared {
     writers: WaitList,
     upgrader: WaitList,
     heir: Heir,
-    /// The lock is a static, whose data is not yet reset for this run.
+    /// Whether the lock is a static whose data has not yet been reset for this run.
     pub(super) is_stale: AtomicBool,
 }
 
@@ -113,7 +114,7 @@ impl Shared {
         *self.state.lock()
     }
 
-    /// True if its holders keep this access out.
+    /// Returns true if the lock's current holders would block a thread that asks for `access`.
     pub(super) fn excludes(&self, access: Access) -> bool {
         !self.state().admits(access, true)
     }
@@ -149,7 +150,7 @@ impl Shared {
         is_taken
     }
 
-    /// The upgradable reader waits until it is the only one. Returns whether it writes now.
+    /// Upgrades the upgradable reader to a writer once the other readers are done. Returns false on a time-out.
     pub(super) fn upgrade(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
         let serial = self.serial(core, place);
         self.state.lock().is_being_upgraded = true;
@@ -165,7 +166,7 @@ impl Shared {
         is_alone
     }
 
-    /// The running thread holds the lock in another way from now on.
+    /// Changes the running thread's hold on the lock from the access `from` to `to`, for an upgrade or a downgrade.
     pub(super) fn change(&self, core: &Core, from: Access, to: Access) {
         self.state.lock().set(from, false);
         self.state.lock().set(to, true);
@@ -176,7 +177,7 @@ impl Shared {
         }
     }
 
-    /// Returns where the lock was taken.
+    /// Releases the running thread's `access`, and wakes the next waiters. Returns where the lock was taken.
     pub(super) fn release(&self, core: &Core, access: Access, is_fair: bool) -> CallSite {
         self.state.lock().set(access, false);
         let taken = core.lock_released(self.serial(core, Location::caller()));
@@ -187,7 +188,7 @@ impl Shared {
         taken
     }
 
-    /// Waits in `list`. Returns whether it was woken in time.
+    /// Blocks the running thread in `list`. Returns true if it was woken, and false on a time-out.
     #[cold]
     fn wait(&self, core: &Core, list: &WaitList, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let waiter = list.add(core);
@@ -206,9 +207,8 @@ impl Shared {
         !timed_out
     }
 
-    /// Wakes the threads whose turn it is, by the lock's present state. Waking too
-    /// many does no harm, since each of them tries again. But as long as a thread
-    /// waits for the lock, another one must hold it or be about to try.
+    /// Wakes the readers or the writer that may take the lock next. Waking too many is harmless, since each tries
+    /// again. But while any thread waits, another one must hold the lock or be about to try.
     fn pass_on(&self, core: &Core, was_written: bool) {
         let state = self.state();
         if state.is_written {

@@ -1,4 +1,4 @@
-//! How statics are reset for each run, and when a run fails because a static cannot be reset.
+//! Resets static locks and atomics for each run, and fails the run if one cannot be reset.
 //!
 //! Each run begins with the static's *initial value*: the last value that was stored outside of a simulation. A run
 //! fails instead if that value cannot be copied, or if it is a pointer whose memory an earlier run may have freed.
@@ -29,12 +29,12 @@ const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: it held a poi
     run has replaced that pointer and may have freed its memory; leave the static null or empty outside of the runs, \
     and allocate and store the pointer in the body, so that each run has its own";
 
-/// True if the run has failed because a static cannot be reset. No seed fails like that without an earlier run.
+/// Returns true if the run failed because a static could not be reset, which only an earlier run can cause.
 pub(crate) fn is_refused_reset(failure: &Failure) -> bool {
     [CANNOT_COPY, CANNOT_RESTORE_POINTER].contains(&failure.message.as_str())
 }
 
-/// What a run has done to a static before it uses the value.
+/// The result of trying to reset a static to its initial value, when a run first uses it.
 #[derive(Clone, Copy)]
 pub(super) enum Reset {
     /// The static had its initial value already.
@@ -66,7 +66,7 @@ static LOCKS: Mutex<BTreeMap<usize, Box<dyn Any + Send>>> = Mutex::new(BTreeMap:
 /// The static atomics that runs have used, by address.
 static WORDS: Mutex<BTreeMap<usize, History>> = Mutex::new(BTreeMap::new());
 
-/// A run has used a static lock or atomic. Until then, a store outside of a simulation needs no bookkeeping.
+/// Whether any run has used a static lock or atomic. While none has, stores outside of simulations are not tracked.
 static IS_IN_USE: AtomicBool = AtomicBool::new(false);
 
 /// Notes a store into a lock's data or an atomic. If the object is a static and the caller is outside of a simulation,
@@ -86,7 +86,7 @@ pub(super) fn note_store<T: ?Sized>(object: *const T) {
     }
 }
 
-/// Passes on a lock's data for a mutable access, which counts as a store.
+/// Returns `data` unchanged, and notes the mutable access as a store in case the data is in a static.
 #[inline]
 pub(crate) fn for_writing<T: ?Sized>(data: &mut T) -> &mut T {
     // Data without a size may have the address of another static.
@@ -115,7 +115,8 @@ pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) ->
     refuse_if_used(Some(guard))
 }
 
-/// For data that cannot be copied: only one run may use it, unless its size is zero.
+/// Refuses the reset of a static lock whose data cannot be copied, if an earlier run has used it and its size is not
+/// zero.
 pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
     fn was_used(address: usize) -> bool {
         IS_IN_USE.store(true, Ordering::Relaxed);
@@ -125,14 +126,15 @@ pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -
     if is_used { Reset::Refused(CANNOT_COPY) } else { Reset::Unneeded }
 }
 
-/// The data that runs find in a static lock.
+/// The saved initial value of a static lock's data, which each run starts with.
 struct InitialData<T> {
     value: T,
-    /// The value contains a pointer, as an integer, to memory that a run may free.
+    /// Whether the value contains an integer that is the address of memory that a run may free.
     has_pointer: bool,
 }
 
-/// Data that can be copied. The method is not generic, so that it is compiled here and not in each crate with a lock.
+/// Lock data that can be restored from a saved copy. The method is not generic, so that it is compiled here and not in
+/// each crate with a lock.
 trait Resettable {
     fn reset(&mut self) -> Reset;
 }
@@ -155,7 +157,8 @@ macro_rules! resettable {
 resettable!(bool u8 u16 u32 i8 i16 i32 f64 String, |_| None);
 resettable!(u64 usize i64 isize, |integer| Some(*integer as _));
 
-/// `integers` lists the parts of the data that are wide enough to be an address.
+/// Restores a static lock's `data` to its initial value, which the first call saves. `integers` lists the parts of the
+/// data that are wide enough to be an address.
 fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T) -> Vec<u64>) -> Reset {
     IS_IN_USE.store(true, Ordering::Relaxed);
     let (address, mut locks) = (std::ptr::from_ref(data).addr(), LOCKS.lock());
@@ -173,13 +176,14 @@ fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T)
     if is_changed { Reset::Done(address) } else { Reset::Unneeded }
 }
 
-/// A state that each run has for itself if it lies in a static.
+/// A wrapper that gives each run its own instance of the state `S`, if the wrapper is in a static.
 ///
 /// References into a static never end, so the states of earlier runs stay. They form a tree, in which the bits of a
 /// run's id lead to the state of that run. The root is the state of the threads outside of simulations.
 pub(super) struct PerRun<S> {
     pub(super) state: S,
-    /// In the root: the id of the run that was the first to use the object, or [`sim::OUTSIDE`]; 0 before that.
+    /// The id of the first run to use the object, or [`sim::OUTSIDE`], or 0 if it is unused. Set only in the tree's
+    /// root.
     first_user: AtomicU32,
     children: [OnceLock<Box<Self>>; 2],
 }
@@ -189,7 +193,7 @@ impl<S> PerRun<S> {
         Self { state, first_user: AtomicU32::new(0), children: [OnceLock::new(), OnceLock::new()] }
     }
 
-    /// The state of the calling thread's run.
+    /// Returns the calling thread's instance of the state. In a static, `make` creates one for each run.
     #[track_caller]
     pub(super) fn get(&self, make: fn() -> S) -> &S {
         let place = Location::caller();
@@ -209,14 +213,14 @@ impl<S> PerRun<S> {
         &node.state
     }
 
-    /// The first user of the object, which is `user` if there has been none.
+    /// Records `user` as the object's first user if it has none yet, and returns the first user.
     fn first_user_or(&self, user: u32) -> u32 {
         let claim = |first| (first == 0).then_some(user);
         self.first_user.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim).err().unwrap_or(user)
     }
 }
 
-/// One of std's atomics.
+/// One of std's atomic types, with its value readable and writable as a `u64`.
 pub(super) trait Word {
     const IS_POINTER: bool;
     fn bits(&self) -> u64;
@@ -231,12 +235,12 @@ pub(super) enum Operation {
     Overwrites,
 }
 
-/// What is known of an atomic in a static.
+/// What is remembered across runs about an atomic in a static, in order to reset it.
 #[derive(Default)]
 struct History {
-    /// Runs begin with this value.
+    /// The value of the atomic that each run begins with.
     initial: u64,
-    /// The initial value points to memory that a run may free.
+    /// Whether the initial value points to memory that a run may free.
     is_allocated: bool,
     /// Counts the changes of `initial`.
     version: u64,

@@ -1,6 +1,6 @@
-//! The fair mutex and the reentrant one.
+//! Implements `FairMutex` and `ReentrantMutex`.
 //!
-//! Which thread gets one is decided in `exclusive.rs`.
+//! `exclusive.rs` decides which simulated thread gets such a mutex.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -29,7 +29,7 @@ macro_rules! mutex {
         }
 
         impl<T> $lock<T> {
-            /// A lock that is free.
+            /// Creates an unlocked mutex.
             pub const fn new(value: T) -> Self {
                 Self { state: Exclusive::new(), data: parking_lot::$lock::new(value) }
             }

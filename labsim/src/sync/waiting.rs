@@ -1,4 +1,4 @@
-//! How a simulated thread waits in a list, and takes a lock.
+//! Helpers that block a simulated thread in a wait list, or until it gets a lock, with an optional time-out.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -22,7 +22,7 @@ impl Timeout {
         Self::After(deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// What the running thread's clock shows when its wait ends; `None` if no clock ever does.
+    /// Converts the time-out to a deadline on the running thread's clock, or to `None` if it never expires.
     #[inline]
     pub(crate) fn until(self, core: &Core) -> Option<u64> {
         match self {
@@ -32,7 +32,7 @@ impl Timeout {
         }
     }
 
-    /// How long an OS thread waits: no machine counts to the greatest `Duration`.
+    /// Converts the time-out to the real time that an OS thread waits. `Never` becomes `Duration::MAX`.
     #[inline]
     pub(crate) fn in_machine_time(self) -> Duration {
         match self {
@@ -43,7 +43,7 @@ impl Timeout {
     }
 }
 
-/// A wait whose wake-up is passed on if its thread dies between being woken and running.
+/// A guard for an entry in a wait list. If its thread is woken but dies before it runs, the drop wakes another waiter.
 pub(super) struct Chosen<'a> {
     list: &'a WaitList,
     core: &'a Core,
@@ -56,7 +56,7 @@ impl<'a> Chosen<'a> {
         Self { list, core, waiter: list.add(core) }
     }
 
-    /// The wait is over, and its thread runs.
+    /// Ends the wait normally, so that no other waiter is woken in its place. Removes the list entry after a time-out.
     pub(super) fn settle(self, timed_out: bool) {
         if timed_out {
             self.list.remove(self.waiter);
@@ -74,15 +74,15 @@ impl Drop for Chosen<'_> {
     }
 }
 
-/// Waits in `list` to be woken, until `until` at most. If the thread dies when it has been woken,
-/// another one is woken instead.
+/// Blocks in `list` until woken, or until the deadline `until`. If the thread dies after it was woken, another one is
+/// woken instead.
 pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSite, until: Option<u64>) {
     let chosen = Chosen::new(list, core);
     let timed_out = core.wait(why, place, until);
     chosen.settle(timed_out);
 }
 
-/// Takes the lock with the number `serial`: tries, and waits in between until a time at most.
+/// Takes the lock `serial` by calling `try_take` and `wait` in turn. Returns false if `timeout` expires first.
 #[inline]
 pub(super) fn take(
     core: &Core,
@@ -110,7 +110,7 @@ pub(super) fn take(
     }
 }
 
-/// The thread to which a fair unlock has promised a lock, by its serial number; 0 if there is none.
+/// The serial number of the thread for which a fair unlock has reserved the lock, or 0 if there is none.
 pub(super) struct Heir(AtomicU32);
 
 impl Heir {
@@ -127,7 +127,7 @@ impl Heir {
         self.0.load(Ordering::Relaxed) != 0
     }
 
-    /// The wait of the running thread is over, or it dies: if it is the heir, no other thread waits for it any more.
+    /// Clears the lock's reservation if it is for the running thread. Called when that thread stops waiting or dies.
     pub(super) fn arrive(&self, core: &Core) {
         if self.0.load(Ordering::Relaxed) == core.current_serial() {
             self.set(None);

@@ -1,6 +1,6 @@
-//! A thread as others know it: its name, its id, and its parking token.
+//! Defines `Thread` and `ThreadId`, the handles by which a thread is named, compared and unparked.
 //!
-//! How they start and end is in `start.rs`.
+//! `start.rs` starts and joins threads.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -19,11 +19,11 @@ pub struct Named;
 #[derive(Clone, Copy, Debug)]
 pub struct Unnamed;
 
-/// A thread that can be unparked.
+/// A handle to a thread, which gives its name and id, and can unpark it.
 #[derive(Clone, Debug)]
 pub struct Thread<N = Named> {
     pub(super) handle: Handle,
-    /// Empty if it has none.
+    /// The thread's name, or an empty string if it has none.
     name: Cow<'static, str>,
     naming: PhantomData<N>,
 }
@@ -37,7 +37,7 @@ pub(super) enum Handle {
     Never,
 }
 
-/// Tells a thread from the others of its world. A seed gives the same ids in each run.
+/// An id that is unique among the threads of one run. In a simulation, the same seed gives the same ids.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ThreadId(Id);
 
@@ -56,20 +56,20 @@ impl fmt::Debug for ThreadId {
     }
 }
 
-/// The calling thread.
+/// Returns a handle to the calling thread.
 pub fn current() -> Thread {
     Thread::current()
 }
 
 impl Thread {
-    /// The name it was spawned with.
+    /// Returns the name that the thread was spawned with, or "unnamed".
     pub fn name(&self) -> &str {
         if self.name.is_empty() { "unnamed" } else { &self.name }
     }
 }
 
 impl Thread<Unnamed> {
-    /// The name it was spawned with, if any.
+    /// Returns the name that the thread was spawned with, if it has one.
     pub fn name(&self) -> Option<&str> {
         Some(&*self.name).filter(|name| !name.is_empty())
     }
@@ -102,7 +102,7 @@ impl<N> Thread<N> {
         })
     }
 
-    /// Ends the thread's [`park`](super::park), or lets its next one return at once.
+    /// Wakes the thread if it is blocked in [`park`](super::park), or else makes its next `park` return at once.
     #[track_caller]
     pub fn unpark(&self) {
         let place = Location::caller();
@@ -130,7 +130,7 @@ impl<N> Thread<N> {
 impl<N> UnwindSafe for Thread<N> {}
 impl<N> RefUnwindSafe for Thread<N> {}
 
-/// A simulated thread cannot wait for an OS thread.
+/// Panics if the caller is a simulated thread, because that must not join or unpark an OS thread.
 #[track_caller]
 pub(super) fn assert_outside() {
     assert!(

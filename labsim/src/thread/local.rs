@@ -1,4 +1,4 @@
-//! Thread-locals of which each simulated thread has its own. std's belong to the OS thread, which all of them share.
+//! Implements thread-locals for simulated threads. std's would be shared, as all run on one OS thread.
 //!
 //! The values are kept in `sim/locals.rs`, or by std.
 
@@ -38,7 +38,7 @@ pub struct LocalKey<T: 'static> {
     outside: &'static std::thread::LocalKey<OnceCell<T>>,
 }
 
-/// The thread is ending, and its value is destroyed already.
+/// The error for an access to a thread-local value that its ending thread has already destroyed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct AccessError;
@@ -51,7 +51,7 @@ impl<T> LocalKey<T> {
         Self { make, outside }
     }
 
-    /// Calls `f` with the calling thread's value, which is made at its first use. Panics if that is destroyed.
+    /// Calls `f` with this thread's value, which is initialised at first use. Panics if the value is already destroyed.
     #[track_caller]
     pub fn with<F: FnOnce(&T) -> R, R>(&'static self, f: F) -> R {
         self.try_with(f).expect(DESTROYED)
@@ -71,7 +71,8 @@ impl<T> LocalKey<T> {
         Ok(f(value.downcast_ref().expect("a key has one type")))
     }
 
-    /// Begins with `value` if there is no value yet; else lets `store` put it in.
+    /// Initialises this thread's cell with `begin(value)` or, if it exists already, writes `value` into it with
+    /// `store`.
     #[track_caller]
     fn begin_or<V>(&'static self, value: V, begin: fn(V) -> T, store: fn(&T, V) -> V) {
         let value = Cell::new(Some(value));
@@ -83,13 +84,13 @@ impl<T> LocalKey<T> {
 macro_rules! of_cell {
     ($($cell:ident)*) => {$(
         impl<T> LocalKey<$cell<T>> {
-            /// Sets the value, without making a first one.
+            /// Sets this thread's value, without running the thread-local's initialiser.
             #[track_caller]
             pub fn set(&'static self, value: T) {
                 self.begin_or(value, $cell::new, $cell::replace);
             }
 
-            /// Sets the value, and returns the one before.
+            /// Sets this thread's value, and returns the previous one.
             #[track_caller]
             pub fn replace(&'static self, value: T) -> T {
                 self.with(|cell| cell.replace(value))
@@ -108,7 +109,7 @@ macro_rules! of_cell {
 of_cell!(Cell RefCell);
 
 impl<T: Copy> LocalKey<Cell<T>> {
-    /// A copy of the value.
+    /// Returns a copy of this thread's value.
     #[track_caller]
     pub fn get(&'static self) -> T {
         self.with(Cell::get)

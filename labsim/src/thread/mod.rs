@@ -1,9 +1,8 @@
-//! Threads that belong to nodes, in the simulation and on the real machine.
+//! Spawns, sleeps and parks threads that belong to nodes, both in a simulation and on real OS threads.
 //!
-//! As in std, with one difference: a thread has a name, because every report
-//! names it. A thread belongs to the node and life of the thread that spawned
-//! it, and ends when that life does, wherever it is. [`std_like::thread`](crate::std_like::thread) has the
-//! signatures of std.
+//! The interface is std's, with one difference: a thread has a name, because every report names it. A thread belongs to
+//! the same incarnation of a node as the thread that spawned it, and ends when that node crashes, wherever it is.
+//! [`std_like::thread`](crate::std_like::thread) has the signatures of std.
 //!
 //! Boundary: starting, ending, sleeping, parking. What threads share is in
 //! [`sync`](crate::sync) and [`channel`](crate::channel).
@@ -33,7 +32,7 @@ pub(crate) use self::start::boxed;
 pub use self::start::{Builder as BuilderOf, JoinHandle, Result};
 pub use crate::dispatch::panicking;
 
-/// Starts a thread with a stack of its own size, or without a name.
+/// A builder that starts a thread with a custom stack size, or without a name.
 pub type Builder = BuilderOf<Named>;
 
 /// Starts a thread on the caller's node.
@@ -93,8 +92,8 @@ fn park_until(timeout: Option<Duration>, place: CallSite) {
     }
 }
 
-/// Waits for `duration`: virtual time in a simulation, real time elsewhere; on
-/// a node whose clock goes wrong, until that clock has counted it.
+/// Sleeps for `duration`, in virtual time in a simulation and in real time elsewhere. On a node with a fast or slow
+/// clock, that clock measures the duration.
 ///
 /// # Panics
 ///
@@ -121,7 +120,7 @@ pub fn sleep(duration: Duration) {
 ///
 /// # Panics
 ///
-/// As [`sleep`]; and if the moment is on another world's clock.
+/// Fails as [`sleep`] does. Also panics if `deadline` is virtual and the caller's clock is real, or the reverse.
 #[track_caller]
 pub fn sleep_until(deadline: time::Instant) {
     sleep(deadline.saturating_duration_since(time::Instant::now()));
@@ -144,7 +143,7 @@ pub fn yield_now() {
 ///
 /// # Errors
 ///
-/// As std's, on OS threads.
+/// Fails only on OS threads, where std's function does.
 pub fn available_parallelism() -> io::Result<NonZeroUsize> {
     let simulated = dispatch::in_simulation(|_| NonZeroUsize::new(4)).flatten();
     simulated.map_or_else(std::thread::available_parallelism, Ok)

@@ -1,4 +1,4 @@
-//! Threads that may borrow from the one that spawned them.
+//! Implements scoped threads, which may borrow from the thread that spawned them.
 //!
 //! A scope ends when all of its threads have, so what they borrow outlives them. The compiler
 //! cannot see that: a thread's body must own all it uses. Here one unsafe line erases the body's
@@ -111,17 +111,16 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     }
 }
 
-/// Where scoped threads are spawned. See [`scope`].
+/// A scope for spawning threads that borrow local data. See [`scope`].
 pub struct Scope<'scope, 'env: 'scope, N = Named> {
     naming: PhantomData<N>,
     owner: Owner,
     mode: Mode,
-    /// The life of the thread that opened the scope: the scope's threads live no longer.
+    /// The node incarnation of the thread that opened the scope. The scope's threads die with it.
     life: Option<Life>,
-    /// The scope was opened by a destructor of a dead thread: nothing starts in it.
+    /// Whether a destructor of a killed thread opened the scope. No thread starts in such a scope.
     opened_while_dying: bool,
-    /// Simulated threads of the scope, oldest first; those that have ended go
-    /// when the list would grow.
+    /// The simulated threads of the scope, oldest first. Finished ones are removed whenever the vector is full.
     children: Mutex<Vec<ThreadKey>>,
     data: Arc<Data>,
     // Invariant in both, as std's: a scope must not pass for a longer or a
@@ -130,16 +129,16 @@ pub struct Scope<'scope, 'env: 'scope, N = Named> {
     env: PhantomData<&'env mut &'env ()>,
 }
 
-/// What a scope and its threads share. Borrows nothing.
+/// The state that a scope shares with its threads. It borrows nothing.
 #[derive(Default)]
 struct Data {
-    /// Bodies that exist, begun or not.
+    /// How many closures of the scope's threads still exist, whether they have started or not.
     running: Mutex<usize>,
     /// Notified when `running` gets to 0. For OS threads only.
     over: Condvar,
-    /// The panic of a thread was not taken by a join.
+    /// Whether a thread of the scope has panicked and was not joined.
     has_panicked: AtomicBool,
-    /// The simulated threads that have panicked, in that order.
+    /// The scope's simulated threads that have panicked, earliest panic first.
     panicked: Mutex<Vec<ThreadKey>>,
 }
 
@@ -148,7 +147,7 @@ impl<'scope> Scope<'scope, '_> {
     ///
     /// # Panics
     ///
-    /// If the calling thread is not one of the world that the scope is in.
+    /// If the calling thread belongs to another simulation or node than the scope.
     #[track_caller]
     pub fn spawn<F, T>(&'scope self, name: impl Into<Cow<'static, str>>, body: F) -> ScopedJoinHandle<'scope, T>
     where
@@ -195,7 +194,8 @@ impl<N> Builder<N> {
 impl<N> RefUnwindSafe for Scope<'_, '_, N> {}
 
 impl<N> Scope<'_, '_, N> {
-    /// Claims the scope for the caller's world, or checks that it belongs to it.
+    /// Binds the scope to the caller's simulation at first use, and panics if the caller is of another simulation or
+    /// node.
     #[track_caller]
     fn enter(&self, place: CallSite) {
         match self.mode {
@@ -214,8 +214,8 @@ impl<N> Scope<'_, '_, N> {
         children.push(key);
     }
 
-    /// Waits until every thread of the scope has ended. Does not unwind. An
-    /// error is what has ended the calling thread meanwhile.
+    /// Waits until every thread of the scope has ended. If the caller is killed meanwhile, returns the unwinding's
+    /// payload as an error instead of unwinding.
     fn wait_for_children(&self, place: CallSite) -> Result<()> {
         match self.mode {
             Mode::Simulated => self.wait_simulated(place),
@@ -253,8 +253,7 @@ impl<N> Scope<'_, '_, N> {
         waited
     }
 
-    /// The calling thread is dead, and so are its children. Mostly they are gone
-    /// already, since they are younger.
+    /// Unwinds the scope's remaining threads after the calling thread was killed. Most are gone already, being younger.
     fn unwind_children(&self, place: CallSite) {
         let children = self.children.lock().clone();
         sim::with(|core| core.unwind_children(&children, place));
@@ -271,7 +270,7 @@ impl<N> Scope<'_, '_, N> {
         }
     }
 
-    /// Checks that the count is 0, however the wait has ended: the borrows rely on it.
+    /// Abandons the run, or aborts the process, if a thread of the scope still exists, since its borrows would dangle.
     fn assert_all_ended(&self, place: CallSite) {
         if *self.data.running.lock() == 0 {
             return;
@@ -283,7 +282,7 @@ impl<N> Scope<'_, '_, N> {
     }
 }
 
-/// A scoped thread's body, and its place in the count.
+/// A scoped thread's closure, with the guard that counts it as running in its scope.
 struct Child {
     // The order matters where a body is dropped without having run: fields are
     // dropped in this order, the count last.
@@ -292,9 +291,8 @@ struct Child {
 }
 
 impl Child {
-    /// A reference in a function's argument must stay valid until the function returns, and the scope may end as soon
-    /// as `running` is dropped. So it is dropped here, where the body's borrows are behind a box, and not by a function
-    /// that takes the closure itself.
+    /// Runs the closure, and then drops `running`, after which the scope may end. References in a function's arguments
+    /// must stay valid until it returns, so the drop is here, where the closure's borrows are behind a box.
     fn run(self) {
         let Child { body, running } = self;
         body();
@@ -311,7 +309,7 @@ fn run_into<T>(packet: Arc<Packet<T>>, place: CallSite, body: impl FnOnce() -> T
     *packet.result.lock() = Some(result);
 }
 
-/// Counts one body for as long as it exists.
+/// A guard that counts one scoped thread's closure in `Data::running` until it is dropped.
 struct Running(Arc<Data>);
 
 impl Running {
@@ -348,7 +346,7 @@ impl<T> Drop for Packet<T> {
     }
 }
 
-/// Erases the lifetime of what a body borrows.
+/// Casts a scoped thread's closure to `'static`. This is sound because the scope outlives the closure.
 fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn FnOnce() + Send> {
     // SAFETY: the two types differ in nothing but the lifetime. What `body` borrows is alive for
     // `'scope`, which lasts at least until `scope` returns or is unwound, because `body` in there
@@ -407,7 +405,7 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     unsafe { std::mem::transmute::<Box<dyn FnOnce() + Send + 'scope>, Box<dyn FnOnce() + Send + 'static>>(body) }
 }
 
-/// Waits for the end of a scoped thread. Dropping it leaves that to the scope.
+/// A handle for joining a scoped thread. If it is dropped, the scope joins the thread.
 pub struct ScopedJoinHandle<'scope, T, N = Named> {
     handle: JoinHandle<(), N>,
     packet: Arc<Packet<T>>,
@@ -415,7 +413,7 @@ pub struct ScopedJoinHandle<'scope, T, N = Named> {
 }
 
 impl<T, N> ScopedJoinHandle<'_, T, N> {
-    /// The thread itself.
+    /// Returns the handle of the underlying thread.
     pub fn thread(&self) -> &Thread<N> {
         self.handle.thread()
     }

@@ -1,4 +1,4 @@
-//! How a thread is started in each world, and how its end is waited for.
+//! Starts and joins threads, both simulated ones and OS threads.
 //!
 //! Scopes are in `scope.rs`.
 
@@ -20,7 +20,7 @@ use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
 use crate::{decision, dispatch, real};
 
-/// What [`JoinHandle::join`] returns: the thread's value, or what ended it.
+/// What [`JoinHandle::join`] returns: the thread's value, or an error if it panicked or its node crashed.
 pub type Result<T> = std::thread::Result<T>;
 
 /// The name and the stack of a thread that is yet to be started, as `std::thread::Builder`.
@@ -39,7 +39,8 @@ impl<N> Default for Builder<N> {
 }
 
 impl<N> Builder<N> {
-    /// A thread without a name. Reports call it by its number: `#1` is the first one that a run spawns.
+    /// Creates a builder for an unnamed thread. Reports call it by its number, where `#1` is the first that a run
+    /// spawns.
     pub fn new() -> Self {
         Self::named("")
     }
@@ -48,21 +49,21 @@ impl<N> Builder<N> {
         Self { name: name.into(), stack_bytes: 0, naming: PhantomData }
     }
 
-    /// Gives it a name.
+    /// Sets the name of the new thread.
     pub fn name(self, name: String) -> Self {
         Self { name: name.into(), ..self }
     }
 
-    /// Gives it a stack of this many bytes at least.
+    /// Sets the minimum size of the new thread's stack, in bytes.
     pub fn stack_size(self, stack_bytes: usize) -> Self {
         Self { stack_bytes, ..self }
     }
 
-    /// Starts it on the caller's node.
+    /// Starts the thread on the caller's node.
     ///
     /// # Errors
     ///
-    /// If the operating system refuses. In a world that fails the run instead.
+    /// If the operating system refuses the thread. Inside a run, simulated or real, that fails the run instead.
     ///
     /// # Panics
     ///
@@ -77,7 +78,8 @@ impl<N> Builder<N> {
         self.start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
-    /// Starts it in `life`, its first step `delay` from now at the earliest.
+    /// Starts the thread in the node incarnation `life`, to begin after at least `delay`. If the node is down, it never
+    /// runs.
     pub(crate) fn start<T: Send + 'static>(
         self,
         life: std::result::Result<Option<Life>, Down>,
@@ -139,8 +141,8 @@ fn start_os_thread(
     builder.spawn(body).map(|started| Some((Handle::Outside(started.thread().clone()), End::Outside(started))))
 }
 
-/// A body in a box, so that the code that starts it is compiled once for each `T` and not
-/// for each body: there are many, and the time to compile them matters more than a box.
+/// Boxes a thread's closure, so that the code that starts it is compiled once for each `T` and not for each closure.
+/// The compile time saved matters more than the allocation.
 ///
 /// `black_box` prevents a tail call, so that the body stays on the stack and reports can name its
 /// line.
@@ -148,8 +150,8 @@ pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnO
     Box::new(move || std::hint::black_box(body()))
 }
 
-/// Takes the step of a spawn, and draws by how much the node delays the thread's first step. `None`
-/// if its life is over, or the caller's.
+/// Takes the simulation step of a spawn, and returns the random delay before the new thread starts. Returns `None` if
+/// its node has crashed, or the caller was killed.
 fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> {
     dispatch::step(place);
     if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {
@@ -166,8 +168,7 @@ fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> 
     })
 }
 
-/// Runs the body of a thread that was spawned at `place`, and fails the run for a panic that the
-/// hook has not seen.
+/// Runs the closure of a thread spawned at `place`, and reports its panic, even one that the panic hook has not seen.
 pub(super) fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T> {
     let ended = catch_unwind(AssertUnwindSafe(body));
     if let Err(payload) = &ended {
@@ -180,17 +181,17 @@ pub(super) fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T
     ended
 }
 
-/// Where a thread leaves its value, or what ended it.
+/// The shared cell in which a thread leaves its return value or panic payload for `join`.
 type Slot<T> = Arc<Mutex<Option<Result<T>>>>;
 
-/// Waits for a thread's end. Dropping it lets the thread go on.
+/// A handle for joining a thread. Dropping it detaches the thread.
 pub struct JoinHandle<T, N = Named> {
     thread: Thread<N>,
     end: End,
     result: Slot<T>,
 }
 
-/// The end of a thread, to be waited for.
+/// What `join` waits on, which depends on whether the thread is simulated, an OS thread, or was never started.
 enum End {
     Simulated(ThreadKey),
     Real(real::Ended),
@@ -199,7 +200,7 @@ enum End {
 }
 
 impl<T, N> JoinHandle<T, N> {
-    /// The thread itself.
+    /// Returns the handle of the underlying thread.
     pub fn thread(&self) -> &Thread<N> {
         &self.thread
     }

@@ -1,4 +1,4 @@
-//! The disk of a node in a world: its files in memory, and what a crash would leave of them.
+//! Simulates a node's disk: keeps its files in memory, and tracks what a crash would leave of them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,21 +13,21 @@ use crate::base::stream::between_once;
 
 #[derive(Debug, Default)]
 pub(crate) struct DiskEntry {
-    /// The files as the running life sees them.
+    /// The files as the running node reads them, including writes that are not synced yet.
     pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// The files as a crash would leave them.
     pub(crate) durable: Image,
-    /// For each file: how many of its first bytes still equal the durable file, or None if it was not written since the
+    /// For each file, how many leading bytes still equal its durable copy, or `None` if it was not written since the
     /// last sync. A sync copies only the rest.
     kept: BTreeMap<String, Option<usize>>,
     pub(crate) written: u64,
-    /// Counts the syncs that had something to do.
+    /// The version of the durable files, which grows with each restore and each sync that has something to write.
     pub(crate) version: u64,
     pub(crate) sync_delay: Range<Duration>,
     syncs: u64,
 }
 
-/// Calls `change` with the value of the file `name`, which is added if it is new. Only then is the name copied.
+/// Calls `change` on the map's value for `name`, inserting a default if needed. Only an insert allocates the key.
 fn update<V: Default, R>(files: &mut BTreeMap<String, V>, name: &str, change: impl FnOnce(&mut V) -> R) -> R {
     match files.get_mut(name) {
         Some(value) => change(value),
@@ -36,8 +36,7 @@ fn update<V: Default, R>(files: &mut BTreeMap<String, V>, name: &str, change: im
 }
 
 impl DiskEntry {
-    /// Changes a file whose first `kept` bytes stay as they are. Returns its length
-    /// before and after.
+    /// Applies `change` to a file, which must leave its first `kept` bytes alone. Returns the length before and after.
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
         let (before, after) = update(&mut self.files, file, |content| {
             let before = content.len();
@@ -50,7 +49,7 @@ impl DiskEntry {
         (before, after)
     }
 
-    /// Returns the version of what is durable now.
+    /// Makes all writes durable, and returns the version number of the durable files.
     pub(crate) fn sync(&mut self) -> u64 {
         if self.kept.values().all(Option::is_none) {
             return self.version;
@@ -71,7 +70,7 @@ impl DiskEntry {
         self.version
     }
 
-    /// The files that were written since the last sync, as an event has them.
+    /// Returns the names of the files written since the last sync, as values for a recorded event.
     pub(crate) fn unsynced(&self) -> Vec<Value> {
         self.kept.iter().filter(|(_, kept)| kept.is_some()).map(|(name, _)| name.clone().into()).collect()
     }
@@ -83,7 +82,7 @@ impl DiskEntry {
         self.version += 1;
     }
 
-    /// A crash: undoes all writes since the last sync.
+    /// Undoes all writes since the last sync, as a crash does.
     pub(crate) fn lose_unsynced(&mut self) {
         for (name, _) in std::mem::take(&mut self.kept).into_iter().filter(|(_, kept)| kept.is_some()) {
             match self.durable.read(&name) {

@@ -1,13 +1,12 @@
-//! The durable files of a disk at some moment.
+//! Defines `Image`, a snapshot of the files on a node's disk that would survive a crash.
 //!
-//! How they became durable is in `disks.rs`.
+//! `disks.rs` makes files durable.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-/// The durable files of a disk at some moment. Clones share the bytes, and so do
-/// images of one disk, as far as its files have stayed the same.
+/// A snapshot of the durable files of a disk. Clones share their bytes, and images of one disk share unchanged files.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Image {
     pub(super) files: Arc<BTreeMap<String, Arc<Vec<u8>>>>,
@@ -24,7 +23,7 @@ impl Image {
         self.files.iter().map(|(name, bytes)| (name.as_str(), bytes.as_slice()))
     }
 
-    /// True if it has no file.
+    /// Returns true if the image contains no file.
     pub fn is_empty(&self) -> bool {
         self.files.is_empty()
     }

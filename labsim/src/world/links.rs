@@ -1,4 +1,4 @@
-//! The table of links.
+//! Stores the settings of the network links between nodes, and draws each message's loss or delay.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -12,26 +12,26 @@ use crate::base::ids::NodeId;
 use crate::base::link::{Fate, Link};
 use crate::base::stream::Stream;
 
-/// The links of a world. Only those that were ever changed have an entry.
+/// The network links between the nodes of a run. Only links whose settings were ever changed have an entry.
 #[derive(Debug, Default)]
 pub(crate) struct LinkTable {
-    /// False while no link was ever changed: then the entries need not be read.
+    /// Whether any link was ever changed. While none was, `entries` need not be locked or read.
     touched: AtomicBool,
     entries: Mutex<BTreeMap<(NodeId, NodeId), LinkEntry>>,
-    /// What held messages wait on. It is made of locks, which this layer does not know.
+    /// The object that held-back messages wait on. Its type is erased, since this layer must not depend on the locks in
+    /// it.
     pub(crate) gate: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 
 #[derive(Debug, Default)]
 struct LinkEntry {
     link: Link,
-    /// Messages sent since the link was first changed. The n-th one has the n-th
-    /// stream.
+    /// How many messages were sent since the link was first changed. The count selects each message's random stream.
     sent: u64,
 }
 
 impl LinkTable {
-    /// Calls `f` with the link; with a perfect one if it was never changed.
+    /// Calls `f` with the settings of the link from `from` to `to`. A link that was never changed is perfect.
     pub(crate) fn with_link<R>(&self, from: NodeId, to: NodeId, f: impl FnOnce(&Link) -> R) -> R {
         static PERFECT: Link = Link::PERFECT;
         if !self.touched.load(Ordering::Relaxed) {
@@ -53,12 +53,12 @@ impl LinkTable {
         entry.link.fate(|| Stream::new(seed, "link", owner, entry.sent))
     }
 
-    /// The number of the last message of a link, and the least time that it could take.
+    /// Returns the number of the last message sent on a link, and the link's minimum delay.
     pub(crate) fn last_sent(&self, from: NodeId, to: NodeId) -> (u64, Duration) {
         self.entries.lock().get(&(from, to)).map(|entry| (entry.sent, entry.link.delay.start)).unwrap_or_default()
     }
 
-    /// Returns the former link.
+    /// Sets the link from `from` to `to`, and returns its previous settings.
     pub(crate) fn replace(&self, from: NodeId, to: NodeId, link: Link) -> Link {
         self.touched.store(true, Ordering::Relaxed);
         std::mem::replace(&mut self.entries.lock().entry((from, to)).or_default().link, link)

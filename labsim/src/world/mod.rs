@@ -1,5 +1,5 @@
-//! The common state of simulated and real worlds: nodes, links, disks, notes, watchers, the record,
-//! and the first failure.
+//! Defines `World`, the state of one simulated or real run: nodes, links, disks, notes, watchers, events and first
+//! failure.
 //!
 //! Each table has its own lock, which is held for a few instructions, and never while other code
 //! runs: values to drop and functions to call are taken out first. In a simulation these locks are
@@ -34,18 +34,18 @@ pub(crate) mod nodes;
 pub(crate) mod recorder;
 pub(crate) mod watchers;
 
-/// The values of a world, or of the process; the newest last.
+/// The values of any type that make up the environment of a run or of the process, newest last.
 pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 
 const REMARKS_KEPT: usize = 4;
 
-/// How many of the statics that a run has found reset are named in its failure.
+/// The most statics that a failure names among those that were reset for the run.
 const STATICS_NAMED: usize = 3;
 
-/// How long a table may stay locked when the run is over.
+/// How long the end of a run waits for a table's lock before it leaves that table out of the outcome.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
 
-/// The decisions that a simulation keeps, and those that it has taken so far.
+/// The random decisions (faults, preemptions) that a shrunk run allows, and those that it has taken so far.
 #[derive(Debug)]
 pub(crate) struct Decisions {
     pub(crate) kept: Kept,
@@ -54,35 +54,35 @@ pub(crate) struct Decisions {
 
 pub(crate) struct World {
     pub(crate) seed: u64,
-    /// When a real world began. A simulation has its own clock.
+    /// The wall-clock time at which the run began. Only runs on real threads use it, as a simulation has its own clock.
     pub(crate) wall_start: std::time::Instant,
     pub(crate) nodes: Mutex<NodeTable>,
     pub(crate) links: LinkTable,
     pub(crate) disks: Mutex<BTreeMap<NodeId, DiskEntry>>,
-    /// The last ones.
+    /// The most recent notes that the run's code has logged.
     pub(crate) notes: Mutex<VecDeque<Note>>,
     pub(crate) watchers: Mutex<WatchTable>,
     pub(crate) environment: Values,
-    /// Not set in the run of a plain seed.
+    /// The random decisions that shrinking allows this run. It is unset if the run follows its seed alone.
     pub(crate) decisions: OnceLock<Arc<Decisions>>,
-    /// On only in a simulation that is recorded.
+    /// The recorder of the run's events, which is switched on only in a recorded simulation.
     pub(crate) record: Mutex<Recorder>,
-    /// The stream of threads that belong to no node.
+    /// The stream of random numbers for threads that belong to no node.
     draws: Mutex<Stream>,
-    /// Replaces the machine's source of randomness.
+    /// The seeded stream of random numbers that replaces the operating system's entropy.
     pub(crate) entropy: Mutex<Stream>,
-    /// Some node's clock does not show the world's time.
+    /// Whether any node's clock deviates from the run's global clock.
     pub(crate) own_clocks: AtomicBool,
     failure: Mutex<Option<Failure>>,
-    /// The last ones; they go with the failure.
+    /// The most recent remarks that may explain a failure. They are attached to the failure when the run ends.
     pub(crate) remarks: Mutex<VecDeque<Remark>>,
-    /// The statics that the run has found reset after others had used them: each address, and where it was used.
+    /// The statics that were reset for this run after earlier use, each with its address and where this run used it.
     pub(crate) static_resets: Mutex<Vec<(usize, CallSite)>>,
-    /// The run is over and its threads are unwound, which some of them may take for a panic.
+    /// Whether panics are ignored because the run is over. Unwinding its threads may make some of them panic.
     pub(crate) ignores_panics: AtomicBool,
 }
 
-/// Something that may explain a later failure.
+/// A hint that is attached to the report if the run fails later.
 pub(crate) struct Remark {
     pub(crate) text: String,
     pub(crate) is_about_a_delay: bool,
@@ -127,12 +127,12 @@ impl World {
         }
     }
 
-    /// True if effects of `life` count: its node is up, and still in that life.
+    /// Returns true if the node of `life` is up and has not restarted since, so that its actions still count.
     pub(crate) fn is_current(&self, life: Life) -> bool {
         self.nodes.lock().is_current(life)
     }
 
-    /// Keeps the first failure of a run; later ones are consequences.
+    /// Records `failure` if it is the run's first. Later ones are only consequences, and are dropped.
     pub(crate) fn fail(&self, failure: Failure) {
         let mut first = self.failure.lock();
         if first.is_none() && !self.ignores(&failure) {
@@ -157,7 +157,7 @@ impl World {
         remarks.push_back(remark);
     }
 
-    /// A node's name; its number if the table is locked, which the panic hook may find.
+    /// Returns a node's name, or "node" and its number if the node table is locked, as it may be in the panic hook.
     pub(crate) fn name_if_free(&self, node: NodeId) -> String {
         match self.nodes.try_lock() {
             Some(nodes) => nodes.name(node).to_string(),
@@ -169,7 +169,7 @@ impl World {
         self.failure.lock().is_some()
     }
 
-    /// Names the last statics that the run has found reset, if there are any.
+    /// Returns a hint for the failure report that names the statics most recently reset for this run, if there are any.
     fn remark_on_statics(&self) -> Option<String> {
         let resets = self.static_resets.try_lock().filter(|resets| !resets.is_empty())?;
         let places: Vec<_> = resets.iter().rev().take(STATICS_NAMED).map(|(_, place)| place.to_string()).collect();
@@ -180,8 +180,8 @@ impl World {
         ))
     }
 
-    /// What these tables know of a run that is over. A thread that was stopped for good may have one
-    /// locked, which is then left out.
+    /// Builds the outcome of a finished run from its failure, notes and recorded events. A table that an abandoned
+    /// thread still has locked is left out.
     pub(crate) fn outcome(&self) -> Outcome<()> {
         let remarks = self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default();
         let failure = self.failure.lock().take().map(|failure| {

@@ -1,4 +1,4 @@
-//! The table of nodes: which are up, in which life, and with which clock.
+//! Holds the table of nodes: whether each is up or paused, its incarnation number, and its clock.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,12 +23,12 @@ pub(crate) struct NodeEntry {
     pub(crate) life: u32,
     pub(crate) start_delay: Range<Duration>,
     pub(crate) threads_delayed: u64,
-    /// The stream that threads of this life draw from. Made at the first draw.
+    /// The stream of random numbers for the threads of the node's current incarnation, created at first use.
     pub(crate) draws: Option<Stream>,
 }
 
 impl NodeEntry {
-    /// Begins the next life, unless the node is up. Returns whether it was.
+    /// Starts the node's next incarnation if it is down. Returns true if it was up already.
     pub(crate) fn begin_life(&mut self) -> bool {
         if !self.up {
             self.up = true;
@@ -66,7 +66,7 @@ impl NodeTable {
         self.nodes.iter().map(|node| node.name.to_string()).collect()
     }
 
-    /// The node's present life, if it is up.
+    /// Returns the node's current incarnation, or `None` if it is down.
     #[track_caller]
     pub(crate) fn life(&self, id: NodeId) -> Option<Life> {
         let node = self.get(id);
@@ -85,7 +85,7 @@ impl NodeTable {
         life
     }
 
-    /// Pauses or resumes. Returns the life concerned, if that changes anything.
+    /// Marks a node as paused or resumed. Returns its incarnation, or `None` if it is down or already in that state.
     pub(crate) fn change_paused(&mut self, id: NodeId, paused: bool) -> Option<Life> {
         let life = self.life(id)?;
         let former = std::mem::replace(&mut self.get_mut(id).paused, paused);
@@ -96,7 +96,7 @@ impl NodeTable {
         self.get(id).clock
     }
 
-    /// How late a thread that starts now takes its first step, if the node delays its threads.
+    /// Draws the random delay before a new thread of the node starts. Returns `None` if the node has no start delay.
     #[inline]
     pub(crate) fn draw_start_delay(&mut self, seed: u64, id: NodeId) -> Option<Drawn> {
         let node = self.get_mut(id);

@@ -12,7 +12,7 @@ use std::time::Duration;
 use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
 use crate::base::failure::Failure;
 
-/// The record of a run while it goes on.
+/// Collects the events of a run while it is in progress.
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
     is_on: bool,
@@ -22,23 +22,23 @@ pub(crate) struct Recorder {
     events: Vec<(Class, Event)>,
     threads: Vec<ThreadName>,
     emitted: u64,
-    /// Places as texts, by address. Looked up, never iterated over: the order means nothing.
+    /// A cache of source locations as text, keyed by address. It is never iterated, so its order cannot affect a run.
     places: BTreeMap<usize, Arc<str>>,
 }
 
 impl Recorder {
-    /// A recorder that keeps `limit` events.
+    /// Creates a recorder that keeps at most `limit` events, apart from milestones.
     pub(crate) fn new(limit: usize) -> Self {
         Self { is_on: true, limit, drop_at: limit + limit / 4, ..Self::default() }
     }
 
-    /// Names a thread. Returns its index.
+    /// Adds a thread's name to the record, and returns the index by which events refer to it.
     pub(crate) fn add_thread(&mut self, thread: ThreadName) -> u32 {
         self.threads.push(thread);
         self.threads.len() as u32 - 1
     }
 
-    /// A place as events have it.
+    /// Converts a source location to the value of an event's field, and caches its text.
     pub(crate) fn place(&mut self, place: &'static Location<'static>) -> Value {
         let text = self.places.entry(std::ptr::from_ref(place).addr()).or_insert_with(|| place.to_string().into());
         Value::Shared(Arc::clone(text))
@@ -102,8 +102,7 @@ impl Recorder {
         });
     }
 
-    /// What was recorded of a run that has ended, with its `failure` if there is one. A failure
-    /// that the run itself has not recorded is added.
+    /// Takes the record of a finished run, and adds an event for `failure` if the run has not recorded one itself.
     pub(crate) fn take(&mut self, failure: Option<&Failure>) -> Record {
         if !self.is_on {
             return Record::default();

@@ -1,4 +1,4 @@
-//! The listeners of a world and the observers of its disks, and what they are shown.
+//! Stores a run's listeners for published values and its disk observers, and defines what they receive.
 
 use std::any::{Any, TypeId};
 use std::sync::Arc;
@@ -8,10 +8,10 @@ use parking_lot::Mutex;
 
 use crate::base::ids::NodeId;
 
-/// When something was published, and on which node.
+/// The time and node at which a value was published, as passed to a listener.
 #[derive(Clone, Debug)]
 pub struct Seen {
-    /// Virtual time, or the machine's in a real world.
+    /// The time since the run began, which is virtual in a simulation and real otherwise.
     pub at: Duration,
     /// The node of the publishing thread; a test's own threads have none.
     pub node: Option<NodeId>,
@@ -19,10 +19,10 @@ pub struct Seen {
 
 pub(crate) type Listener = Arc<Mutex<dyn FnMut(&Seen, Option<NodeId>, &dyn Any) + Send>>;
 
-/// Called at each write and sync of the disks of a world.
+/// A callback that is called at each write and each sync of any disk in the run.
 pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
 
-/// The listeners of a world, each with its type, and the observers of its disks.
+/// A run's listeners, each with the type of value that it receives, and its disk observers.
 #[derive(Default)]
 pub(crate) struct WatchTable {
     pub(crate) listeners: Vec<(TypeId, Listener)>,
@@ -40,10 +40,10 @@ impl WatchTable {
 pub struct Written<'a> {
     /// The node that the disk belongs to.
     pub node: NodeId,
-    /// The number of its event, if the run is recorded (see [`record`](mod@crate::record));
-    /// else 0.
+    /// The number of the event that records this change, or 0 if the run is not recorded. See
+    /// [`record`](mod@crate::record).
     pub event: u64,
-    /// The write or the sync.
+    /// What happened on the disk: a write to a file, or a sync.
     pub change: Change<'a>,
 }
 
@@ -59,6 +59,6 @@ pub enum Change<'a> {
         /// The file's length in bytes after the write.
         after: usize,
     },
-    /// All that was written is durable now.
+    /// The disk was synced, so all earlier writes are durable.
     Synced,
 }

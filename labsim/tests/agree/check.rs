@@ -1,4 +1,4 @@
-//! Runs one program in every world, compares its outcomes with the model, and counts them.
+//! Runs one test program in simulations and on OS threads, checks its outcomes against the model, and counts them.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -8,61 +8,61 @@ use super::model::{Grain, explore};
 use super::program::{Outcome, Program};
 use super::run;
 
-/// A program with at most this many outcomes has none so rare that the seeds miss it.
+/// If a program has at most this many possible outcomes, the simulations are expected to reach every one.
 const FEW: usize = 8;
 
-/// How much is done for one program.
+/// The limits on model states, seeds and OS-thread runs for checking one program.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Effort {
-    /// The most states of the model. A program with more states is skipped.
+    /// The most model states to explore. A program with more states is skipped.
     pub(crate) states_max: usize,
     /// The number of simulations that are always run.
     pub(crate) seeds_min: u64,
-    /// The number of simulations that are run, unless every outcome has turned up before.
+    /// The number of simulations to run, unless they reach every possible outcome sooner.
     pub(crate) seeds: u64,
-    /// The most further simulations, if an outcome that should have turned up is still missing.
+    /// The most extra simulations to run while an outcome that they should reach is still missing.
     pub(crate) seeds_more: u64,
-    /// The number of runs on OS threads, outside of worlds.
+    /// The number of runs on plain OS threads, outside of any labsim run.
     pub(crate) outside_runs: u64,
-    /// The number of runs in a real world.
+    /// The number of runs on OS threads under `run_real`.
     pub(crate) real_world_runs: u64,
 }
 
-/// The counts of programs and of their outcomes. An outcome counts once for each program.
+/// Statistics over all checked programs and their outcomes. Each distinct outcome counts once per program.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Tally {
     pub(crate) programs: u64,
-    /// Programs that were skipped, because they have too many states.
+    /// The number of programs that were skipped because they have too many model states.
     pub(crate) too_large: u64,
-    /// Programs that may wait for ever, and so were not run on OS threads.
+    /// The number of programs that can deadlock, and so were not run on OS threads.
     pub(crate) may_deadlock: u64,
     pub(crate) simulations: u64,
     pub(crate) os_runs: u64,
-    /// Outcomes of the model, with a step between any two operations.
+    /// The number of outcomes that the model allows if threads may switch between any two operations.
     pub(crate) possible: u64,
-    /// Outcomes that are possible if threads switch only where the simulation has points.
+    /// The number of outcomes that the model allows if threads switch only at the simulator's preemption points.
     pub(crate) at_points: u64,
-    /// Outcomes that some simulation had.
+    /// The number of outcomes that some simulation produced.
     pub(crate) simulated: u64,
-    /// Outcomes that a simulation had, although the model's points do not allow them.
+    /// The number of simulated outcomes that need a thread switch where the model has no preemption point.
     pub(crate) beyond_points: u64,
-    /// Outcomes of programs that cannot wait for ever.
+    /// The number of outcomes that the model allows for programs that cannot deadlock.
     pub(crate) possible_on_os: u64,
-    /// Outcomes that OS threads had.
+    /// The number of outcomes that runs on OS threads produced.
     pub(crate) on_os: u64,
-    /// Outcomes of OS threads that the simulation cannot have, since it has no point there.
+    /// The number of OS-thread outcomes that no simulation can produce, for lack of a preemption point.
     pub(crate) on_os_between_points: u64,
-    /// Outcomes of OS threads that the seeds might have reached, and did not.
+    /// The number of OS-thread outcomes that a simulation could produce, but no seed did.
     pub(crate) missed: u64,
-    /// Outcomes as text that no seed reached, though their programs have few.
+    /// Descriptions of the outcomes that no seed produced, in programs that have only a few outcomes.
     pub(crate) unreached: Vec<String>,
-    /// Programs all of whose outcomes at points were simulated.
+    /// The number of programs for which the seeds produced every outcome that a simulation can have.
     pub(crate) complete: u64,
-    /// Programs with outcomes that are not possible at points.
+    /// The number of programs with an outcome that needs a thread switch where the simulator has no preemption point.
     pub(crate) with_gap: u64,
 }
 
-/// Runs `program` in every world.
+/// Runs `program` in simulations and on OS threads, checks each outcome against the model, and updates `tally`.
 ///
 /// # Errors
 ///
@@ -124,7 +124,7 @@ pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> R
     Ok(())
 }
 
-/// What `program` does on OS threads, outside of worlds and in real ones.
+/// Runs `program` on OS threads, plain and under `run_real`, and returns its outcomes. Fails on one not in `possible`.
 fn run_on_os(
     program: &Arc<Program>,
     effort: Effort,
@@ -143,8 +143,7 @@ fn run_on_os(
     Ok(on_os)
 }
 
-/// Removes everything from `program` without which it still differs. Returns the rest, and how it
-/// differs.
+/// Shrinks a program that disagrees with the model for as long as it still does. Returns it and the disagreement.
 pub(crate) fn smallest(mut program: Program, mut difference: String, effort: Effort) -> (Program, String) {
     // A difference may be rare: each candidate gets all of the seeds. What they
     // do not reach is no difference.

@@ -13,7 +13,7 @@ struct Known {
     name: &'static str,
     scripts: &'static [&'static [Op]],
     capacities: [Option<usize>; EACH],
-    /// How many outcomes there are, and in how many of them threads wait for ever.
+    /// The number of possible outcomes of the program, counted by hand. Of these, `deadlocks` end in a deadlock.
     outcomes: usize,
     deadlocks: usize,
 }

@@ -1,4 +1,4 @@
-//! Where the worlds differ, each with the smallest program that shows it.
+//! Tests the known differences between simulations and OS threads, each with the smallest program that shows it.
 //!
 //! If a test of this file fails, a difference may be gone. Then remove the test, and the exception in `main.rs` or
 //! `model.rs`.
@@ -20,12 +20,11 @@ use super::run;
 /// Enough seeds to reach every outcome, since each of these programs has only a few.
 const SEEDS: u64 = 1000;
 
-/// The operations of the main thread and of another one, and what main's operations return if they
-/// come between two of the other's.
+/// A test case of an interleaving that simulations miss: its name, the operations of the main thread and of another,
+/// and the results that main gets by running between two of the other's.
 type Hidden = (&'static str, &'static [Op], &'static [Op], [Ret; 2]);
 
-/// Between these, a simulated thread is not preempted: no point lies there. Main
-/// would notice, and does so on OS threads.
+/// Pairs of operations between which a simulated thread is never preempted, though an OS thread can be.
 const BETWEEN_POINTS: [Hidden; 4] = [
     (
         "an atomic operation and an unlock",
@@ -53,7 +52,7 @@ const BETWEEN_POINTS: [Hidden; 4] = [
     ),
 ];
 
-/// What main's operations returned, if they returned a value.
+/// Returns the results of the main thread's operations, without those that were skipped or return nothing.
 fn results_of_main(outcome: &Outcome) -> Vec<Ret> {
     outcome.returned[MAIN].iter().copied().filter(|ret| !matches!(ret, Ret::Done | Ret::Skipped)).collect()
 }
@@ -72,9 +71,8 @@ fn no_preemption_happens_between_two_points() {
     }
 }
 
-/// No difference, but worth a test: a thread checks a flag under the lock, and waits; another one
-/// sets the flag without the lock, and notifies. The notification is lost if it comes between the
-/// check and the wait. If the lock guards the flag, the bug cannot occur.
+/// Shows that seeds find a lost wake-up, as OS threads can. A flag is set without the lock, and its notification comes
+/// between the waiter's check and its wait. If the lock guards the flag, the bug cannot occur.
 #[test]
 fn some_seeds_miss_a_wake_up_by_a_flag_that_is_set_without_the_lock() {
     let setter = vec![Op::Store(0), Op::NotifyAll];
@@ -91,8 +89,7 @@ fn some_seeds_miss_a_wake_up_by_a_flag_that_is_set_without_the_lock() {
     assert!(simulated.filter(is_missed).count() > 0, "no seed of {SEEDS} finds it");
 }
 
-/// parking_lot refuses a condition that goes with two locks at once. Neither the
-/// simulation nor a real world does.
+/// Shows that a `Condvar` used with two mutexes at once panics in parking_lot, but not in a simulated or real run.
 #[test]
 fn a_condition_with_two_locks_is_refused_outside_only() {
     let waits_with_two_locks = || {
@@ -121,8 +118,7 @@ fn a_condition_with_two_locks_is_refused_outside_only() {
     assert!(waits_with_two_locks());
 }
 
-/// A simulation reports it, because threads that need the lock would wait too. On OS threads held
-/// locks are not tracked.
+/// Shows that only a simulation reports a receive under a lock, which would block others. OS threads track no locks.
 #[test]
 fn receiving_with_a_lock_held_fails_in_a_simulation_only() {
     let receive = || {

@@ -1,4 +1,4 @@
-//! Evidence that the worlds agree: random programs, compared with a model.
+//! Tests that simulations and OS threads agree, by checking the outcomes of random programs against a model.
 //!
 //! labsim's claim is that a program means the same under a seed and on the real
 //! machine. Here random small programs run on OS threads, again and again, and
@@ -64,25 +64,24 @@ use proptest::test_runner::{Config, RngSeed, TestCaseError, TestError, TestRunne
 use check::{Effort, Tally, examine, smallest};
 use program::any_program;
 
-/// How many programs there are, unless `LABSIM_AGREE_PROGRAMS` says otherwise.
+/// How many random programs are tested, unless `LABSIM_AGREE_PROGRAMS` says otherwise.
 const PROGRAMS: u64 = 100;
 
-/// A long run prints its progress after each this many programs.
+/// The number of programs between two progress reports of a long test run.
 const PROGRAMS_PER_NEWS: u64 = 1000;
 
 /// How many runs each program gets.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 60, seeds: 300, seeds_more: 10_000, outside_runs: 60, real_world_runs: 15 };
 
-/// The seeds must reach this share of the outcomes that the simulation can have.
+/// The percentage of the outcomes possible in a simulation that the seeds must reach.
 const SIMULATED_PERCENT_MIN: u64 = 60;
 
-/// OS threads may starve one thread for as long as they like, which seeds seldom do. So some of
-/// their outcomes are rare under seeds, which may miss this share of them.
+/// The percentage of OS-thread outcomes that the seeds may miss. An OS can starve a thread for long, which seeds seldom
+/// do.
 const MISSED_PERCENT_MAX: u64 = 3;
 
-/// For the same reason, the seeds may miss an outcome in this share of the programs with few
-/// outcomes.
+/// How many outcomes of few-outcome programs the seeds may miss, per 100 programs. Seeds seldom starve a thread.
 const UNREACHED_PERCENT_MAX: u64 = 2;
 
 fn number(variable: &str, otherwise: u64) -> u64 {

@@ -1,4 +1,4 @@
-//! What a program may do, by the documented meaning of its operations alone.
+//! A model checker that lists every outcome of a test program, from the documented meaning of its operations alone.
 //!
 //! The model is a set of states and of steps between them, and [`explore`]
 //! follows every one. There is no time in it: a time-out may pass at any moment
@@ -27,15 +27,14 @@ use super::program::{EACH, MAIN, Op, Outcome, Program, Ret};
 /// The places at which a thread may be interrupted by other threads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Grain {
-    /// Between any two operations, as on OS threads.
+    /// Threads may switch between any two operations, as OS threads do.
     Operations,
-    /// Where the simulation has a point: at the start of most operations, after
-    /// an unlock, a notify and a send, and wherever a thread waits.
+    /// Threads switch only at the simulator's preemption points: before most operations, after an unlock, notify or
+    /// send, and at each wait.
     Points,
 }
 
-/// Every outcome that `program` may have; nothing if it has more than
-/// `states_max` states.
+/// Returns every outcome that `program` can have, or `None` if it has more than `states_max` states.
 pub(crate) fn explore(program: &Program, grain: Grain, states_max: usize) -> Option<BTreeSet<Outcome>> {
     let model = Model { program, grain };
     let start = model.start();
@@ -73,7 +72,7 @@ struct State {
     counters: [u8; EACH],
     channels: [Channel; EACH],
     words: [u8; EACH],
-    /// The thread that must go on before any other, since it is between two points.
+    /// The thread that must take the next step, because it is between two preemption points.
     alone: Option<usize>,
 }
 
@@ -156,7 +155,7 @@ impl Model<'_> {
         }
     }
 
-    /// Every state that is one step away.
+    /// Returns the states that one step of a thread can lead to from `state`.
     fn next(&self, state: &State) -> Vec<State> {
         if let Some(thread) = state.alone {
             return self.steps(state, thread);
@@ -181,13 +180,13 @@ impl Model<'_> {
         op.needs().is_some_and(|lock| state.holders[lock] != Some(thread))
     }
 
-    /// True of a step that no other thread can notice or prevent.
+    /// Returns true if no other thread can notice or prevent the next step of `thread`.
     fn is_private(&self, state: &State, thread: usize) -> bool {
         state.threads[thread].phase == Phase::Ready
             && self.op(state, thread).is_some_and(|op| matches!(op, Op::Add(_)) || Self::is_skipped(state, thread, op))
     }
 
-    /// What `thread` may do next: nothing, one thing, or several.
+    /// Returns the states that the next step of `thread` can lead to, which are none if it is blocked or not running.
     fn steps(&self, state: &State, thread: usize) -> Vec<State> {
         let op = self.op(state, thread);
         let mut next = match (state.threads[thread].phase, op) {
@@ -218,7 +217,7 @@ impl Model<'_> {
         next
     }
 
-    /// Every way in which `op` may be done now; none if the thread has to wait.
+    /// Returns the states that can result if `thread` performs `op` now, which are none if it must wait.
     fn begin(&self, state: &State, thread: usize, op: Op) -> Vec<State> {
         let mark = Program::mark(thread, state.threads[thread].returned.len());
         let done = |ret| vec![state.done(thread, ret)];
@@ -293,8 +292,7 @@ impl Model<'_> {
         }
     }
 
-    /// True if the simulation has a point between the step of `thread` that led
-    /// from `before` to `after`, and the thread's next one.
+    /// Returns true if the simulator may preempt `thread` after its step from `before` to `after`.
     fn is_point(&self, before: &State, after: &State, thread: usize) -> bool {
         let (was, is) = (&before.threads[thread], &after.threads[thread]);
         match is.phase {
@@ -313,7 +311,7 @@ impl Model<'_> {
     }
 }
 
-/// Waits, or goes on, depending on the condition.
+/// Returns the states after `thread` checks the condition of its `Condvar` wait, and either waits or continues.
 fn check(state: &State, thread: usize, op: Op, timed_out: bool) -> Vec<State> {
     let wait = || {
         state.changed(|state| {
@@ -353,12 +351,12 @@ fn notify(state: &State, thread: usize, op: Op) -> Vec<State> {
     }
 }
 
-/// True if the simulation has a point before the operation takes effect.
+/// Returns true if the simulator has a preemption point before `op` takes effect.
 fn starts_with_a_point(op: Op) -> bool {
     !matches!(op, Op::Unlock(_) | Op::Add(_) | Op::DropSender(_) | Op::DropReceiver(_))
 }
 
-/// True if the simulation has a point after the operation took effect.
+/// Returns true if the simulator has a preemption point after `op` has returned `ret`.
 fn ends_with_a_point(op: Op, ret: Ret) -> bool {
     match op {
         Op::Unlock(_) | Op::NotifyOne | Op::NotifyAll => ret != Ret::Skipped,

@@ -1,4 +1,4 @@
-//! Programs as data: the operations of threads, and their outcomes.
+//! Defines small concurrent test programs as lists of operations, with their outcomes and a random generator.
 //!
 //! A program is a list of operations for each thread, on two locks with a
 //! counter each, a condition, two channels and two atomic words. Thread 0 is the
@@ -24,18 +24,17 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-/// The thread that starts the others.
+/// The index of the main thread, which starts the others.
 pub(crate) const MAIN: usize = 0;
 
-/// Operations that a script keeps, not counting the beginning of a thread and
-/// the end of a critical section.
+/// The most operations that a thread keeps from its script, not counting spawns and unlocks.
 const OPS_MAX: usize = 5;
 
-/// How many locks, channels and atomic words there are of each.
+/// How many locks, how many channels and how many atomics a test program has.
 pub(crate) const EACH: usize = 2;
 
-/// One call into labsim. Numbers name objects and threads; the condition goes
-/// with lock 0.
+/// One operation of a test program, which is a call into labsim. Numbers select objects and threads, and the `Condvar`
+/// always uses lock 0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Op {
     Lock(usize),
@@ -43,7 +42,7 @@ pub(crate) enum Op {
     TryLockFor(usize),
     IsLocked(usize),
     Unlock(usize),
-    /// Adds 1 to what the lock guards. Yields the value before.
+    /// Adds 1 to the counter that this lock guards, and returns the previous value.
     Add(usize),
 
     Wait,
@@ -61,7 +60,7 @@ pub(crate) enum Op {
     Recv(usize),
     TryRecv(usize),
     RecvTimeout(usize),
-    /// How many messages wait, as the receiving end sees it.
+    /// Returns the number of queued messages, as this channel's receiver sees it.
     Len(usize),
     DropSender(usize),
     DropReceiver(usize),
@@ -94,29 +93,29 @@ pub(crate) enum Ret {
 /// How a run ended. The program cannot distinguish two runs with equal outcomes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Outcome {
-    /// What each thread's operations returned, as far as they did.
+    /// For each thread, the results of the operations that it has completed.
     pub(crate) returned: Vec<Vec<Ret>>,
-    /// Both counters and both words; nothing if the threads wait for ever.
+    /// The final values of the two lock-guarded counters and the two atomics, or `None` after a deadlock.
     pub(crate) end: Option<[u8; 2 * EACH]>,
 }
 
-/// Two or three threads, and the channels between them.
+/// A test program: the operations of two or three threads, and the capacities of their channels.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Program {
     pub(crate) threads: Vec<Vec<Op>>,
-    /// How many messages each channel holds; nothing if it is unbounded.
+    /// The capacity of each channel, or `None` if it is unbounded.
     pub(crate) capacities: [Option<usize>; EACH],
 }
 
 impl Program {
-    /// The program made of `scripts`, the main thread's first.
+    /// Builds a well-formed program from one script of operations per thread. The first is the main thread's.
     pub(crate) fn new(scripts: &[Vec<Op>], capacities: [Option<usize>; EACH]) -> Self {
         let threads = scripts.iter().enumerate();
         let threads = threads.map(|(thread, script)| complete(thread, scripts.len(), script, &capacities));
         Self { threads: threads.collect(), capacities }
     }
 
-    /// Returns smaller programs: without the last thread, without one operation, or with an unbounded channel.
+    /// Returns candidates for shrinking: the program without its last thread, one operation, or one channel's bound.
     pub(crate) fn smaller(&self) -> impl Iterator<Item = Program> + use<> {
         let Program { threads, capacities } = self;
         let mut smaller = Vec::new();
@@ -144,7 +143,7 @@ impl Program {
         smaller.into_iter().filter(move |program| size(program) < limit)
     }
 
-    /// A number that only this operation stores or sends. Not 0.
+    /// Returns the unique, non-zero value that the operation at index `at` of `thread` stores or sends.
     pub(crate) fn mark(thread: usize, at: usize) -> u8 {
         u8::try_from(thread * 20 + at + 1).expect("short programs")
     }
@@ -160,9 +159,9 @@ impl Program {
     }
 }
 
-/// The state of a thread at one operation of its script.
+/// What a thread holds, has dropped and has spawned at one position in its script.
 struct Scope {
-    /// Locks that it may hold.
+    /// For each lock, whether the thread may be holding it here.
     held: [bool; EACH],
     senders_gone: [bool; EACH],
     receivers_gone: [bool; EACH],
@@ -170,7 +169,7 @@ struct Scope {
     unjoined: Vec<usize>,
 }
 
-/// Leaves out of `script` what has no meaning, and ends it as Rust would.
+/// Makes a thread's `script` well-formed: drops invalid operations, and adds missing spawns, unlocks, drops and joins.
 fn complete(thread: usize, threads: usize, script: &[Op], capacities: &[Option<usize>; EACH]) -> Vec<Op> {
     let others: Vec<usize> = if thread == MAIN { (1..threads).collect() } else { Vec::new() };
     let mut scope = Scope {
@@ -229,7 +228,7 @@ impl Scope {
 }
 
 impl Op {
-    /// True if the operation has a meaning here, and labsim allows it.
+    /// Returns true if the operation is valid for a thread in the state `scope`, and labsim allows it there.
     fn is_allowed(self, scope: &Scope, capacities: &[Option<usize>; EACH]) -> bool {
         let any_held = scope.held.contains(&true);
         let has_end = self.sends_into().is_none_or(|channel| !scope.senders_gone[channel])
@@ -249,7 +248,7 @@ impl Op {
             }
     }
 
-    /// The channel whose sending end it uses.
+    /// Returns the channel whose sender the operation uses, if any.
     fn sends_into(self) -> Option<usize> {
         match self {
             Op::Send(channel) | Op::TrySend(channel) | Op::SendTimeout(channel) | Op::DropSender(channel) => {
@@ -259,7 +258,7 @@ impl Op {
         }
     }
 
-    /// The channel whose receiving end it uses.
+    /// Returns the channel whose receiver the operation uses, if any.
     fn takes_from(self) -> Option<usize> {
         match self {
             Op::Recv(channel)
@@ -271,7 +270,7 @@ impl Op {
         }
     }
 
-    /// The lock that the thread must hold.
+    /// Returns the lock that the thread must hold for this operation, if any.
     pub(crate) fn needs(self) -> Option<usize> {
         match self {
             Op::Unlock(lock) | Op::Add(lock) => Some(lock),
@@ -283,7 +282,7 @@ impl Op {
 
 // Random programs.
 
-/// Any program of two or three threads.
+/// Generates random test programs of two or three threads.
 pub(crate) fn any_program() -> impl Strategy<Value = Program> {
     // Threads that all use the same few things meet more often. Three threads have many more
     // outcomes to search than two; but two threads cannot distinguish one notification from two.
@@ -313,7 +312,7 @@ fn any_program_of(
     (scripts, capacity(), capacity()).prop_map(|(scripts, first, second)| Program::new(&scripts, [first, second]))
 }
 
-/// Operations that make sense together, or any one of them alone.
+/// Generates a single operation, or a short sequence that belongs together, such as lock, add and unlock.
 fn any_phrase() -> impl Strategy<Value = Vec<Op>> {
     prop_oneof![2 => any_lock_phrase(), 1 => any_channel_phrase()]
 }
@@ -370,7 +369,7 @@ fn any_thread_op() -> impl Strategy<Value = Op> {
         .prop_map(|(thread, which)| [Op::Spawn(thread), Op::Join(thread), Op::IsFinished(thread)][which])
 }
 
-/// Chooses an object, and prefers one of the two so that threads meet.
+/// Generates the index of a lock, channel or atomic. It prefers 0, so that threads often use the same one.
 fn any_object() -> impl Strategy<Value = usize> {
     prop_oneof![3 => Just(0), 1 => Just(1)]
 }
@@ -447,7 +446,7 @@ impl fmt::Display for Ret {
 }
 
 impl Program {
-    /// A line for each operation, with its result if there is an outcome.
+    /// Formats the program with a line for each operation, and with the results from `outcome` if one is given.
     pub(crate) fn text_with(&self, outcome: Option<&Outcome>) -> String {
         let mut text = String::new();
         for (number, capacity) in self.capacities.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Runs a program on threads: in a simulation, in a real world, or outside of worlds.
+//! Runs a test program in a simulation, under `run_real`, or on plain OS threads.
 //!
 //! Every operation is one call into labsim, the same in each world. Everything else bypasses
 //! labsim, so that it is no step: the log of the results, and on OS threads a loop now and then
@@ -17,20 +17,20 @@ use labsim::{Config, FailureKind, run_real, simulate};
 
 use super::program::{EACH, MAIN, Op, Outcome, Program, Ret};
 
-/// More steps than any program takes.
+/// The step limit of a simulation, which is more than any test program needs.
 const STEPS_MAX: u64 = 10_000;
 
-/// Time-outs in a simulation, where a step takes about 1 us: some that pass at
-/// once, some in the middle of things, and one that outlasts any program.
+/// The time-outs used in simulations, where a step takes about 1 us. Some expire at once, some mid-program, and one
+/// never.
 const SIMULATED_TIMEOUTS_US: [u64; 8] = [0, 1, 2, 4, 8, 16, 40, 10_000];
 
 /// Time-outs on OS threads. Short, since they take real time.
 const REAL_TIMEOUTS_US: [u64; 4] = [0, 20, 100, 400];
 
-/// A run on OS threads that takes longer is stuck, on any machine.
+/// The time after which a run on OS threads counts as stuck, even on a slow machine.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs `program` under a seed.
+/// Runs `program` in a simulation with `seed`, and returns its outcome.
 ///
 /// # Errors
 ///
@@ -47,7 +47,7 @@ pub(crate) fn in_simulation(program: &Arc<Program>, seed: u64) -> Result<Outcome
     Ok(Outcome { returned: log.taken(), end })
 }
 
-/// Runs `program` `runs` times on OS threads, outside of worlds.
+/// Runs `program` `runs` times on plain OS threads, outside of any labsim run.
 ///
 /// # Errors
 ///
@@ -68,7 +68,7 @@ pub(crate) fn outside(program: &Arc<Program>, runs: u64) -> impl Iterator<Item =
     (0..runs).map(move |_| outcome_rx.recv_timeout(TIMEOUT).map_err(|error| format!("no outcome: {error}")))
 }
 
-/// Runs `program` on the OS threads of a real world, with the same condition.
+/// Runs `program` once on OS threads under `run_real`, and returns its outcome.
 ///
 /// # Errors
 ///
@@ -90,7 +90,7 @@ impl Log {
     }
 }
 
-/// How fast the threads of one run are.
+/// The source of one run's pseudo-random time-outs and, on OS threads, delays.
 #[derive(Clone, Copy)]
 struct Pace {
     seed: u64,
@@ -98,7 +98,7 @@ struct Pace {
 }
 
 impl Pace {
-    /// A number that depends on the run, the thread and the operation.
+    /// Returns a pseudo-random number that depends only on the seed, the thread and the index of the operation.
     fn draw(self, thread: usize, at: usize) -> u64 {
         let mut bits = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ ((thread as u64) << 32) ^ at as u64;
         for _ in 0..2 {
@@ -154,12 +154,12 @@ struct Ends {
     receivers: [Option<Receiver<u8>>; EACH],
 }
 
-/// The objects that a thread owns.
+/// The guards, channel ends and join handles that one thread of the test program owns.
 struct Hands<'a> {
     me: usize,
     guards: [Option<MutexGuard<'a, u8>>; EACH],
     ends: Ends,
-    /// For each thread not yet started, what it will own.
+    /// The channel ends to give to each thread that has not been spawned yet.
     theirs: Vec<Option<Ends>>,
     handles: Vec<Option<JoinHandle<()>>>,
 }
@@ -170,7 +170,7 @@ impl Run {
         Self { program: Arc::clone(program), shared: Arc::default(), log: Arc::new(log), pace }
     }
 
-    /// Runs the main thread. Returns the final values of both counters and both words.
+    /// Runs the main thread. Returns the final values of the two lock-guarded counters and the two atomics.
     fn run_main(&self) -> [u8; 2 * EACH] {
         let mut ends: Vec<Ends> = self.program.threads.iter().map(|_| Ends::default()).collect();
         for channel in 0..EACH {

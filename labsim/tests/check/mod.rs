@@ -1,4 +1,4 @@
-//! `labsim::check` and `std_like`, for programs that were written for OS threads.
+//! Tests `labsim::check` and `std_like`, which serve programs that were written for OS threads.
 
 mod report;
 mod rules;
@@ -10,7 +10,7 @@ mod statics;
 
 use labsim::{Check, Config, Failure};
 
-/// The first failure in 200 seeds.
+/// Runs `body` under up to 200 seeds, and returns the first failure. Panics if no seed fails.
 #[track_caller]
 fn red(change: fn(&mut Config), body: fn()) -> Failure {
     Check::new().seeds(0..200).config(change).find(body).expect("some seed fails").result.expect_err("it is red")

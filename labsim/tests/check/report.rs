@@ -1,4 +1,4 @@
-//! What `check` prints, and that its command runs the seed again.
+//! Tests the failure report that `check` prints, and that the command in it repeats the failure.
 
 use std::process::Command;
 
@@ -7,7 +7,7 @@ use labsim::std_like::thread;
 
 use super::{assert_says, red, usual};
 
-/// Returns what the calling test prints in a process of its own, with this variable set.
+/// Reruns the calling test in a new process with the environment variable `name` set, and returns its output.
 fn printed(name: &str, value: &str) -> String {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.env_remove("LAB_SEED").env_remove("LAB_SEEDS").env("INNER", "1").env(name, value);

@@ -1,4 +1,4 @@
-//! Tests how run files are written and read.
+//! Tests the writing and reading of run files, which store a shrunk failing run for replay.
 
 use std::time::Duration;
 

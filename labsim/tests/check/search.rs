@@ -1,4 +1,4 @@
-//! What the schedulers find, and that their choices have names.
+//! Tests which bugs each scheduler finds, and that a thread's random choices do not depend on other threads.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Decisions, and the search for the fewest that a failure needs.
+//! Tests shrinking, which searches for the fewest random decisions (faults, preemptions) that a failure needs.
 
 use labsim::decision::{self, Decider, Kept, Kind, Name, Taken};
 use labsim::node::Node;
@@ -19,7 +19,8 @@ fn kinds(file: &RunFile) -> Vec<Kind> {
     file.story.iter().map(|decision| decision.name.kind()).collect()
 }
 
-/// Three threads add to a number in two critical sections.
+/// Returns a counter that three threads increment 30 times in all. Reads and writes lock separately, so updates can be
+/// lost.
 pub(super) fn sum() -> u32 {
     let sum = Mutex::new(0);
     let add = |_| {
@@ -102,7 +103,7 @@ fn other_random_numbers_may_stand_in_for_a_decision() {
     assert!(files.iter().all(|file| file.story.is_empty()) && files.iter().any(|file| file.kept.variant > 0));
 }
 
-/// A run of 150 losses, which fails if three of them are kept.
+/// A fake `Runner` for shrinking, whose run has 150 message losses and fails if three particular ones are kept.
 struct Losses {
     width: usize,
     trials_left: usize,

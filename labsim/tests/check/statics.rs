@@ -1,4 +1,4 @@
-//! Nothing passes from one run to the next: not in labsim's statics, and not on the OS thread.
+//! Tests that no state leaks from one run to the next, through labsim's statics or through the OS thread.
 
 use std::cell::Cell;
 use std::collections::{BTreeSet, HashSet};
@@ -51,7 +51,7 @@ fn stds_thread_locals_are_shared_within_a_run_and_new_in_the_next() {
     assert_eq!((0..20).map(thread_of).collect::<HashSet<_>>().len(), 20);
 }
 
-/// Memory that a run might free. The tests never do, so that they stay sound if labsim is wrong.
+/// Returns a heap pointer that a run could free. The tests never free it, so they stay sound even if labsim is wrong.
 fn allocated() -> *mut u64 {
     Box::into_raw(Box::new(7))
 }

@@ -8,7 +8,7 @@ use labsim::{Config, Preemption, simulate, thread};
 use super::{SCENARIO_SEEDS, SEARCH_SEEDS, everywhere};
 use crate::{join_all, spawn_many, spawn_with};
 
-/// Runs every operation of a type of numbers.
+/// Checks the results of the basic operations of each given atomic integer type.
 macro_rules! check_numbers {
     ($($name:ident)*) => {$(
         let mut word = $name::new(5);
@@ -70,7 +70,7 @@ fn no_addition_is_lost() {
     });
 }
 
-/// The load and the store are each atomic, but the pair is not.
+/// Shows that a load followed by a store is not atomic, as some seed loses an update between them.
 #[test]
 fn some_seed_comes_between_a_load_and_a_store() {
     let add = |word: &AtomicU32| word.store(word.load(SeqCst) + 1, SeqCst);
@@ -89,7 +89,7 @@ fn some_seed_comes_between_a_load_and_a_store() {
     assert!((0..SEARCH_SEEDS).any(|seed| sum_under(seed) == 2));
 }
 
-/// Were steps free, the clock would never reach the timer.
+/// Shows that a spin loop advances virtual time. If steps cost no time, the timer would never fire.
 #[test]
 fn a_loop_that_only_loads_sees_a_timer_pass() {
     for rate in Preemption::ALL {

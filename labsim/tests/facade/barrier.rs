@@ -1,4 +1,4 @@
-//! Barriers: no thread leaves before all have arrived.
+//! Tests `Barrier`, which no thread leaves before all have arrived.
 
 use labsim::FailureKind;
 use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};

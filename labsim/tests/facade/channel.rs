@@ -1,4 +1,4 @@
-//! Channels: messages in order, room, time-outs, and ends that are gone.
+//! Tests channels: the order of messages, capacity, time-outs and disconnection.
 
 use labsim::channel::{
     self, RecvError, RecvTimeoutError, SendError, SendTimeoutError, Sender, TryRecvError, TrySendError,
@@ -62,7 +62,7 @@ fn a_sender_is_never_further_ahead_than_the_capacity() {
     everywhere(|| receive_all(2));
 }
 
-/// With all the time in the world a full channel still takes no more.
+/// Shows that a sender stays blocked on a full channel, however much time passes.
 #[test]
 fn a_full_channel_keeps_its_sender_waiting() {
     in_simulations(|| {
@@ -210,7 +210,7 @@ fn the_last_receiver_to_go_ends_a_send() {
     });
 }
 
-/// A message may own anything, the other end of its own channel included.
+/// Shows that dropping the last receiver drops the unread messages, and any channel ends that they own.
 #[test]
 fn unread_messages_of_an_unbounded_channel_go_with_the_last_receiver() {
     everywhere(|| {
@@ -237,7 +237,7 @@ fn each_message_goes_to_one_of_the_receivers() {
     });
 }
 
-/// A message arrives just as a receive times out. The message must be received, or still be in the channel.
+/// Shows that a message that arrives just as a receive times out is either received or stays in the channel.
 #[test]
 fn a_time_out_does_not_swallow_a_message() {
     in_simulations(|| {

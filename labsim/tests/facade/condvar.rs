@@ -8,7 +8,7 @@ use labsim::time::{Duration, Instant};
 use super::{LONG, SHORT, STEPS, everywhere, in_a_real_world, in_both_worlds, in_simulations, timed, wait_until};
 use crate::{join_all, spawn_many, spawn_with};
 
-/// Threads that each wait once, with no condition of their own.
+/// A group of test threads that each wait once on a `Condvar`, without checking any condition.
 struct Waiters {
     shared: Arc<Shared>,
     handles: Vec<JoinHandle<()>>,
@@ -16,8 +16,8 @@ struct Waiters {
 
 #[derive(Default)]
 struct Shared {
-    /// How many have begun to wait. Counted under the lock that the wait opens: a thread that reads
-    /// the number under the lock knows that they do wait.
+    /// How many threads have begun to wait. Their waits release this mutex, so whoever locks it knows that they do
+    /// wait.
     begun: Mutex<usize>,
     called: Condvar,
     woken: AtomicUsize,
@@ -50,7 +50,7 @@ impl Waiters {
     }
 }
 
-/// Runs `scenario` in simulations and outside of worlds, where a wait never wakes up in between.
+/// Runs `scenario` in simulations and on plain OS threads. Unlike under `run_real`, waits there are never interrupted.
 fn in_simulations_and_outside(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     scenario();
@@ -69,7 +69,7 @@ fn notify_one_wakes_exactly_one() {
     });
 }
 
-/// The other waiters get plenty of time in which they could be woken by mistake.
+/// Shows that `notify_one` wakes no second waiter, however much time passes.
 #[test]
 fn notify_one_leaves_the_others_waiting() {
     in_simulations(|| {
@@ -177,7 +177,7 @@ fn a_notified_wait_has_not_timed_out() {
     });
 }
 
-/// There is no other thread: a wait would be for ever.
+/// Shows that `wait_while` returns at once if its condition is false. No other thread exists to end a wait.
 #[test]
 fn a_condition_that_does_not_hold_is_not_waited_for() {
     everywhere(|| {
@@ -203,7 +203,7 @@ fn a_condition_that_holds_is_waited_for_until_the_time_is_up() {
     });
 }
 
-/// The number rises one by one, with a notification each: only the last counts.
+/// Shows that `wait_while` waits again after each notification until its condition is false.
 #[test]
 fn a_condition_that_still_holds_is_waited_for_again() {
     everywhere(|| {
@@ -225,8 +225,7 @@ fn a_condition_that_still_holds_is_waited_for_again() {
     });
 }
 
-/// A notification and a time-out come at the same moment. If `notify_one` reports a woken thread,
-/// that thread must not report a time-out.
+/// Shows that a thread that `notify_one` reports as woken does not report a time-out, even if both coincide.
 #[test]
 fn a_time_out_does_not_swallow_a_notification() {
     in_simulations(|| {
@@ -243,8 +242,7 @@ fn a_time_out_does_not_swallow_a_notification() {
     });
 }
 
-/// In real time, a notification and a timeout coincide only by chance. Notifiers and waiters must count the same number
-/// of wake-ups.
+/// Shows that notifiers and waiters on OS threads count the same wake-ups, though time-outs race with notifications.
 #[test]
 fn real_waiters_and_notifiers_count_the_same_wake_ups() {
     const WAITS: usize = 5_000;
@@ -267,7 +265,7 @@ fn real_waiters_and_notifiers_count_the_same_wake_ups() {
     });
 }
 
-/// Many waits on the machine's own condition, none of them lost.
+/// Shows that no wake-up is lost when two OS threads take many turns through a `Condvar`.
 #[test]
 fn a_real_ping_pong_ends() {
     const ROUNDS: u32 = 300;

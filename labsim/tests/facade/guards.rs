@@ -1,4 +1,4 @@
-//! Guards that map, upgrade or give way, and the fair and the reentrant lock.
+//! Tests mapping, upgrading and bumping lock guards, and the fair and reentrant mutexes.
 
 use labsim::sync::{
     FairMutex, MappedMutexGuard, Mutex, MutexGuard, ReentrantMutex, RwLock, RwLockUpgradableReadGuard as Upgradable,

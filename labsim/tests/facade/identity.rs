@@ -1,4 +1,4 @@
-//! What a thread has of its own: an id, a stack, thread-locals.
+//! Tests a thread's id, name, stack size and thread-locals.
 
 use std::cell::RefCell;
 

@@ -1,4 +1,4 @@
-//! The public interface: one behaviour in every world.
+//! Tests that labsim's public interface behaves alike in simulations, under `run_real`, and on plain OS threads.
 //!
 //! A test is a short scenario with labsim's threads, locks, channels and clock. The helpers below
 //! run it in simulations under many seeds, in a real world, and outside of both. What only a
@@ -59,30 +59,30 @@ const SCENARIO_SEEDS: u64 = 50;
 /// How many seeds are searched for a bug that some of them must show.
 const SEARCH_SEEDS: u64 = 200;
 
-/// A timeout that is meant to expire. It is short, since it takes real time in a real world.
+/// A time-out that is meant to expire. It is short, since it takes real time on OS threads.
 const SHORT: Duration = Duration::from_millis(5);
 
 /// A timeout that is never meant to expire, however slow the machine is.
 const LONG: Duration = Duration::from_secs(60);
 
-/// What a handful of steps may add to a time in a simulation.
+/// The tolerance for virtual times, which covers the cost of a few simulation steps.
 const STEPS: Duration = Duration::from_micros(500);
 
-/// Runs `scenario` in every world, and outside of them.
+/// Runs `scenario` in simulations, under `run_real`, and on plain OS threads.
 #[track_caller]
 fn everywhere(scenario: impl Fn() + Clone + Send + 'static) {
     in_both_worlds(scenario.clone());
     scenario();
 }
 
-/// Runs `scenario` in simulations and in a real world.
+/// Runs `scenario` in simulations and under `run_real`.
 #[track_caller]
 fn in_both_worlds(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     in_a_real_world(scenario);
 }
 
-/// Runs `scenario` under each of the first seeds.
+/// Runs `scenario` in a simulation for each of `SCENARIO_SEEDS` seeds, and panics if one fails.
 #[track_caller]
 fn in_simulations(scenario: impl Fn() + Clone + Send + 'static) {
     for seed in 0..SCENARIO_SEEDS {
@@ -91,14 +91,14 @@ fn in_simulations(scenario: impl Fn() + Clone + Send + 'static) {
     }
 }
 
-/// Runs `scenario` on OS threads that belong to a world.
+/// Runs `scenario` on OS threads under `run_real`, and panics if it fails.
 #[track_caller]
 fn in_a_real_world(scenario: impl FnOnce() + Send + 'static) {
     let outcome = run_real(Config::seed(0).time_limit(LONG), scenario);
     outcome.result.unwrap_or_else(|failure| panic!("in a real world: {failure}"));
 }
 
-/// The failure that `scenario` ends in under `seed`.
+/// Simulates `scenario` with `seed`, and returns its failure. Panics if it passes.
 #[track_caller]
 fn failure_of<T: Send + 'static>(seed: u64, scenario: impl FnOnce() -> T + Send + 'static) -> Failure {
     match simulate(Config::seed(seed), scenario).result {
@@ -114,7 +114,7 @@ fn assert_failed(failure: &Failure, kind: FailureKind, what: &str) {
     assert!(failure.message.contains(what), "nothing of `{what}` in: {failure}");
 }
 
-/// The panic message of `call`, outside of every world.
+/// Calls `call`, which must panic, and returns the panic's message.
 #[track_caller]
 fn panic_of<R>(call: impl FnOnce() -> R) -> String {
     let payload = match catch_unwind(AssertUnwindSafe(call)) {
@@ -129,15 +129,14 @@ fn text_of(payload: &(dyn Any + Send)) -> String {
     text.or_else(|| payload.downcast_ref::<&str>().map(ToString::to_string)).expect("a panic with a message")
 }
 
-/// Lets others run until `condition` holds.
+/// Yields to other threads until `condition` holds.
 fn wait_until(condition: impl Fn() -> bool) {
     while !condition() {
         labsim::thread::yield_now();
     }
 }
 
-/// Sends 20 numbers through a channel of this `capacity`, and receives them.
-/// The sender is never further ahead than that.
+/// Sends 20 numbers through a channel, and checks that the sender is never more than `capacity` ahead of the receiver.
 fn receive_all(capacity: usize) {
     let (tx, rx) = labsim::channel::bounded(capacity);
     let sent = Arc::new(AtomicUsize::new(0));
@@ -166,7 +165,7 @@ fn waits<R>(call: impl FnOnce() -> R) -> R {
     result
 }
 
-/// Runs `call` and returns how long it took, on the clock of this world.
+/// Runs `call`, and returns its result and how long it took, in virtual time if simulated.
 fn timed<R>(call: impl FnOnce() -> R) -> (R, Duration) {
     let begun = Instant::now();
     let result = call();

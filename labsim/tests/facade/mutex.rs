@@ -1,4 +1,4 @@
-//! Mutexes: holders, waiters and timeouts.
+//! Tests `Mutex`: exclusion, `try_lock`, time-outs and deadlock reports.
 
 use labsim::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use labsim::sync::{Arc, Mutex, locks_held};
@@ -56,7 +56,7 @@ fn try_lock_for_gives_up_when_its_time_is_over() {
     });
 }
 
-/// In virtual time a time-out is exact but for the steps around it.
+/// Shows that `try_lock_for` times out within a few steps of its deadline in virtual time.
 #[test]
 fn try_lock_for_gives_up_no_later_than_it_must() {
     in_simulations(|| {
@@ -142,7 +142,7 @@ fn locks_held_returns_where_locks_were_taken() {
     });
 }
 
-/// Two locks, taken in two orders.
+/// Shows that some seed deadlocks two threads that take two locks in opposite orders, and that both are named.
 #[test]
 fn some_seed_shows_a_deadlock_and_names_the_holders() {
     let failure = (0..SEARCH_SEEDS).find_map(|seed| {

@@ -1,4 +1,4 @@
-//! Initialisation that runs once: which thread runs it, which ones wait, and what a panic leaves.
+//! Tests `Once` and `OnceLock`: which thread initialises, which ones wait, and what a panic leaves behind.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -42,7 +42,7 @@ fn a_once_reports_its_state() {
     });
 }
 
-/// In a world a panic ends the run, so only outside is there anything after it.
+/// Shows that a panic poisons a `Once`. It uses plain OS threads, since in a labsim run the panic would end the run.
 #[test]
 fn a_panic_outside_poisons_a_once() {
     let once = Once::new();

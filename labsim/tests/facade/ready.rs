@@ -1,4 +1,4 @@
-//! Selections that claim nothing, that are biased, or that move to another thread.
+//! Tests `Select::ready`, which takes no message, biased selects, and a `Select` used by another thread.
 
 use labsim::channel::{Receiver, Select, bounded, never, select, select_biased};
 use labsim::thread;

@@ -1,4 +1,4 @@
-//! Read-write locks: shared readers, exclusive writers, and which of them goes first.
+//! Tests `RwLock`: shared readers, exclusive writers, and which of them goes first.
 
 use std::collections::BTreeSet;
 
@@ -125,7 +125,7 @@ fn an_owner_of_the_lock_needs_no_guard() {
 
 // Which thread goes first.
 
-/// A reader has the lock, a writer waits, and another reader comes.
+/// Shows that a new reader waits behind a waiting writer, even while another reader holds the lock.
 #[test]
 fn a_reader_that_comes_while_a_writer_waits_lets_it_go_first() {
     everywhere(|| {
@@ -156,8 +156,8 @@ fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
     });
 }
 
-/// A reader is woken although its time is up. It must pass the turn on, since no other thread would
-/// wake the writer.
+/// Shows that a reader that is woken just as it times out passes the turn on, since no other thread would wake the
+/// writer.
 #[test]
 fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
     everywhere(|| {
@@ -182,7 +182,7 @@ fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
     });
 }
 
-/// The seed chooses between waiting readers and writers, so neither starves.
+/// Shows that the seed chooses between waiting readers and writers, so that neither starves.
 #[test]
 fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
     let scenario = || {
@@ -203,7 +203,7 @@ fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
     assert!(outcomes.iter().eq(&[0, 1]), "readers saw only {outcomes:?}");
 }
 
-/// Without the waiting writer, one of the readers would always hold the lock.
+/// Shows that a writer gets the lock although two readers overlap so that one of them always holds it.
 #[test]
 fn readers_that_keep_coming_do_not_keep_a_writer_out() {
     in_simulations(|| {

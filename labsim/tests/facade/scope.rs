@@ -1,4 +1,4 @@
-//! Scoped threads: what they may borrow, and that none outlives its scope.
+//! Tests scoped threads: what they may borrow, and that none outlives its scope.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -84,7 +84,7 @@ fn scopes_nest() {
     });
 }
 
-/// Spawns more threads than a scope has room for at first, of which only a few are alive at once.
+/// Shows that a scope can spawn many more threads than its list holds at first, with only a few alive at once.
 #[test]
 fn a_scope_has_room_for_many_threads() {
     everywhere(|| {
@@ -162,7 +162,7 @@ fn an_unjoined_panic_outside_fails_the_scope() {
     assert!(ended.load(SeqCst));
 }
 
-/// The frame that the threads borrow from stays until they are gone.
+/// Shows that a scope whose closure panics keeps its stack frame until the threads that borrow from it have ended.
 #[test]
 fn a_scope_whose_body_panics_outside_waits_for_its_threads() {
     let ended = AtomicBool::new(false);

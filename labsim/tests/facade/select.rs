@@ -1,4 +1,4 @@
-//! Rendezvous, timers, and the selection among several channels.
+//! Tests zero-capacity channels, timer channels, and `select!` over several channels.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +38,7 @@ fn a_send_without_room_returns_when_its_message_is_taken() {
     everywhere(|| receive_all(0));
 }
 
-/// The sender keeps waiting for as long as no thread receives.
+/// Shows that a send on a zero-capacity channel blocks for as long as no thread receives.
 #[test]
 fn a_send_without_room_waits_for_a_receiver() {
     in_simulations(|| {
@@ -117,8 +117,7 @@ fn the_last_sender_to_go_ends_a_receive_without_room() {
     });
 }
 
-/// Time-outs, senders and receivers in a crowd: what was sent was received,
-/// once, and what was not came back.
+/// Shows that, with many senders, receivers and time-outs, exactly the successfully sent messages arrive, once each.
 #[test]
 fn a_rendezvous_loses_and_doubles_nothing() {
     everywhere(|| {
@@ -240,7 +239,7 @@ fn virtual_ticks_are_on_time_and_do_not_drift() {
     });
 }
 
-/// A message of a timer goes to one of its receivers.
+/// Shows that only one clone of a timer's receiver gets its message.
 #[test]
 fn clones_of_a_timer_share_its_message() {
     in_simulations(|| {
@@ -356,7 +355,7 @@ fn a_selection_gives_up_in_time() {
     });
 }
 
-/// Two threads that both select exchange messages, and so does one that polls with `default`.
+/// Shows that two selecting threads exchange messages on a zero-capacity channel, even if one polls with `default`.
 #[test]
 fn selections_meet_each_other() {
     everywhere(|| {
@@ -401,8 +400,8 @@ fn selections_meet_each_other() {
     });
 }
 
-/// The message or room of a selected operation stays reserved, whatever other threads do. On OS
-/// threads these would spin.
+/// Shows that a selected operation keeps its message or buffer slot reserved until it is completed. It runs only in
+/// simulations, since the competing calls would spin on OS threads.
 #[test]
 fn a_selected_operation_can_be_finished_later() {
     in_simulations(|| {
@@ -502,7 +501,7 @@ fn the_seed_picks_one_of_the_ready_operations() {
     assert_eq!(run(17), run(17));
 }
 
-/// A thread that is woken for one channel but receives from another must wake another waiter.
+/// Shows that a select that is woken for one channel, but receives from another, wakes another waiter of the first.
 #[test]
 fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
     in_simulations(|| {
@@ -522,8 +521,8 @@ fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
     });
 }
 
-/// Arms may end in a comma or a block, patterns may take apart, bodies may
-/// leave the loop they are in, and ends may be expressions.
+/// Shows that `select!` accepts crossbeam's syntax: commas or blocks, patterns, jumps out of a loop, and channel
+/// expressions.
 #[test]
 fn the_macro_reads_as_crossbeams_does() {
     fn first(ends: &[channel::Receiver<(u32, u32)>], done: &channel::Sender<()>) -> Result<u32, RecvError> {
@@ -553,7 +552,7 @@ fn the_macro_reads_as_crossbeams_does() {
     });
 }
 
-/// The message of an arm that is not taken is not made, and not moved.
+/// Shows that `select!` neither evaluates nor moves the message of a send arm that is not taken.
 #[test]
 fn a_message_is_made_only_if_it_is_sent() {
     everywhere(|| {

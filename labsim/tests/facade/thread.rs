@@ -1,4 +1,4 @@
-//! Threads: return values, joins, parking and names.
+//! Tests threads: return values, joins, parking and names.
 
 use labsim::sync::Arc;
 use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
@@ -54,7 +54,7 @@ fn a_thread_is_finished_when_it_has_returned_and_not_before() {
     });
 }
 
-/// A slot of the scheduler's table is used again; a handle is not.
+/// Shows that a `JoinHandle` still refers to its finished thread after a new thread reuses the scheduler's slot.
 #[test]
 fn a_handle_refers_to_its_own_thread_only() {
     in_simulations(|| {
@@ -146,7 +146,7 @@ fn a_kept_unpark_costs_no_time() {
     });
 }
 
-/// There is one token, not a count of them.
+/// Shows that unparks do not add up, so two of them let only one `park` return.
 #[test]
 fn two_unparks_are_worth_one_park() {
     in_both_worlds(|| {
@@ -174,7 +174,7 @@ fn a_virtual_park_ends_on_time_or_with_an_unpark() {
     });
 }
 
-/// An unpark ends neither a sleep nor a receive.
+/// Shows that an unpark ends neither a sleep nor a receive.
 #[test]
 fn an_unpark_ends_nothing_but_a_park() {
     in_both_worlds(|| {
@@ -218,7 +218,7 @@ fn sleep_takes_at_least_its_time() {
     });
 }
 
-/// No thread is preempted here: only the yield lets the other one run.
+/// Shows that `yield_now` lets another thread run even when preemption is off.
 #[test]
 fn yield_lets_another_thread_run() {
     for seed in 0..super::SCENARIO_SEEDS {

@@ -58,7 +58,7 @@ fn a_moment_off_the_clock_does_not_exist() {
     assert!(panic_of(|| Instant::now() - Duration::from_secs(1 << 34)).contains("before the run began"));
 }
 
-/// The first reading of a run is a few microseconds after 0.
+/// Shows that a virtual `Instant` prints as seconds with truncated milliseconds, so a run's first reading is `0.000s`.
 #[test]
 fn a_virtual_moment_shows_seconds_and_whole_milliseconds() {
     in_simulations(|| {
@@ -104,7 +104,7 @@ fn a_virtual_sleep_takes_its_time_and_a_step_or_two() {
     });
 }
 
-/// The threads sleep at the same time, and not one after another.
+/// Shows that threads sleep concurrently in virtual time, and not one after another.
 #[test]
 fn a_hundred_sleepers_take_as_long_as_one() {
     for seed in 0..5 {
@@ -135,7 +135,7 @@ fn sleepers_wake_in_the_order_of_their_moments() {
     });
 }
 
-/// Only the steps of the loop itself move the clock.
+/// Shows that a loop that polls the clock reaches its deadline, because its own steps advance virtual time.
 #[test]
 fn a_loop_until_a_moment_ends_by_its_own_steps() {
     for seed in 0..5 {

@@ -1,4 +1,4 @@
-//! The timer that can be reset and stopped.
+//! Tests `Timer`, which can be reset and stopped.
 
 use labsim::channel::{self, RecvTimeoutError, Select, Timer, TryRecvError};
 use labsim::node::Node;

@@ -1,4 +1,4 @@
-//! When unread messages are dropped: labsim's channels beside crossbeam's and std's own.
+//! Tests that labsim's channels drop unread messages at the same moments as crossbeam's and std's.
 //!
 //! Each script runs on the real library first, and labsim must give the same log in every world. So these tests fail
 //! if a new version of crossbeam-channel or std changes its behaviour.
@@ -23,8 +23,8 @@ impl Drop for Message {
     }
 }
 
-/// An end of a channel of any library. A sender tries to send the message; a receiver ignores it, and tries to receive.
-/// Both describe the result.
+/// A sender or receiver of any channel library, as a closure. It tries to send the message, or ignores it and tries to
+/// receive, and describes the result.
 type End = Box<dyn Fn(Message) -> String>;
 
 /// A function that makes the ends of a channel: two senders, and then one or two receivers.
@@ -65,8 +65,8 @@ macro_rules! as_in_std {
     };
 }
 
-/// Sends three messages and drops the ends, in the `order`th of the 24 possible orders. After each drop, it uses the
-/// ends that are left.
+/// Sends three messages, drops the channel's ends in permutation number `order` of 24, and returns the log. After each
+/// drop, it uses the remaining ends.
 fn script(ends: Ends, capacity: Option<usize>, mut order: usize) -> Vec<String> {
     let (log, mut ends, mut count) = (Log::default(), ends(capacity), 0);
     let note = |line: String| log.lock().unwrap().push(line);
@@ -109,8 +109,8 @@ fn channels_like_stds_drop_messages_when_stds_do() {
     assert_same(as_in_std!(std), as_in_std!(labsim::std_like));
 }
 
-/// The receiver goes while the channel is full and senders wait, or are about to. Returns how many sends have failed,
-/// and how many messages still exist while a sender does.
+/// Drops the receiver of a full channel while three senders wait or are about to. Returns how many sends failed, and
+/// how many messages still exist while a sender does.
 macro_rules! receiver_goes_before_waiting_senders {
     ($bounded:path, $capacity:expr) => {{
         let ((tx, rx), token) = ($bounded($capacity), Arc::new(()));
@@ -156,7 +156,8 @@ fn a_crash_ends_a_wait_for_room_in_a_channel_like_stds() {
     });
 }
 
-/// This program hangs on OS threads.
+/// Shows that a hang on the reply to an unread message, which OS threads have too, is reported with the channel at
+/// fault.
 #[test]
 fn a_wait_for_the_reply_to_an_unread_message_fails_and_names_the_channel() {
     let made = format!("the bounded channel made at {}:{}:", file!(), line!() + 2);

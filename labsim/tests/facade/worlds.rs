@@ -1,5 +1,4 @@
-//! Worlds: objects that must not cross from one to another, how a world ends, and the bugs that its
-//! seeds find.
+//! Tests that objects cannot cross between runs, how a run ends, and that seeds find concurrency bugs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +16,7 @@ use crate::spawn_with;
 
 // Objects of another world.
 
-/// The ways to use each kind of object. The first use binds the object to its world.
+/// Returns closures that each own a lock or other sync object and use it. The first call binds the object to its run.
 fn uses() -> [Box<dyn Fn() + Send + Sync>; 8] {
     let (lock, once, value, barrier) = (RwLock::new(7), Once::new(), OnceLock::from(7), Barrier::new(1));
     let (locked, tried, notified, awaited) = (Mutex::new(7), Mutex::new(7), Condvar::new(), Condvar::new());
@@ -54,7 +53,7 @@ fn the_objects_of_os_threads_fail_in_a_simulation() {
     }
 }
 
-/// A plain OS thread of std's that uses a simulated scope.
+/// Shows that a plain std thread panics if it spawns into the scope of a simulation.
 #[test]
 fn a_scope_of_a_simulation_fails_on_an_os_thread() {
     let text = simulate(Config::seed(0), || {
@@ -94,7 +93,7 @@ fn a_channel_of_os_threads_fails_in_a_simulation() {
     assert_failed(&failure, FailureKind::Panic, "made outside of this simulation");
 }
 
-/// The other simulation has a thread in the same place of its table.
+/// Shows that another simulation's thread cannot be joined or unparked, even if a local thread has the same slot.
 #[test]
 fn a_thread_of_one_simulation_is_not_joined_or_unparked_elsewhere() {
     let make = || (thread::spawn("theirs", || ()), thread::current());
@@ -139,10 +138,10 @@ fn a_real_world_is_not_started_inside_a_simulation() {
 
 // How a world ends.
 
-/// Longer than any test waits, and within the limit of a run.
+/// A wait that outlasts every test, but is within a run's time limit.
 const FOR_EVER: Duration = Duration::from_secs(3000);
 
-/// The ways to wait, each of them for ever.
+/// Named functions that each block for ever, one for each way in which a thread can wait.
 const WAITS: [(&str, fn()); 16] = [
     ("sleep", || thread::sleep(FOR_EVER)),
     ("recv", || receive(|rx| _ = rx.recv())),
@@ -162,7 +161,7 @@ const WAITS: [(&str, fn()); 16] = [
     ("scoped join", || thread::scope(|scope| _ = scope.spawn("scoped", || thread::sleep(FOR_EVER)).join())),
 ];
 
-/// A name, the kind of failure if the run fails, and the last action of its body.
+/// A way to end a run: its name, the expected kind of failure if any, and the last action of the main thread.
 type Ending = (&'static str, Option<FailureKind>, fn());
 
 /// The ways in which a run ends while a thread waits.
@@ -196,8 +195,8 @@ fn send(wait: fn(channel::Sender<u32>)) {
     wait(tx);
 }
 
-/// A run that ends in one way while a thread waits in another. `gone` is
-/// dropped with the waiting thread's stack.
+/// Starts a thread that blocks in `wait`, and then ends the run with `ending`. `gone` is dropped when that thread
+/// unwinds.
 fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     let begun = Arc::new(AtomicBool::new(false));
     spawn_with("waiting", &begun, move |begun| {
@@ -244,7 +243,7 @@ fn a_waiting_thread_ends_with_the_real_world() {
     }
 }
 
-/// Here the body of the run waits, and another thread fails.
+/// Shows that the main thread is unwound from any wait when another thread fails the run.
 #[test]
 fn the_body_ends_where_it_waits_when_another_thread_fails() {
     for (wait_name, wait) in WAITS {
@@ -262,8 +261,7 @@ fn the_body_ends_where_it_waits_when_another_thread_fails() {
     }
 }
 
-/// An OS thread sleeps with a lock held. When the run ends, the lock is released, and the thread
-/// that gets it ends at its next call.
+/// Shows that the end of a `run_real` run releases a sleeping thread's lock, and ends the thread that waits for it.
 #[test]
 fn a_thread_that_waits_for_a_lock_ends_with_the_real_world() {
     let (gone_tx, gone_rx) = mpsc::channel::<()>();
@@ -304,7 +302,7 @@ fn a_run_reports_its_first_failure() {
 
 // Bugs that seeds find.
 
-/// Two threads add 1 in two critical sections each.
+/// Lets two threads increment a counter with separate locks for the read and the write, and returns the sum.
 fn add_carelessly() -> u32 {
     let sum = Arc::new(Mutex::new(0));
     let add = |sum: &Mutex<u32>| {
@@ -334,7 +332,7 @@ fn no_update_is_lost_without_preemption() {
     }
 }
 
-/// One thread waits for a flag that another one sets and announces.
+/// Waits for a flag that another thread sets and notifies. Unless `check_under_the_lock`, the wake-up can be lost.
 fn wait_for_flag(check_under_the_lock: bool) {
     let shared = Arc::new((Mutex::new(()), Condvar::new(), AtomicBool::new(false)));
     spawn_with("setter", &shared, move |shared| {
@@ -378,17 +376,17 @@ fn no_wake_up_is_lost_if_the_flag_is_checked_under_the_lock() {
 /// One thing that a thread of a random program does.
 #[derive(Clone, Copy, Debug)]
 enum Act {
-    /// Adds to one of the two counters, and to the sum of what was added.
+    /// Adds the amount to the counter with this index. The test also keeps the total of all that was added.
     Add(usize, u32),
-    /// Moves what there is, one at most, from one counter to the other.
+    /// Moves 1 from the counter `from` to the other counter, unless `from` is at zero.
     Move {
         from: usize,
     },
-    /// Adds 1 if the lock can be had in time.
+    /// Adds 1 to the counter with this index, if its lock can be taken within this many microseconds.
     TryAdd(usize, u64),
-    /// Sends the thread's next number.
+    /// Sends the thread's next sequence number to the main thread.
     Send,
-    /// Waits until the first counter is that high, or a time-out in microseconds has passed.
+    /// Waits until the first counter reaches the given value, or the time-out in microseconds has passed.
     Await(u32, u64),
     Sleep(u64),
     Yield,
@@ -414,7 +412,7 @@ struct Ledger {
 }
 
 impl Ledger {
-    /// Does what `act` says. Returns how much was added.
+    /// Performs `act` on the shared counters, and returns how much it added to their sum.
     fn perform(&self, act: Act, mut send_next: impl FnMut()) -> u32 {
         match act {
             Act::Add(counter, n) => {
@@ -451,7 +449,7 @@ impl Ledger {
     }
 }
 
-/// Runs one thread for each script, and checks what must hold of all programs.
+/// Runs one thread for each script, and checks that no addition is lost and that messages arrive in order.
 fn run_program(scripts: &[Vec<Act>]) {
     let ledger = Arc::new(Ledger::default());
     let (tx, rx) = channel::bounded(2);

@@ -1,4 +1,4 @@
-//! Clocks: a node's threads go by the node's clock, all else by the world's.
+//! Tests that a node's threads follow the node's own clock, and everything else follows the simulation's clock.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex, RwLock};
@@ -10,10 +10,10 @@ use crate::spawn_with;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// What a handful of steps may add to a time.
+/// The tolerance for measured durations, since each scheduler step adds a little simulated time.
 const STEPS: Duration = MS;
 
-/// Every way to wait for a second.
+/// Every blocking call with a timeout, as its name and a function that waits one second with it.
 const WAITS: [(&str, fn()); 11] = [
     ("sleep", || thread::sleep(SECOND)),
     ("sleep_until", || thread::sleep_until(Instant::now() + SECOND)),
@@ -59,7 +59,7 @@ const WAITS: [(&str, fn()); 11] = [
     }),
 ];
 
-/// Checks that a time on the world's clock is `expected`, a few steps more at most.
+/// Asserts that `took`, measured on the simulation's clock, is `expected` or less than `STEPS` above it.
 #[track_caller]
 fn assert_took(what: &str, took: Duration, expected: Duration) {
     assert!(took >= expected && took < expected + STEPS, "{what}: {took:?}, and not {expected:?}");
@@ -83,7 +83,7 @@ fn every_wait_goes_by_the_clock_of_the_node() {
     }
 }
 
-/// Checks how long a wait takes in all if the node's clock is changed after 400 ms.
+/// Asserts that `wait` takes `expected` in total if `change` alters the node's clock after 400 ms.
 #[track_caller]
 fn assert_takes(what: &str, wait: fn(), change: impl Fn(Node) + Send + Copy + 'static, expected: Duration) {
     for seed in 0..20 {
@@ -247,8 +247,8 @@ fn a_deadline_counts_on_the_clock_of_the_waiting_node() {
     });
 }
 
-/// A leader may answer reads until its lease is over on its own clock. A follower waits as long on
-/// its own clock before it lets another server lead. Returns whether both led at the same time.
+/// Simulates a read lease with the given clock drifts, and returns whether two leaders could overlap. The leader serves
+/// reads until the lease ends on its clock. The follower waits as long on its own before it lets another server lead.
 fn lease_is_broken(leader_ppm: i32, follower_ppm: i32) -> bool {
     const LEASE: Duration = Duration::from_millis(100);
     const MARGIN: Duration = Duration::from_millis(1);

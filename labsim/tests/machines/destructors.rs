@@ -1,5 +1,5 @@
-//! Dying threads: their destructors run, but have no effect on others; and threads that catch their
-//! own unwinding.
+//! Tests that the destructors of crashed threads run without affecting other threads, and that a thread cannot survive
+//! a crash by catching the unwinding.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -291,7 +291,7 @@ fn catching_the_unwinding_once_does_not_keep_a_thread_alive() {
     });
 }
 
-/// A thread that catches whatever `wait` throws and calls it again, for ever.
+/// Asserts that the run fails if a crashed thread keeps catching the unwinding out of `wait` and calling it again.
 #[track_caller]
 fn catches_for_ever(wait: impl Fn() + Send + 'static) {
     let failure = failure(1, move || {
@@ -335,7 +335,7 @@ fn catching_in_a_loop_around_any_call_is_reported() {
     catches_for_ever(|| _ = channel::after(1000 * MS).recv());
 }
 
-/// Sends its name when it is dropped, and whether std reports a panic then.
+/// A guard that, when it is dropped, sends its name and the value of `std::thread::panicking`.
 struct DropReporter(&'static str, std::sync::mpsc::Sender<(&'static str, bool)>);
 
 impl Drop for DropReporter {

@@ -1,4 +1,4 @@
-//! One seed is one run, and streams are independent.
+//! Tests that the same seed always gives the same run, and that random number streams are independent.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use labsim::{Config, Outcome, channel, links, rand, simulate, thread};
 
 use super::{MS, run};
 
-/// A bit of everything that could differ from run to run.
+/// Simulates a workload with many possible sources of nondeterminism: threads, locks, links, disks and a crash.
 fn busy(seed: u64) -> Outcome<Vec<u64>> {
     let config = Config { trace: true, ..Config::seed(seed) };
     simulate(config, || {
@@ -43,7 +43,7 @@ fn busy(seed: u64) -> Outcome<Vec<u64>> {
     })
 }
 
-/// Everything of an outcome that must be the same.
+/// Returns the parts of an outcome that must be equal in two runs with the same seed.
 fn essence(outcome: Outcome<Vec<u64>>) -> impl PartialEq + std::fmt::Debug {
     let Outcome { result, elapsed, steps, timer_events, threads, hash, trace, .. } = outcome;
     (result.unwrap(), elapsed, steps, timer_events, threads, hash, trace)

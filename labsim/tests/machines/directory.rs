@@ -1,4 +1,4 @@
-//! A disk in a folder keeps the promises of a node's disk.
+//! Tests that a `Disk` backed by a real folder gives the same guarantees as a simulated disk.
 //!
 //! The tests of `kvraft/cluster` kill processes and fill disks.
 
@@ -19,7 +19,7 @@ fn blobs(folder: &Path) -> Vec<PathBuf> {
     paths.filter(|path| path.to_string_lossy().contains("blob-")).collect()
 }
 
-/// Writes, syncs and crashes at random. Returns what the files have after each step.
+/// Writes, syncs and crashes at random. Returns the contents of the files `a` and `b` after each step.
 fn play(seed: u64, mut restart: impl FnMut() -> Disk) -> Vec<[Vec<u8>; 2]> {
     let (mut draws, mut disk, mut seen) = (Stream::new(seed, "steps", 0, 0), restart(), Vec::new());
     for step in 0..80 {
@@ -120,7 +120,7 @@ fn a_damaged_or_missing_file_is_named() {
     }
 }
 
-/// Damages a journal, whose records end at `end`, from the byte `at` on.
+/// A function that damages a journal, starting at byte `at`. The journal's records end at byte `end`.
 type Damage = fn(journal: &mut Vec<u8>, at: usize, end: usize, draws: &mut Stream);
 
 const DAMAGES: [(&str, Damage); 6] = [
@@ -225,7 +225,7 @@ fn only_the_owner_can_use_a_new_folder_and_an_old_folder_stays_as_it_is() {
     assert_eq!((Disk::open(&folder).unwrap().len("snapshot"), mode(&folder)), (LARGE, 0o755));
 }
 
-/// The test runs in a process of its own, whose file descriptors it can use up.
+/// A disk operation waits when no file descriptor is free. The test uses them all up, so it runs in its own process.
 #[cfg(unix)]
 #[test]
 fn a_disk_waits_for_a_free_file_descriptor() {

@@ -1,4 +1,4 @@
-//! Disks: what was synced is there after a crash, and nothing else.
+//! Tests that a simulated disk keeps exactly the synced writes across a crash.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,8 +19,7 @@ fn reboot(node: Node) {
     node.restart();
 }
 
-/// In a simulation and on OS threads, an observer sees each change, and may crash the node that
-/// writes.
+/// A disk observer sees each change and may crash the writing node, both in a simulation and on OS threads.
 #[test]
 fn an_observer_sees_each_step_and_may_crash_its_node() {
     let body = || {
@@ -270,7 +269,7 @@ fn a_sync_may_be_slow_with_a_lock_held() {
     });
 }
 
-/// One thing that happens to a disk.
+/// An operation on a disk, or a crash, as one step of the property test.
 #[derive(Clone, Debug)]
 enum Act {
     Append(usize, Vec<u8>),
@@ -294,7 +293,7 @@ fn act() -> impl Strategy<Value = Act> {
     ]
 }
 
-/// A disk that copies everything at each sync.
+/// The reference model of a disk, which copies all files at each sync.
 #[derive(Default)]
 struct Model {
     files: BTreeMap<usize, Vec<u8>>,

@@ -1,4 +1,4 @@
-//! Hazards that a watcher tolerates, and visits that act for a node.
+//! Tests `watch::tolerate`, which lets a run go on after a hazard such as a wait under a lock, and `Node::visit`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,8 @@ use crate::spawn_on;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Runs `body` with a listener that gives this answer. Returns the hazards with their lines, and how the run failed.
+/// Simulates `body` with a hazard listener that always returns `answer` (true tolerates the hazard). Returns each
+/// hazard with its source line, and the kind of the run's failure, if any.
 fn tolerating(answer: bool, body: impl FnOnce() + Send + 'static) -> (Vec<(HazardKind, u32)>, Option<FailureKind>) {
     let seen = Arc::new(std::sync::Mutex::new(Vec::new()));
     let theirs = Arc::clone(&seen);
@@ -28,7 +29,7 @@ fn tolerating(answer: bool, body: impl FnOnce() + Send + 'static) -> (Vec<(Hazar
     (seen, outcome.result.err().map(|failure| failure.kind))
 }
 
-/// A thread holds a lock during `wait`, while the first thread waits for that lock.
+/// Spawns a thread that holds a lock while it calls `wait`, and blocks the caller on that lock.
 fn behind_a_holder(wait: fn()) {
     let lock = Arc::new(Mutex::new(()));
     let theirs = Arc::clone(&lock);

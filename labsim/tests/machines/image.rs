@@ -1,4 +1,4 @@
-//! Images: what a crash would leave of a disk, without the crash.
+//! Tests disk images, which are copies of the synced data that a crash would leave on a disk.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Mutex as Plain;
@@ -14,7 +14,7 @@ fn image(files: &[(&str, &[u8])]) -> Image {
     files.iter().copied().collect()
 }
 
-/// Writes at random, and compares each image with what a crash leaves.
+/// After random writes, a disk's image equals what a crash leaves on the disk.
 #[test]
 fn an_image_is_what_a_crash_leaves() {
     run_seeds(|| {
@@ -92,7 +92,7 @@ fn images_share_what_has_not_changed() {
     });
 }
 
-/// The image is taken in an observer on another node's thread, which must not wait.
+/// Taking a disk image is not a scheduler step, so a disk observer on another node, which must not block, can do it.
 #[test]
 fn an_image_is_no_step() {
     let steps = |takes_image: bool| {

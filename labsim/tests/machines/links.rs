@@ -1,4 +1,4 @@
-//! Links: the fates of messages, and what they depend on.
+//! Tests whether and when simulated links deliver messages, and what that depends on.
 
 use labsim::links::{self, Fate, Link};
 use labsim::node::Node;
@@ -12,7 +12,7 @@ use crate::spawn_with;
 
 const AT_ONCE: Fate = Fate::Arrives { after: Duration::ZERO, again_after: None };
 
-/// The fates of `count` messages over one link, set up by `change`.
+/// Sends `count` messages over a link that `change` configures, and returns what happens to each.
 fn fates(seed: u64, count: usize, change: impl FnOnce(&mut Link) + Send + 'static) -> Vec<Fate> {
     run(seed, move || {
         let (a, b) = (Node::new("a"), Node::new("b"));
@@ -117,7 +117,7 @@ fn reordering_adds_its_delay_to_some() {
 
 // What a fate depends on.
 
-/// A link with a bit of everything.
+/// Configures `link` to lose, delay, duplicate and reorder messages.
 fn bad(link: &mut Link) {
     *link = Link {
         loss: 0.2,

@@ -1,4 +1,4 @@
-//! What a crash does to read-write locks, initialisers and barriers.
+//! Tests what a node's crash does to read-write locks, `Once` and `OnceLock` initialisers, and barriers.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -11,7 +11,7 @@ use crate::{spawn_on, spawn_with};
 
 // Read-write locks.
 
-/// The number 7, under a lock that three threads of `node` have for reading.
+/// Returns a `RwLock` that contains 7 and that three parked threads of `node` hold for reading.
 fn read_by_three(node: Node) -> Arc<RwLock<u32>> {
     let number = Arc::new(RwLock::new(7));
     for _ in 0..3 {
@@ -93,7 +93,7 @@ fn the_turn_to_write_is_passed_on_when_the_chosen_writer_is_killed() {
     });
 }
 
-/// The chosen readers or writers are killed, and the others must get the lock.
+/// If a crash kills the reader or writer that was woken to take a `RwLock`, another waiter gets the lock.
 #[test]
 fn the_turn_goes_to_a_writer_or_reader_when_the_chosen_are_killed() {
     for reader_dies in [true, false] {
@@ -132,7 +132,7 @@ fn a_dying_destructor_writes_under_a_lock_that_other_dead_threads_read() {
     });
 }
 
-/// Readers normally wait behind a waiting writer, but a dying thread must not wait.
+/// A destructor of a crashed thread must not wait, so it gets a read lock even though a writer is queued.
 #[test]
 fn a_dying_destructor_reads_though_a_writer_waits() {
     run_seeds(|| {

@@ -1,5 +1,4 @@
-//! What labsim guarantees about nodes: how they crash, what they keep, and how failures are
-//! reported.
+//! Tests labsim's guarantees about nodes: how they crash, what survives a crash, and how failures are reported.
 //!
 //! A test states one guarantee in its name. Where it depends on the seed whether the interesting
 //! case occurs at all, the test runs many seeds and asserts that some of them had it. Times are
@@ -52,7 +51,7 @@ use crate::common::{MS, alone};
 /// How many seeds run each scenario. They differ in the order of the threads.
 const SEEDS: u64 = 200;
 
-/// What `body` returns under `seed`. No failure is expected.
+/// Simulates `body` with `seed` and returns its result. Panics if the run fails.
 #[track_caller]
 fn run<T: Send + 'static>(seed: u64, body: impl FnOnce() -> T + Send + 'static) -> T {
     simulate(Config::seed(seed), body).result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"))
@@ -64,8 +63,8 @@ fn run_seeds<T: Send + 'static>(scenario: impl Fn() -> T + Send + Copy + 'static
     (0..SEEDS).map(|seed| run(seed, scenario)).collect()
 }
 
-/// Runs a scenario whose interesting case not every seed has. It returns whether it occurred, and
-/// asserts that the run is correct in any case.
+/// Runs `scenario` with every seed, and asserts that at least one run returns true. A scenario returns true if it hit
+/// the race that it tests, and checks its own correctness either way.
 #[track_caller]
 fn must_hit(scenario: impl Fn() -> bool + Send + Copy + 'static) {
     let hits = run_seeds(scenario).into_iter().filter(|hit| *hit).count();
@@ -92,7 +91,7 @@ fn count_steps(node: &Node) -> Arc<AtomicU32> {
     steps
 }
 
-/// How `body` fails under `seed`.
+/// Simulates `body` with `seed` and returns its failure. Panics if the run passes.
 #[track_caller]
 fn failure<T: Send + 'static>(seed: u64, body: impl FnOnce() -> T + Send + 'static) -> Failure {
     failure_of(Config::seed(seed), body)
@@ -107,7 +106,7 @@ fn failure_of<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send
     }
 }
 
-/// Runs `destructor` on a thread named `dying` of the node `doomed`, while that node crashes.
+/// Crashes a new node `doomed`, and runs `destructor` while its thread `dying` unwinds.
 fn at_a_crash(destructor: impl FnMut() + Send + 'static) {
     let node = Node::new("doomed");
     node.spawn("dying", move || {
@@ -118,7 +117,7 @@ fn at_a_crash(destructor: impl FnMut() + Send + 'static) {
     node.crash();
 }
 
-/// Calls its function when it is dropped.
+/// A guard that calls its closure when it is dropped.
 struct OnDrop<F: FnMut()>(F);
 
 impl<F: FnMut()> Drop for OnDrop<F> {

@@ -1,4 +1,4 @@
-//! Notes: they are in order, and change nothing in a run.
+//! Tests that log messages from `note!` are kept in order and do not change the course of a run.
 
 use labsim::node::Node;
 use labsim::{Config, channel, note, simulate, thread};

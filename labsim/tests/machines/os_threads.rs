@@ -15,7 +15,7 @@ use super::scope::Frame;
 use super::{MS, OnDrop};
 use crate::{spawn_on, spawn_with};
 
-/// The time after which a run is taken to hang.
+/// The time limit after which a run counts as hung.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A time that is longer than any run may take.
@@ -41,7 +41,7 @@ fn wait_until(condition: impl Fn() -> bool) {
     }
 }
 
-/// A crash must end a thread that is in `wait`, before and while it waits.
+/// Asserts that a node's crash ends a thread that calls `wait`, whether it is about to block or blocked already.
 #[track_caller]
 fn ends_in(wait: impl Fn() + Clone + Send + 'static) {
     run(move || {
@@ -110,7 +110,7 @@ fn a_crash_ends_a_selection() {
     ends_in(move || labsim::select! { recv(rx) -> _ => (), default(FOR_EVER) => () });
 }
 
-/// The thread at the other end relies on the selection, and would spin.
+/// A crashed thread completes the send that its `select!` has chosen, because the receiver would spin otherwise.
 #[test]
 fn a_dead_thread_finishes_what_it_has_selected() {
     run(|| {
@@ -140,7 +140,7 @@ fn a_dead_thread_finishes_what_it_has_selected() {
     });
 }
 
-/// Every selection in a destructor of a dead thread fails.
+/// In a destructor of a crashed thread, every `select!` fails at once instead of waiting.
 #[test]
 fn a_selection_in_a_dying_destructor_does_not_wait() {
     ends_in(|| {
@@ -233,7 +233,7 @@ fn a_crash_ends_a_scope_wherever_its_parent_is() {
     }
 }
 
-/// An OS thread cannot be stopped from outside: its parent's frame stays until it notices.
+/// An OS thread cannot be killed, so a crashed parent keeps its stack frame until its scoped child notices the crash.
 #[test]
 fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
     run(|| {
@@ -425,7 +425,7 @@ fn draws_and_fates_of_a_real_run_are_those_of_its_seed() {
 
 // Pauses.
 
-/// A pause must keep a thread whose `wait` ends meanwhile; `end` ends it.
+/// Asserts that a thread blocked in `wait` stays stopped while its node is paused, even after `end` ends the wait.
 fn stays_after(wait: impl FnOnce() + Send + 'static, end: impl FnOnce()) {
     let node = Node::new("paused");
     let went_on = Arc::new(AtomicBool::new(false));

@@ -1,5 +1,4 @@
-//! Pauses: no thread runs, nothing is lost, and messages that came meanwhile are received
-//! afterwards.
+//! Tests pausing a node: its threads stop, nothing is lost, and messages are received once it is resumed.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

@@ -1,4 +1,4 @@
-//! Reports of failed runs: their messages and places.
+//! Tests the messages and source locations in the reports of failed runs.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -10,7 +10,7 @@ use labsim::{Config, Failure, FailureKind, channel, simulate, thread};
 use super::{MS, alone, failure, failure_of};
 use crate::spawn_on;
 
-/// This file's name and `line`, as reports show them.
+/// Formats this file's name and `line` as a failure report shows them.
 fn at(line: u32) -> String {
     format!("reports.rs:{line}:")
 }
@@ -117,7 +117,7 @@ fn locking_twice_names_both_places() {
     assert!(failure.place.as_ref().unwrap().contains(&at(again)), "{failure}");
 }
 
-/// The method that locks again may be correct, and its caller wrong.
+/// The report of a thread that locks a mutex twice has a backtrace, since the bug may be in a caller.
 #[test]
 fn locking_twice_has_a_stack() {
     #[inline(never)]
@@ -146,7 +146,7 @@ fn a_lock_with_a_time_out_may_be_tried_by_its_holder() {
 
 // Locks held where they must not be.
 
-/// Runs `wait` with a lock held, and expects the failure.
+/// Asserts that calling `wait` with a lock held fails the run, with a report that names the action `doing`.
 fn held(wait: impl FnOnce() + Send + 'static, doing: &str) {
     let failure = failure(1, move || {
         let held = thread::spawn("holder", move || {
@@ -371,7 +371,7 @@ fn a_destructor_that_waits_during_a_panic_does_not_hang() {
     assert_says(&failure, FailureKind::Panic, &["the first"]);
 }
 
-/// The hook belongs to the process, so this runs in a process of its own.
+/// A panic outside a simulation reaches the earlier panic hook. The hook is global, so the test has its own process.
 #[test]
 fn a_panic_outside_of_any_world_goes_to_the_previous_hook() {
     alone(panic_outside);

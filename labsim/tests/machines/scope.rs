@@ -1,4 +1,4 @@
-//! Scoped threads in a crash: what they borrow outlives them, or the run ends.
+//! Tests that a crash ends scoped threads before it frees the values that they borrow, or else fails the run.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -18,7 +18,7 @@ pub(crate) struct Frame {
 }
 
 impl Frame {
-    /// Sends to `began`, and uses the frame until `wait` returns or unwinds.
+    /// Sends on `began`, and counts the calling thread as a user of this `Frame` until `wait` returns or unwinds.
     pub(crate) fn use_while(&self, began: &Sender<()>, wait: impl FnOnce()) {
         self.users.fetch_add(1, Ordering::SeqCst);
         let _last = OnDrop(|| _ = self.users.fetch_sub(1, Ordering::SeqCst));
@@ -37,7 +37,7 @@ impl Drop for Frame {
     }
 }
 
-/// Where the parent is when its node crashes.
+/// The places where a scope's parent thread can be at a crash, each with a function that takes it there.
 const PARENTS: [(&str, fn()); 3] =
     [("in its body", thread::park), ("at the end of the scope", || ()), ("in a loop", spin)];
 
@@ -78,7 +78,7 @@ fn a_crash_takes_the_children_and_then_the_frame_they_borrow_from() {
     }
 }
 
-/// The crash may also come while scoped threads start or end.
+/// No scoped thread outlives a crash, even if the crash comes while the threads start or end.
 #[test]
 fn a_crash_at_any_moment_leaves_no_child() {
     let mut caught = 0;
@@ -191,15 +191,15 @@ fn children_go_first_when_the_run_ends() {
     }
 }
 
-/// A destructor of the youngest thread needs the parent's lock, so the parent is
-/// unwound out of turn, and its children before it.
+/// When a destructor needs a parent's lock and so forces it to unwind early, its scoped children still unwind first.
 #[test]
 fn a_parent_that_is_unwound_out_of_turn_takes_its_children_first() {
     run_seeds(|| take_children_first(|| ()));
     run_seeds(|| take_children_first(thread::park));
 }
 
-/// The parent calls `wait` in its scope, with a lock held.
+/// Crashes a parent thread that holds a lock and calls `wait` in its scope, while another thread's destructor needs
+/// that lock.
 fn take_children_first(wait: fn()) {
     let node = Node::new("doomed");
     let number = Arc::new(Mutex::new(7));
@@ -223,7 +223,7 @@ fn take_children_first(wait: fn()) {
     assert_eq!(*number.lock(), 8);
 }
 
-/// The child's destructor needs a lock that its parent holds, so neither thread can be unwound before the other.
+/// A crash fails the run if a scoped thread's destructor needs its parent's lock, since neither can unwind first.
 #[test]
 fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
     let needs_it: [fn(&Mutex<u32>); 2] = [

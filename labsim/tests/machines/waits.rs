@@ -1,5 +1,4 @@
-//! What a crash does to waiting threads: locks become free, wake-ups and messages are passed on,
-//! channels lose an end.
+//! Tests what a crash does to waiting threads: locks are freed, wake-ups go to other waiters, and channels disconnect.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};
@@ -133,13 +132,12 @@ fn room_in_a_channel_is_passed_on_when_the_chosen_sender_is_killed() {
     });
 }
 
-/// Lets the threads run for a random number of steps, before some of them are killed.
+/// Lets other threads run, by yielding a random number of times that is below `steps`.
 fn run_a_moment(steps: u64) {
     (0..labsim::rand::below(steps)).for_each(|_| thread::yield_now());
 }
 
-/// Some receivers are killed at any moment. A send succeeds if and only if a receiver took the
-/// message: no crash can come between the two.
+/// On a zero-capacity channel, a send succeeds exactly if a receiver took the message, whenever receivers crash.
 #[test]
 fn a_send_succeeds_exactly_if_the_message_was_taken() {
     type Receive = fn(&channel::Receiver<u64>) -> Option<u64>;
@@ -193,8 +191,7 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
     }
 }
 
-/// Senders are killed at any moment. Every message that is received was sent, and comes once; a receiver whose sender
-/// is killed goes on with another one.
+/// When senders crash at any moment, receivers go on with the other senders, and get no message twice or unsent.
 #[test]
 fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
     let fell = run_seeds(|| {

@@ -1,4 +1,4 @@
-//! Observed locks, which publish as they open, and listeners that fail the run.
+//! Tests `Mutex::observed`, which publishes its value to listeners at each unlock, and listeners that fail the run.
 
 use std::sync::Mutex as Plain;
 
@@ -10,7 +10,7 @@ use labsim::{Config, FailureKind, simulate, thread, watch};
 use super::{MS, failure, run, run_seeds};
 use crate::{join_all, spawn_many, spawn_on, spawn_with};
 
-/// An observed number, and all of its values that were published.
+/// Returns a mutex that publishes its number at each unlock, and the list that collects the published numbers.
 fn observed() -> (Arc<Mutex<u32>>, Arc<Plain<Vec<u32>>>) {
     let heard = Arc::new(Plain::new(Vec::new()));
     let theirs = Arc::clone(&heard);
@@ -45,8 +45,8 @@ fn half_a_change_is_never_published() {
     });
 }
 
-/// A node crashes while one of its threads is in a critical section, or after that. Another thread
-/// then visits the node and takes the lock.
+/// Crashes a node inside a critical section (if `is_within`) or after it, and takes the lock in `node::visit`. Returns
+/// the result of the visit and the published values.
 fn visit_of_a_node_that_crashes(is_within: bool) -> (Result<u32, Crashed>, Vec<u32>) {
     let (lock, heard) = observed();
     let (node, theirs) = (Node::new("server"), Arc::clone(&lock));
@@ -82,7 +82,7 @@ fn a_visit_sees_no_half_made_change() {
     labsim::run_real(Config::seed(1), check).result.unwrap();
 }
 
-/// A thread outside of a visit, such as a destructor, gets the lock, but publishes nothing.
+/// A mutex whose holder crashed can still be locked outside `node::visit`, as by a destructor, but publishes nothing.
 #[test]
 fn a_half_made_change_is_not_published_after_a_crash() {
     run_seeds(|| {
@@ -100,7 +100,7 @@ fn a_half_made_change_is_not_published_after_a_crash() {
     });
 }
 
-/// A thread that waits on a `Condvar` has released the lock, so it is in no critical section.
+/// A thread that crashes while it waits on a `Condvar` has released the mutex, so the mutex stays usable.
 #[test]
 fn a_thread_killed_in_a_condition_wait_leaves_no_half_made_change() {
     fn check() {
@@ -203,7 +203,7 @@ fn a_view_without_listeners_is_not_made() {
     });
 }
 
-/// The payload of a failure.
+/// A sample payload that a test passes to `watch::fail`.
 #[derive(Debug, PartialEq)]
 struct TwoLeaders(u32);
 

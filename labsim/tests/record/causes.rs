@@ -1,4 +1,4 @@
-//! The causes of events. Under many seeds, since the order of the threads must make no difference.
+//! Tests the cause that each recorded event gets. Many seeds are run, since the thread order must not matter.
 
 use labsim::channel::unbounded;
 use labsim::node::{Node, NodeId};
@@ -68,8 +68,8 @@ fn a_notified_thread_takes_over_the_cause() {
     });
 }
 
-/// The critical section of a server: it changes the state, notifies and unlocks. Only at the unlock
-/// does the observer publish the change.
+/// A notification sent under a lock takes effect at the unlock, so the cause of the waiter's next event is the event
+/// that the lock's observer emits there.
 #[test]
 fn a_notification_with_a_lock_held_takes_effect_at_the_unlock() {
     assert_caused(Some("published"), "sees", || {

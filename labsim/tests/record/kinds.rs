@@ -1,4 +1,4 @@
-//! The events that labsim itself emits, and their fields.
+//! Tests the events that labsim itself records, and their fields.
 
 use labsim::disk;
 use labsim::node::{Node, NodeId};
@@ -168,7 +168,7 @@ fn a_failure_has_the_threads_and_their_locks() {
     assert_eq!(failing["holds"][0]["place"].as_str(), wait.text_of("holder_place"));
 }
 
-/// Runs a program once with a preemption at every step, and once without preemptions.
+/// Preemptions are recorded as `preempt` events, and a run without preemptions has none.
 #[test]
 fn a_preemption_is_an_event() {
     let count = |preemption| {
@@ -210,7 +210,7 @@ fn a_failure_is_the_last_event_and_has_its_cause() {
     }
 }
 
-/// The run records a failure itself, also during a panic. If the run cannot, the watchdog records the failure.
+/// Every failure is recorded as the last event: by the run itself, even during a panic, or else by the watchdog.
 #[test]
 fn every_failure_is_an_event() {
     fn naps() {

@@ -1,5 +1,4 @@
-//! Which events are dropped when there are too many, how an event is amended, and how a record is
-//! serialized.
+//! Tests which events a full `Record` drops, how an event is amended, and how a record is serialized.
 
 use labsim::node::Node;
 use labsim::record::{self, Class, Event, Record, Value};
@@ -104,7 +103,7 @@ fn an_event_can_be_found_and_amended() {
     assert_eq!(record.event(u64::MAX), None);
 }
 
-/// Some events were dropped, so the position of an event cannot be computed from its number.
+/// `record::amend` finds its event even after others were dropped, when its number no longer gives its position.
 #[test]
 fn an_event_is_found_where_some_were_dropped() {
     let record = limited(|| {

@@ -1,4 +1,4 @@
-//! The record of a run: all events, in order, with their causes.
+//! Tests the `Record` of a run, which lists all events in order, with their causes.
 //!
 //! A test states one guarantee in its name.
 //!
@@ -23,7 +23,7 @@ use crate::common::MS;
 use crate::spawn_with;
 
 const SEEDS: u64 = 50;
-/// The record of `body`, which must not fail.
+/// Simulates `body` with recording on, and returns the record. Panics if the run fails.
 #[track_caller]
 fn recorded(seed: u64, body: impl FnOnce() + Send + 'static) -> Record {
     let outcome = simulate(Config::seed(seed).record(true), body);
@@ -31,7 +31,7 @@ fn recorded(seed: u64, body: impl FnOnce() + Send + 'static) -> Record {
     outcome.record
 }
 
-/// The only event of a kind.
+/// Returns the event of this `kind` in `record`. Panics unless there is exactly one.
 #[track_caller]
 fn only<'a>(record: &'a Record, kind: &str) -> &'a Event {
     let found: Vec<&Event> = record.events.iter().filter(|event| event.kind == kind).collect();

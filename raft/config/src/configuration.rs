@@ -1,6 +1,6 @@
-//! A configuration (§6): the servers of a cluster, as a command in its log.
+//! Defines a cluster's membership configuration (§6), and its encoding as a command in the log.
 //!
-//! They are stored, so their format never changes without a new version.
+//! Configurations are stored on disk, so their format never changes without a new version.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,14 +8,14 @@ use std::fmt;
 use labrpc::ClientEnd;
 use serde::{Deserialize, Serialize};
 
-/// A configuration's command begins with this, and its last byte is the format's version. No text in UTF-8 begins with
-/// 0xFF, and no encoded enum, string or list does.
+/// The bytes that mark a log command as a configuration. The last one is the format's version. No UTF-8 text and no
+/// encoded enum, string or list begins with 0xFF.
 const PREFIX: &[u8] = b"\xFFconfiguration\x01";
 
-/// Servers by their numbers, each with its [address](ClientEnd::address). A number is never given to another server.
+/// A map from server id to [address](ClientEnd::address). An id is never reused for another server.
 pub type Servers = BTreeMap<u32, String>;
 
-/// The servers of a cluster. A change takes three entries: `CatchingUp`, `Joint` and `Stable`.
+/// The membership of a cluster. A membership change takes three log entries: `CatchingUp`, `Joint` and `Stable`.
 ///
 /// ```
 /// use raft_config::{Configuration, Servers};
@@ -30,41 +30,42 @@ pub type Servers = BTreeMap<u32, String>;
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Configuration {
-    /// No change is under way: the paper's C-old, or C-new.
+    /// The servers of a cluster in which no membership change is under way: the paper's C-old or C-new.
     Stable(Servers),
-    /// A change was asked for. The servers of both sets get entries, and only the old ones count.
+    /// The first phase of a membership change: old and new servers get entries, but only the old ones count for
+    /// majorities.
     CatchingUp {
-        /// The servers before the change.
+        /// The servers before the membership change.
         old: Servers,
-        /// The servers after it.
+        /// The servers after the membership change.
         new: Servers,
     },
     /// The paper's C-old,new: an election or a commit needs a majority of each set.
     Joint {
-        /// The servers before the change.
+        /// The servers before the membership change.
         old: Servers,
-        /// The servers after it.
+        /// The servers after the membership change.
         new: Servers,
     },
 }
 
 impl Configuration {
-    /// The configuration before the first entry: all servers that these ends lead to.
+    /// Returns a cluster's initial configuration, in which server `i` has the address of `ends[i]`.
     pub fn first(ends: &[ClientEnd]) -> Self {
         Self::Stable((0..).zip(ends.iter().map(ClientEnd::address)).collect())
     }
 
-    /// Its bytes as a command.
+    /// Encodes this configuration as a command for the log.
     pub fn to_command(&self) -> Vec<u8> {
         [PREFIX, &labrpc::encode(self)].concat()
     }
 
-    /// The configuration that a command is; None for any other command, at once.
+    /// Decodes a configuration from a log command. Returns `None` for any other command, without decoding it.
     pub fn from_command(command: &[u8]) -> Option<Self> {
         labrpc::decode(command.strip_prefix(PREFIX)?).ok()
     }
 
-    /// The next step of its change, if one is under way.
+    /// Returns the configuration for the next phase of a membership change, or `None` if this one is `Stable`.
     pub fn next(&self) -> Option<Self> {
         match self {
             Self::Stable(_) => None,
@@ -73,7 +74,7 @@ impl Configuration {
         }
     }
 
-    /// The servers before its change, and after it. Both are the same if it is stable.
+    /// Returns the servers before and after the membership change. For `Stable` the two sets are the same.
     pub fn old_and_new(&self) -> (&Servers, &Servers) {
         match self {
             Self::Stable(servers) => (servers, servers),
@@ -81,30 +82,30 @@ impl Configuration {
         }
     }
 
-    /// The sets of which a decision needs a majority each: one, or two.
+    /// Returns the sets of servers in each of which an election or a commit needs a majority: two if `Joint`, else one.
     pub fn voters(&self) -> impl Iterator<Item = &Servers> {
         let (old, new) = self.old_and_new();
         std::iter::once(old).chain(matches!(self, Self::Joint { .. }).then_some(new))
     }
 
-    /// True if that server's vote and log count.
+    /// Returns whether `server` counts towards the majority in elections and commits.
     pub fn is_voter(&self, server: u32) -> bool {
         self.voters().any(|voters| voters.contains_key(&server))
     }
 
-    /// Each server that gets entries, once, with its address.
+    /// Returns the id and address of each server that gets log entries, without duplicates.
     pub fn members(&self) -> impl Iterator<Item = (u32, &str)> {
         let (old, new) = self.old_and_new();
         let added = new.iter().filter(|(id, _)| !old.contains_key(id));
         old.iter().chain(added).map(|(id, address)| (*id, address.as_str()))
     }
 
-    /// True if that server gets entries.
+    /// Returns whether `server` gets log entries in this configuration, as a voter or while it catches up.
     pub fn is_member(&self, server: u32) -> bool {
         self.address(server).is_some()
     }
 
-    /// The address of a member.
+    /// Returns the address of `server`, or `None` if it is not a member.
     pub fn address(&self, server: u32) -> Option<&str> {
         let (old, new) = self.old_and_new();
         old.get(&server).or_else(|| new.get(&server)).map(String::as_str)

@@ -1,26 +1,26 @@
-//! The ways to the members of a cluster, also to those that were added later.
+//! Keeps the RPC endpoints for the servers of a cluster, including servers that are added later.
 
 use std::collections::BTreeMap;
 
 use labrpc::ClientEnd;
 use parking_lot::Mutex;
 
-/// An end for each server, which is made when it is first needed.
+/// A cache with one RPC endpoint (`ClientEnd`) per server. An endpoint is created when it is first needed.
 #[derive(Debug)]
 pub struct Ends(Mutex<BTreeMap<u32, (String, ClientEnd)>>);
 
 impl Ends {
-    /// Begins with the ends of the first configuration.
+    /// Creates the cache from the endpoints of the initial servers, where `ends[i]` calls server `i`.
     ///
     /// # Panics
     ///
-    /// If there are none.
+    /// If `ends` is empty.
     pub fn new(ends: Vec<ClientEnd>) -> Self {
         assert!(!ends.is_empty(), "a cluster begins with at least one server");
         Self(Mutex::new((0..).zip(ends.into_iter().map(|end| (end.address(), end))).collect()))
     }
 
-    /// The end that leads to a server, whose address a configuration has.
+    /// Returns the RPC endpoint for `server`, and creates it if none is cached for this `address`.
     pub fn get(&self, server: u32, address: &str) -> ClientEnd {
         let mut ends = self.0.lock();
         if ends.get(&server).is_none_or(|(known, _)| known != address) {

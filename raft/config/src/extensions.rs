@@ -1,20 +1,20 @@
 //! Additions to the paper's elections, from Ongaro's thesis. The labs do not ask for them; a real cluster uses them.
 
-/// Which additions a server uses. By default it uses none.
+/// The optional election features from Ongaro's thesis that a server uses. By default it uses none.
 ///
 /// Use both or neither. With pre-vote, followers that hear a leader elect no other leader, so a leader that has lost
 /// its majority has to step down by itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Extensions {
-    /// A server raises its term only after a majority has said that it would vote for it (§9.6 of the thesis).
+    /// Whether a server raises its term only after a majority has said that it would vote for it (§9.6 of the thesis).
     pub pre_vote: bool,
-    /// A leader steps down when no majority has answered for an election timeout (§6.2 of the thesis).
+    /// Whether a leader steps down when no majority has replied for an election timeout (§6.2 of the thesis).
     pub check_quorum: bool,
 }
 
 impl Extensions {
-    /// The additions that a cluster on real machines uses.
+    /// Returns the extensions for a cluster on real machines: both pre-vote and check-quorum.
     pub fn real_cluster() -> Self {
         Self { pre_vote: true, check_quorum: true }
     }

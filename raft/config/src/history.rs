@@ -1,11 +1,11 @@
-//! The configurations in one server's log.
+//! Tracks the membership configurations in one server's log.
 
 use serde::{Deserialize, Serialize};
 
 use crate::Configuration;
 
-/// The configuration as of a log's beginning, and those among its entries. Whenever the last one changes, this
-/// publishes it as a [`Latest`]: so the program around a Raft knows the members.
+/// The membership configurations of one server's log: the one at its start, and those in its entries. Each change of
+/// the last one is published as a [`Latest`], so that the program that runs the Raft knows the members.
 ///
 /// ```
 /// use raft_config::{Configuration, Configurations};
@@ -21,12 +21,13 @@ use crate::Configuration;
 #[derive(Clone, Debug)]
 pub struct Configurations(Vec<(u64, Configuration)>);
 
-/// The last configuration in a server's log.
+/// The last membership configuration in a server's log, with its index.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Latest {
-    /// The index of its entry, or of the snapshot that has it; 0 for the first one.
+    /// The log index of the configuration's entry, or of the snapshot that holds it. It is 0 for the initial
+    /// configuration.
     pub index: u64,
-    /// The configuration.
+    /// The last configuration in the server's log.
     pub configuration: Configuration,
 }
 
@@ -35,15 +36,15 @@ pub struct Latest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Base {
-    /// The last index of the snapshot; 0 if there is none.
+    /// The index of the last entry that the snapshot covers, or 0 if there is no snapshot.
     pub index: u64,
-    /// The configuration as of that index.
+    /// The configuration that is in effect at `index`.
     pub configuration: Configuration,
 }
 
 impl Configurations {
-    /// For a log without entries: 0 and [`Configuration::first`], or the last index and the configuration of a
-    /// snapshot.
+    /// Starts to track a log without entries. Pass a snapshot's last index and configuration, or else 0 and
+    /// [`Configuration::first`].
     pub fn new(index: u64, configuration: Configuration) -> Self {
         labsim::watch::publish(|| Base { index, configuration: configuration.clone() });
         let configurations = Self(vec![(index, configuration)]);
@@ -51,7 +52,7 @@ impl Configurations {
         configurations
     }
 
-    /// The log has a new last entry. Returns whether its command is a configuration.
+    /// Records a newly appended log entry if its command is a configuration, and returns whether it is one.
     pub fn append(&mut self, index: u64, command: &[u8]) -> bool {
         let Some(configuration) = Configuration::from_command(command) else { return false };
         self.0.push((index, configuration));
@@ -59,7 +60,7 @@ impl Configurations {
         true
     }
 
-    /// The log has lost its entries from `first` on.
+    /// Forgets the configurations at index `first` and later, after the log was truncated there.
     pub fn truncate(&mut self, first: u64) {
         if self.latest().0 >= first {
             self.0.truncate(self.slot(first.saturating_sub(1)) + 1);
@@ -67,18 +68,18 @@ impl Configurations {
         }
     }
 
-    /// The last one, with its index.
+    /// Returns the index of the last configuration in the log, and that configuration.
     pub fn latest(&self) -> (u64, &Configuration) {
         let (index, configuration) = &self.0[self.0.len() - 1];
         (*index, configuration)
     }
 
-    /// The last one up to that index.
+    /// Returns the configuration in effect at `index`, which is the last one at or before it.
     pub fn at(&self, index: u64) -> &Configuration {
         &self.0[self.slot(index)].1
     }
 
-    /// The one [`at`](Self::at) that index, and all later ones.
+    /// Returns the configuration in effect [`at`](Self::at) `index`, followed by all later configurations.
     pub fn since(&self, index: u64) -> impl Iterator<Item = &Configuration> {
         self.0[self.slot(index)..].iter().map(|(_, configuration)| configuration)
     }

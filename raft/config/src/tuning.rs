@@ -1,4 +1,4 @@
-//! Numbers that depend on the machines and their network.
+//! Defines the timeouts and size limits that are tuned to the machines and their network.
 //!
 //! A program sets them with [`labsim::environment::set`] before it starts a server, and the server reads them once with
 //! [`labsim::environment::get`]. A Raft that does not read them works with its own.
@@ -6,39 +6,41 @@
 use std::ops::Range;
 use std::time::Duration;
 
-/// How long servers wait for each other (§5.6). If none are set, a Raft uses its constants.
+/// The election timeout and heartbeat interval of a cluster (§5.6). If none are set, a Raft uses its own constants.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Timeouts {
-    /// How long a server waits for a leader: several heartbeats, and longer than two syncs and a round trip.
+    /// The range of the election timeout. It should span several heartbeats, and exceed two disk syncs plus a round
+    /// trip.
     pub election: Range<Duration>,
-    /// How often an idle leader sends, and when it sends again what has no answer: longer than a sync and a round trip.
+    /// The interval of heartbeats, and of resending unanswered requests. It should exceed a disk sync plus a round
+    /// trip.
     pub heartbeat: Duration,
 }
 
-/// How much a server does at a time. The defaults are those of the labs.
+/// Limits on a server's messages, log and commands. The defaults are the values for the labs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Limits {
-    /// The most AppendEntries with new entries that are on their way to one follower; 1 for no pipelining.
+    /// The maximum number of AppendEntries with new entries in flight to one follower. 1 turns pipelining off.
     pub window: usize,
-    /// The most bytes of commands in an AppendEntries. A larger command goes by itself.
+    /// The maximum number of command bytes in one AppendEntries. A larger command is sent alone.
     pub batch_bytes: usize,
-    /// The most bytes of a snapshot in one message.
+    /// The maximum number of snapshot bytes in one InstallSnapshot request.
     pub piece_bytes: usize,
-    /// A service lets its log grow to this share of its last snapshot, also beyond its usual limit. Then snapshots
-    /// cost the same for each command, however large the state is (§5.1.2 of Ongaro's thesis).
+    /// The size to which a service lets the log grow, in per cent of its last snapshot, even beyond its usual limit.
+    /// This keeps the cost of snapshots per command constant, however large the state is (§5.1.2 of Ongaro's thesis).
     pub log_percent: usize,
-    /// A leader ignores up to so many snapshots in a row, if a follower that answers still needs their entries.
+    /// How many snapshots in a row a leader may skip because a responsive follower still needs the entries they cover.
     pub snapshots_skipped: usize,
-    /// A service refuses a command whose key and value together have more bytes.
+    /// The maximum size of a command's key and value together, in bytes. A service refuses larger commands.
     pub command_bytes: usize,
-    /// A service refuses new commands while the commands that it has started, and that are not committed yet, have so
-    /// many bytes. The key-value service counts small and large commands separately, so that neither kind starves.
+    /// The total bytes of started but uncommitted commands at which a service refuses new ones. The key-value service
+    /// counts small and large commands separately, so that neither kind starves.
     pub uncommitted_bytes: usize,
 }
 
 impl Limits {
-    /// The limits of a cluster on real machines, whose store may be large and whose clients may be many.
+    /// Returns the limits for a cluster on real machines, which may have a large store and many clients.
     pub fn real_cluster() -> Self {
         Self {
             log_percent: 25,

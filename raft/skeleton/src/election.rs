@@ -12,7 +12,7 @@ impl Raft {
         panic!("2A: not implemented yet: raft/docs/2a.md")
     }
 
-    /// Answers a candidate.
+    /// Handles a candidate's RequestVote RPC.
     pub(crate) fn answer_request_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         let _ = args;
         panic!("2A: not implemented yet: raft/docs/2a.md")

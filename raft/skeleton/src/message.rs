@@ -1,20 +1,20 @@
-//! What crosses the network: the arguments and results of Figures 2 and 13.
+//! The requests and replies of Raft's RPCs, as in Figures 2 and 13 of the paper.
 //!
-//! The structs have the figures' fields in their order. Where those speak
-//! of an index and that index's term, we have one [`EntryId`].
+//! The structs have the figures' fields in the same order. Where a figure has an index and the term at that index, the
+//! struct has one [`EntryId`].
 
 use std::fmt;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// A term (§5.1): Raft's clock. 0 is before the first election.
+/// A term number, which is Raft's logical clock (§5.1). It is 0 before the first election.
 pub type Term = u64;
 
-/// A place in the log, from 1 on. 0 is "nothing".
+/// The index of a log entry. The first entry has index 1, and 0 means "no entry".
 pub type Index = u64;
 
-/// One of the servers, from 0 on.
+/// The id of a server in the cluster, counted from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ServerId(pub u32);
 
@@ -30,7 +30,7 @@ impl fmt::Debug for ServerId {
     }
 }
 
-/// One entry's place in history: the term that wrote it and the slot it fills.
+/// The term and the index of a log entry, which together identify it.
 ///
 /// The order of the fields is deliberate. The derived order compares terms
 /// first and settles a tie by the index, which *is* the comparison of §5.4.1:
@@ -39,20 +39,20 @@ impl fmt::Debug for ServerId {
 pub struct EntryId {
     /// The term in which a leader received the entry.
     pub term: Term,
-    /// Its place in the log.
+    /// The entry's index in the log.
     pub index: Index,
 }
 
 /// A log entry (§5.3): a command, and the term in which a leader received it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
-    /// The term in which a leader received it.
+    /// The term in which a leader received the entry.
     pub term: Term,
-    /// What the state machine is to do. Raft looks inside only to recognise a configuration (§6, part 2E).
+    /// The command for the state machine. Raft inspects it only to recognise a configuration (§6, part 2E).
     pub command: Bytes,
 }
 
-/// Sent by candidates to gather votes (§5.2).
+/// The RequestVote request, which a candidate sends to gather votes (§5.2).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RequestVoteArgs {
     /// The candidate's term.
@@ -63,7 +63,7 @@ pub struct RequestVoteArgs {
     pub last: EntryId,
 }
 
-/// The answer to a [`RequestVoteArgs`].
+/// The reply to a [`RequestVoteArgs`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RequestVoteReply {
     /// The receiver's term, for the candidate to update itself.
@@ -72,15 +72,14 @@ pub struct RequestVoteReply {
     pub granted: bool,
 }
 
-/// Sent by the leader to replicate entries (§5.3); also used as heartbeat
-/// (§5.2).
+/// The AppendEntries request, which the leader sends to replicate entries (§5.3) and as a heartbeat (§5.2).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AppendEntriesArgs {
     /// The leader's term.
     pub term: Term,
     /// The leader, so that followers can send clients to it.
     pub leader: ServerId,
-    /// The entry right before the new ones.
+    /// The entry that immediately precedes `entries` (the paper's prevLogIndex and prevLogTerm).
     pub prev: EntryId,
     /// Entries to store; empty for a heartbeat.
     pub entries: Vec<Entry>,
@@ -88,34 +87,33 @@ pub struct AppendEntriesArgs {
     pub leader_commit: Index,
 }
 
-/// The answer to an [`AppendEntriesArgs`].
+/// The reply to an [`AppendEntriesArgs`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct AppendEntriesReply {
     /// The receiver's term, for the leader to update itself.
     pub term: Term,
-    /// True if the receiver had the entry at `prev`.
+    /// True if the follower's log contained the request's `prev` entry, so that it accepted the entries.
     pub success: bool,
-    /// Not in Figure 2: after a refusal, where to try next. It saves the leader a
-    /// step for each entry that the two do not share (§5.3, at its end).
+    /// The index at which the leader should retry after a refusal. It is not in Figure 2, and saves a round trip for
+    /// each mismatched entry (end of §5.3).
     pub retry_at: Index,
 }
 
-/// Sent by the leader where a follower lacks entries that the leader has
-/// only in its snapshot (§7). Figure 13 sends a snapshot in chunks. The labs
-/// do not ask for chunks: one request may carry the whole snapshot.
+/// The InstallSnapshot request, which the leader sends to a follower that lacks entries that are already compacted
+/// (§7). Unlike in Figure 13, one request may carry the whole snapshot, since the labs do not ask for chunks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
     /// The leader's term.
     pub term: Term,
     /// The leader, so that followers can send clients to it.
     pub leader: ServerId,
-    /// The snapshot replaces all entries up through and including this one.
+    /// The last entry that the snapshot includes. The snapshot replaces this entry and all before it.
     pub last_included: EntryId,
-    /// The state machine, as the service wrote it.
+    /// The snapshot's bytes, which are the state machine as the service encoded it.
     pub data: Bytes,
 }
 
-/// The answer to an [`InstallSnapshotArgs`].
+/// The reply to an [`InstallSnapshotArgs`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
     /// The receiver's term, for the leader to update itself.
@@ -126,8 +124,8 @@ pub struct InstallSnapshotReply {
 mod tests {
     use super::*;
 
-    /// §5.4.1: "the log with the later term is more up-to-date. If the logs end
-    /// with the same term, then whichever log is longer is more up-to-date."
+    /// The ordering of `EntryId` is the paper's "more up-to-date" rule. The later term wins, then the longer log
+    /// (§5.4.1).
     #[test]
     fn up_to_date_is_the_order_of_entry_ids_2a() {
         let at = |term, index| EntryId { term, index };

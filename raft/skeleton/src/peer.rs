@@ -1,4 +1,4 @@
-//! One server: its lock, its constructor, and the RPCs that it offers.
+//! Defines `Raft`, one server of a cluster, with its lock, its constructor and the RPCs that it offers.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,13 +16,12 @@ use crate::message::{ServerId, Term};
 use crate::publish::Publisher;
 use crate::state::State;
 
-/// How long a server waits for a leader before it becomes a candidate (§5.2). Drawn anew whenever the timer
-/// is set; the end is excluded. Yours to choose (2A): §5.6 says what it depends on, and the tests want a new
-/// leader within three seconds of a failure.
+/// The range of the election timeout (§5.2), from which a server draws a new value whenever it sets its timer. The end
+/// is excluded. You choose it in 2A: §5.6 says what it depends on, and the tests want a new leader within three seconds
+/// of a failure.
 ///
-/// The tests rely on it: a server that becomes a candidate earlier after it heard a leader, or noticeably
-/// later than the end, breaks Followers.2. So sleep until the deadline, or for 10 ms at
-/// a time.
+/// The tests rely on this range. A server breaks Followers.2 if, after it heard a leader, it becomes a candidate before
+/// the range starts or noticeably after it ends. So sleep until the deadline, or for 10 ms at a time.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::ZERO..Duration::ZERO;
 
 /// How often a leader without new entries sends a heartbeat to each peer. Yours to choose (2A): ten a
@@ -31,15 +30,16 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::ZERO;
 
 /// One server of a Raft cluster.
 pub struct Raft {
-    /// Whenever this lock is released, the tests see a [`View`](crate::View) of the state.
+    /// The server's mutable state. Whenever its lock is released, the tests see a [`View`](crate::View) of it.
     state: Mutex<State>,
     pub(crate) disk: Disk,
-    /// `ends[i]` calls server `i`. The one at this server's own number is never used.
+    /// The RPC endpoints of all servers: `ends[i]` calls server `i`. This server's own endpoint is never used.
     pub(crate) ends: Vec<ClientEnd>,
 }
 
 impl Raft {
-    /// Starts server `me` of the cluster that `ends` lead to, with what is on its disk from earlier lives.
+    /// Starts server `me` of the cluster whose RPC endpoints are `ends`, and restores what it saved on `disk` before a
+    /// crash.
     ///
     /// The caller offers [`service`](Self::service) to the other servers, and receives from `apply`. The
     /// threads belong to the calling thread's node. They run until [`kill`](Self::kill), or until that node
@@ -70,7 +70,7 @@ impl Raft {
         raft
     }
 
-    /// The RPCs of Figures 2 and 13, for the other servers.
+    /// Returns the handlers for the RPCs of Figures 2 and 13, which the other servers call.
     pub fn service(self: &Arc<Self>) -> Service {
         let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
         Service::new()
@@ -79,14 +79,14 @@ impl Raft {
             .method("InstallSnapshot", move |args| snapshots.answer_install_snapshot(&args))
     }
 
-    /// The server's term, and whether it is that term's leader.
+    /// Returns the server's current term, and whether it is the leader of that term.
     pub fn status(&self) -> (Term, bool) {
         let state = self.lock();
         (state.current_term, state.is_leader())
     }
 
-    /// Has the server's threads end, and does not wait for them. From then on it starts no election, and
-    /// [`start`](Self::start) returns an error. It goes on answering RPCs.
+    /// Tells the server's threads to end, and does not wait for them. A killed server starts no election, and
+    /// [`start`](Self::start) returns an error. It still answers RPCs.
     pub fn kill(&self) {
         self.lock().killed = true; // 2A: which threads wait, and have to be notified?
     }

@@ -1,9 +1,8 @@
-//! Publishes what a peer's state looks like whenever its lock opens.
+//! Publishes a view of a server's state for the tests each time the state's lock is released.
 //!
-//! The lock publishes, so nobody can forget to. All that a peer has to say is what
-//! its state looks like at that moment ([`StateView`], which `State::view` fills
-//! in); from that the publisher here makes a [`View`], which has of the log only what
-//! is new since the last one. So publishing costs what changed, and not what there is.
+//! The lock itself publishes, so no code can forget to. A server only has to describe its current state as a
+//! [`StateView`], in `State::view`. The publisher turns that into a [`View`], which holds only the log entries that are
+//! new since the previous view. So the cost depends on the size of the change, not of the log.
 
 use labsim::time::Instant;
 use labsim::watch::Watch;
@@ -12,34 +11,32 @@ use crate::message::{Entry, EntryId, Index, ServerId, Term};
 use crate::state::State;
 use crate::view::{PeerProgress, RoleName, Shown, View};
 
-/// A peer's state as the lock opens: the boxes of Figure 2, by reference where that
-/// is cheaper.
+/// A borrowed view of a server's Figure 2 state, taken when its lock is released.
 #[derive(Debug)]
 pub struct StateView<'a> {
-    /// The server.
+    /// The id of the server.
     pub server: ServerId,
-    /// Its current term.
+    /// The server's current term.
     pub term: Term,
-    /// What it is in that term. A server that has not raised its term is no candidate of it.
+    /// The server's role in `term`. It counts as a candidate only once it has raised its term for the election.
     pub role: RoleName,
-    /// The candidate that it voted for in that term.
+    /// The candidate that the server voted for in its current term, if any.
     pub voted_for: Option<ServerId>,
-    /// The last entry that is in its snapshot; the default if it has none.
+    /// The last entry that the server's snapshot includes, or the default id if it has no snapshot.
     pub base: EntryId,
-    /// All entries after that, in order.
+    /// All log entries that follow the snapshot, in order.
     pub entries: &'a [Entry],
-    /// The highest entry that it knows to be committed.
+    /// The highest log index that the server knows to be committed.
     pub commit_index: Index,
-    /// The last entry that its service was, or is being, told of.
+    /// The index of the last entry that the server has delivered, or is delivering, to its service.
     pub last_applied: Index,
-    /// What a leader knows of the others. May be left empty: less is watched then.
+    /// A leader's next and match index for each follower. It may be left empty, and then the tests check less.
     pub progress: Vec<PeerProgress>,
-    /// When it becomes a candidate unless it hears of a leader; `None` if it does not
-    /// say.
+    /// When the server becomes a candidate unless it hears from a leader, or `None` if it does not report this.
     pub election_deadline: Option<Instant>,
 }
 
-/// Remembers what a peer has shown of its log.
+/// Remembers the log as of a server's last published view, so that the next view holds only the changes.
 #[derive(Debug, Default)]
 pub(crate) struct Publisher {
     base: Index,
@@ -47,7 +44,7 @@ pub(crate) struct Publisher {
 }
 
 impl Publisher {
-    /// What the lock that guards a state has to call whenever it opens.
+    /// Returns the callback that the state's lock runs at each unlock to publish a view.
     pub(crate) fn observer() -> impl FnMut(&State, &Watch) + Send + 'static {
         let mut publisher = Self::default();
         move |state: &State, watch: &Watch| watch.publish(|| publisher.publish(state.view()))
@@ -76,11 +73,10 @@ impl Publisher {
         }
     }
 
-    /// Takes notice of a log, and returns from which index on it is new.
+    /// Compares a log with the previously published one, remembers it, and returns the first index that is new.
     ///
-    /// Two logs with the same entry at an index, which is one of the same term, are
-    /// the same up to there (Log Matching, Figure 3): so the search goes from the end
-    /// to the first entry that is known.
+    /// Two logs that have the same term at an index are the same up to there (Log Matching, Figure 3). So the search
+    /// runs backwards from the end, and stops at the first known entry.
     fn note(&mut self, base: Index, entries: &[Entry]) -> Index {
         let last = base + entries.len() as Index;
         let known_last = self.base + self.terms.len() as Index;
@@ -103,7 +99,7 @@ impl Publisher {
     }
 }
 
-/// Where the entry at `index` lies in a log that begins after `base`.
+/// Converts the log index `index` to a position in a slice of the entries that follow `base`.
 fn slot(base: Index, index: Index) -> usize {
     usize::try_from(index - base - 1).expect("a log fits in memory")
 }
@@ -117,7 +113,7 @@ mod tests {
         terms.iter().map(|term| Entry { term: *term, command: bytes::Bytes::default() }).collect()
     }
 
-    /// What a publisher says of one log after another: each a base and terms.
+    /// Passes each log, given as its base and terms, to one publisher. Returns the first new index of each log.
     fn said(logs: &[(Index, &[Term])]) -> Vec<Index> {
         let mut publisher = Publisher::default();
         logs.iter().map(|(base, terms)| publisher.note(*base, &entries_of(terms))).collect()
@@ -139,7 +135,7 @@ mod tests {
     }
 
     proptest! {
-        /// All views together have the log.
+        /// Applying the changes of all published views in order reproduces the log.
         #[test]
         fn views_add_up_to_the_log_2d(steps in prop::collection::vec((0..8_usize, 0..4_usize, 0..4_usize), 1..20)) {
             let mut publisher = Publisher::default();

@@ -1,4 +1,4 @@
-//! Reads without a log entry: the end of §8 of the paper. Optional, for lab 3A.
+//! Read-only requests that need no log entry, from the end of §8 of the paper. This is optional, for lab 3A.
 
 use labsim::time::Instant;
 
@@ -7,8 +7,8 @@ use crate::message::Index;
 use crate::peer::Raft;
 
 impl Raft {
-    /// Waits until this server knows that it is still the leader, and returns an index: a service that has
-    /// applied the log up to there has the effect of each command that was committed before this call.
+    /// Waits until this server has confirmed that it still leads, and returns the index for a linearizable read. A
+    /// service that has applied the log up to that index reflects every command that was committed before this call.
     ///
     /// # Errors
     ///

@@ -7,8 +7,8 @@ use crate::message::{AppendEntriesArgs, AppendEntriesReply, EntryId};
 use crate::peer::Raft;
 
 impl Raft {
-    /// Appends a command to the log, if this server is the leader, and returns at once: with the place that
-    /// the command has *if* it is committed.
+    /// Appends a command to the log if this server is the leader. Returns at once, with the index and term that the
+    /// command has *if* it is committed.
     ///
     /// It is committed when a service receives this index with this term. If it receives this index with
     /// another term, the command is lost. It need not be on disk when this returns.
@@ -22,7 +22,7 @@ impl Raft {
         panic!("2B: not implemented yet: raft/docs/2b.md")
     }
 
-    /// Answers a leader.
+    /// Handles a leader's AppendEntries RPC.
     pub(crate) fn answer_append_entries(&self, args: &AppendEntriesArgs) -> AppendEntriesReply {
         let _ = args;
         panic!("2A: not implemented yet: raft/docs/2a.md")

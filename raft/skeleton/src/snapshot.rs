@@ -6,9 +6,8 @@ use crate::message::{Index, InstallSnapshotArgs, InstallSnapshotReply};
 use crate::peer::Raft;
 
 impl Raft {
-    /// The service has written its state into `data`, after it has applied the entry at `index`: the log can
-    /// forget the entries up to there. The snapshot is on disk when this returns. An older one than the
-    /// server's own is ignored.
+    /// Stores `data` as the snapshot of the service after it applied entry `index`, and discards the log up to there.
+    /// The snapshot is on disk when this returns. A snapshot that is older than the server's own is ignored.
     ///
     /// # Panics
     ///
@@ -18,8 +17,8 @@ impl Raft {
         panic!("2D: not implemented yet: raft/docs/2d.md")
     }
 
-    /// The size of Raft's state: the bytes of its files without the snapshot. In part 3B your service may compare
-    /// this size with `max_raft_state`. It works as it is, and the tests do not call it.
+    /// Returns the size in bytes of Raft's files on disk, without the snapshot. In part 3B your service may compare it
+    /// with `max_raft_state`. It works as it is, and the tests do not call it.
     ///
     /// It also counts entries that the service has not received yet, which no snapshot can drop. If your service
     /// makes too many snapshots when it has a backlog, leave those entries out.
@@ -27,7 +26,7 @@ impl Raft {
         self.disk.files().iter().filter(|(name, _)| name != "snapshot").map(|(_, bytes)| bytes).sum()
     }
 
-    /// Answers a leader.
+    /// Handles a leader's InstallSnapshot RPC.
     pub(crate) fn answer_install_snapshot(&self, args: &InstallSnapshotArgs) -> InstallSnapshotReply {
         let _ = args;
         panic!("2D: not implemented yet: raft/docs/2d.md")

@@ -1,4 +1,4 @@
-//! What a server knows: the box "State" of Figure 2.
+//! Defines the state of a Raft server, as in the box "State" of Figure 2.
 
 use labsim::time::Instant;
 
@@ -7,7 +7,7 @@ use crate::message::{Entry, EntryId, Index, ServerId, Term};
 use crate::publish::StateView;
 use crate::view::RoleName;
 
-/// All that one server knows, behind one lock.
+/// The whole state of one Raft server, which one lock protects.
 pub(crate) struct State {
     // Fixed when the server starts.
     pub(crate) me: ServerId,
@@ -17,26 +17,26 @@ pub(crate) struct State {
     // Persistent state on all servers.
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
-    /// The entry of index 1 is the first one. 2D: the one after the snapshot is.
+    /// The log entries, starting with index 1. From part 2D on, they start after the snapshot.
     pub(crate) log: Vec<Entry>,
     // 2D: the snapshot, and the last entry that is in it.
 
     // Volatile state on all servers.
     pub(crate) commit_index: Index,
-    /// The last entry that was sent to the service, or is being sent.
+    /// The index of the last entry that was sent to the service, or is being sent.
     pub(crate) last_applied: Index,
 
     pub(crate) role: RoleName,
     // 2A: a candidate's votes. 2B: volatile state on leaders.
 
     // Not in Figure 2.
-    /// When this server becomes a candidate. None while it is the leader.
+    /// The time at which the election timeout expires and this server becomes a candidate. `None` on a leader.
     pub(crate) election_deadline: Option<Instant>,
     pub(crate) killed: bool,
 }
 
 impl State {
-    /// A follower, as every server starts (§5.2).
+    /// Creates the initial state of a server, which starts as a follower (§5.2).
     pub(crate) fn new(me: ServerId, servers: Vec<ServerId>, settings: Settings) -> Self {
         Self {
             me,
@@ -57,7 +57,8 @@ impl State {
         self.role == RoleName::Leader
     }
 
-    /// What the tests see of this server whenever its lock is released. Keep it true as you add fields.
+    /// Returns the view of this server that the tests see whenever its lock is released. Keep it true as you add
+    /// fields.
     pub(crate) fn view(&self) -> StateView<'_> {
         StateView {
             server: self.me,

@@ -1,4 +1,4 @@
-//! Which entries the service has received, for `Raft::state_bytes`.
+//! Estimates how far the service has read the apply channel, for `Raft::state_bytes`.
 //!
 //! `last_applied` is ahead of the service by the batch that the applier has taken, and by the messages that wait in
 //! the channel.
@@ -11,12 +11,12 @@ use labsim::channel::Sender;
 use crate::interface::ApplyMsg;
 use crate::message::Index;
 
-/// The messages between the applier and the service.
+/// Tracks the messages that the applier thread has sent but the service has not received yet.
 pub(crate) struct Backlog {
-    /// The index of the last message that the applier has begun to send.
+    /// The log index of the last message that the applier thread has begun to send to the service.
     #[allow(clippy::disallowed_types, reason = "only an estimate reads it, so it needs no thread switch")]
     last_sent: std::sync::atomic::AtomicU64,
-    /// The applier owns the sender, so that the channel is disconnected when the applier ends.
+    /// The apply channel's sender. The reference is weak, so that the channel disconnects when the applier thread ends.
     channel: Weak<Sender<ApplyMsg>>,
 }
 
@@ -29,7 +29,7 @@ impl Backlog {
         self.last_sent.store(index, Ordering::Relaxed);
     }
 
-    /// Roughly the index of the last message that the service has received.
+    /// Returns an estimate of the log index of the last message that the service has received.
     pub(crate) fn last_received(&self) -> Index {
         let waiting = self.channel.upgrade().map_or(0, |channel| channel.len());
         self.last_sent.load(Ordering::Relaxed).saturating_sub(waiting as Index)

@@ -1,4 +1,4 @@
-//! A large snapshot goes to a follower in chunks, one at a time, while heartbeats go on (Figure 13).
+//! Sends a large snapshot to a follower in chunks, one at a time, while heartbeats continue (Figure 13).
 //!
 //! The labs' InstallSnapshot has no offset and no configuration. A snapshot that needs either goes ahead in calls of
 //! its own, and then an InstallSnapshot has it installed. A chunk changes no persistent state, so the follower collects
@@ -7,7 +7,7 @@
 //! A request is sent again only when a later request has got its reply first. So a follower that is down gets nothing
 //! but heartbeats. The exception is a tiny snapshot, which is repeated with each heartbeat, as a few entries are.
 //!
-//! What a whole snapshot does to a server is in `snapshot.rs`.
+//! `snapshot.rs` holds what a server does with a complete snapshot.
 
 use std::sync::Arc;
 
@@ -25,13 +25,14 @@ use crate::progress::Progress;
 use crate::replication::Request;
 use crate::state::State;
 
-/// The name of the RPC that carries a chunk.
+/// The name of the RPC that carries a chunk of a snapshot.
 pub(super) const METHOD: &str = "SnapshotPiece";
 
-/// A part of a snapshot.
+/// The RPC request that carries one chunk of a snapshot to a follower.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SnapshotChunk {
-    /// The leader's term. Two leaders may have different bytes for a snapshot of the same entries.
+    /// The leader's term. It is part of the snapshot's identity, since two leaders may encode the same entries
+    /// differently.
     term: Term,
     last_included: EntryId,
     configuration: SnapshotConfiguration,
@@ -40,23 +41,23 @@ pub(crate) struct SnapshotChunk {
     done: bool,
 }
 
-/// The reply to a chunk.
+/// A follower's reply to a snapshot chunk.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) enum ChunkReply {
-    /// The follower collects a newer snapshot.
+    /// The follower has ignored the chunk, because it is already receiving a newer snapshot.
     Outdated,
     /// The number of bytes of the snapshot that the follower has.
     Received(usize),
 }
 
-/// Where the bytes of the snapshot are that an InstallSnapshot installs.
+/// Says whether the bytes of a snapshot are in the InstallSnapshot request or were sent ahead in chunks.
 ///
 /// The labs fix the fields of [`InstallSnapshotArgs`], so `data` has to encode this choice. Only `of` and `SENT_IN_CHUNKS`
 /// know the encoding.
 pub(crate) enum SnapshotData {
-    /// In the request itself. An inline snapshot is never empty.
+    /// The snapshot's bytes are in the request itself. An inline snapshot is never empty.
     Inline(Bytes),
-    /// In the follower's [`ChunkBuffer`].
+    /// The snapshot's bytes were sent ahead, and are in the follower's [`ChunkBuffer`].
     SentInChunks,
 }
 
@@ -68,24 +69,23 @@ impl SnapshotData {
     }
 }
 
-/// A snapshot on its way to one follower. Once a chunk has left, the snapshot stays the same, even if the leader makes
-/// a newer snapshot.
+/// The leader's state for sending one snapshot to one follower. Once a chunk is sent, the transfer keeps to this
+/// snapshot, even if the leader takes a newer one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct SnapshotSender {
     snapshot: InstallSnapshotArgs,
     configuration: SnapshotConfiguration,
-    /// The follower has the bytes before this offset.
+    /// The number of bytes of the snapshot that the follower has acknowledged.
     offset: usize,
-    /// The follower's last reply said that it has all chunks.
+    /// True if the follower's last reply said that it has all chunks.
     is_complete: bool,
-    /// When the request left that has no reply yet.
+    /// When the request that awaits a reply was sent, or `None` if no request is in flight.
     sent_at: Option<Instant>,
 }
 
 impl State {
-    /// The request that a follower gets in place of the leader's whole `snapshot`. None if `snapshot` itself is to be
-    /// sent now. While a part of a snapshot is on its way, the request is a heartbeat, which asks whether that snapshot
-    /// is installed.
+    /// Returns the next request for a follower that needs `snapshot`, or `None` if `snapshot` should be sent whole now.
+    /// While a chunk is in flight, the request is a heartbeat that checks whether the snapshot is installed.
     pub(crate) fn chunk_request(
         &self,
         snapshot: &InstallSnapshotArgs,
@@ -120,18 +120,19 @@ impl SnapshotSender {
         self.snapshot.last_included
     }
 
-    /// True if no part of the snapshot is on its way.
+    /// Returns true if the next part of the snapshot may be sent, because no part is in flight.
     pub(super) fn is_due(&self) -> bool {
         self.sent_at.is_none()
     }
 
-    /// True if the snapshot fits in one InstallSnapshot of `bytes_max`, and needs no configuration.
+    /// Returns true if the snapshot can go in one InstallSnapshot request of `bytes_max`. That request has no field for
+    /// a configuration, so the snapshot must not need one.
     fn fits_inline(&self, bytes_max: usize) -> bool {
         self.configuration == SnapshotConfiguration::Initial && (1..=bytes_max).contains(&self.snapshot.data.len())
     }
 
-    /// Changes to the leader's newest snapshot if no progress is lost by that. An old snapshot is not kept in memory
-    /// for an unresponsive follower either.
+    /// Returns the transfer to continue with. That is `newest` if this one has not begun, so that no progress is lost,
+    /// or if the follower is unresponsive, so that the old snapshot is freed.
     fn renewed(self, newest: Self, is_unresponsive: bool) -> Self {
         let has_begun = self.offset > 0 || self.is_complete || !self.is_due();
         if newest.last_included() != self.last_included() && (is_unresponsive || !has_begun) {
@@ -141,7 +142,7 @@ impl SnapshotSender {
         }
     }
 
-    /// The next request, which counts as sent. None if the snapshot needs no chunks.
+    /// Returns the next request of the snapshot transfer, and marks it as sent. Returns `None` if no chunks are needed.
     fn next_request(&mut self, chunk_bytes: usize, now: Instant) -> Option<Request> {
         self.sent_at = Some(now);
         if self.fits_inline(chunk_bytes) {
@@ -159,7 +160,7 @@ impl SnapshotSender {
         Some(Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done }))
     }
 
-    /// The follower has replied to a request that left at `sent_at`. An earlier request without a reply is lost.
+    /// Treats the snapshot request in flight as lost if the follower has replied to a later request, sent at `sent_at`.
     pub(super) fn note_reply(&mut self, sent_at: Instant) {
         self.sent_at.take_if(|own| *own < sent_at);
     }
@@ -192,8 +193,8 @@ impl Raft {
         responder.send(reply);
     }
 
-    /// Installs the snapshot that has come in chunks. If the chunks are gone, the leader gets no reply, since any reply
-    /// would say that the snapshot is installed.
+    /// Installs the snapshot that arrived in chunks. If the chunks are gone, it sends no reply, since any reply would
+    /// tell the leader that the snapshot is installed.
     pub(crate) fn install_from_chunks(
         self: &Arc<Self>,
         args: InstallSnapshotArgs,
@@ -212,14 +213,14 @@ impl Raft {
     }
 }
 
-/// The chunks that a follower has of the newest snapshot that it was sent.
+/// A follower's buffer for the chunks of the newest snapshot that it is receiving.
 #[derive(Default)]
 pub(crate) struct ChunkBuffer {
-    /// The leader's term, and the snapshot's last entry.
+    /// The identity of the buffered snapshot, which is the leader's term and the snapshot's last entry.
     snapshot_id: (Term, EntryId),
     configuration: SnapshotConfiguration,
     data: Vec<u8>,
-    /// How many bytes have come. The number stays when `data` is taken to be installed.
+    /// The number of bytes of the snapshot received so far. It keeps its value when `data` is taken for installation.
     received: usize,
     is_complete: bool,
 }
@@ -242,7 +243,8 @@ impl ChunkBuffer {
         ChunkReply::Received(self.received)
     }
 
-    /// The snapshot that `args` names. None if it is being installed already, or if a restart has lost its chunks.
+    /// Takes the snapshot that `args` names out of the buffer. Returns `None` if it is already being installed, or if a
+    /// restart has lost its chunks.
     fn take(&mut self, args: &InstallSnapshotArgs) -> Option<(Bytes, SnapshotConfiguration)> {
         let is_here = self.snapshot_id == (args.term, args.last_included) && std::mem::take(&mut self.is_complete);
         is_here.then(|| (std::mem::take(&mut self.data).into(), self.configuration.clone()))

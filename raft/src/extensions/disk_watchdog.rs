@@ -1,4 +1,4 @@
-//! A leader steps down if a sync hangs.
+//! Makes a leader step down if a sync of its disk hangs.
 //!
 //! The followers could go on committing entries without the leader's disk. But the leader could never compact its log,
 //! which would fill its memory in the end.

@@ -1,4 +1,4 @@
-//! Pre-vote, check-quorum and leadership transfer, with three simulated servers under many seeds.
+//! Tests pre-vote, check-quorum and leadership transfer on three simulated servers, under many seeds.
 
 use labrpc::{Network, Service};
 use labsim::node::Node;
@@ -12,10 +12,11 @@ use crate::{
 };
 
 const SECOND: Duration = Duration::from_secs(1);
-/// The time that a message takes.
+/// The one-way network delay of a message.
 const DELAY: Duration = Duration::from_millis(2);
 
-/// Runs `body` under 20 seeds, with servers that have applied one command. The leader is the first server.
+/// Runs `body` once for each of 20 seeds, on three servers that have applied one command. The first server is the
+/// leader.
 fn in_clusters<T: Send + 'static>(extensions: Extensions, body: fn(&Network, &[Server; 3]) -> T) -> Vec<T> {
     let run = |seed| {
         let outcome = simulate(Config::seed(seed).time_limit(60 * SECOND), move || {
@@ -44,7 +45,7 @@ fn set_links(server: &Server, others: &[&Server], up: bool) {
     }
 }
 
-/// Asks `server` to hand over, as the program around it does.
+/// Asks `server` by RPC to transfer its leadership, as an operator would. Returns true if it does not lead afterwards.
 fn transfer(network: &Network, server: &Server) -> bool {
     let operator = Node::new("operator");
     links::change(operator, server.node, |link| link.delay = DELAY..DELAY + DELAY / 2);
@@ -62,7 +63,7 @@ fn wait_for_leader<'a>(servers: &[&'a Server]) -> (&'a Server, Term) {
     }
 }
 
-/// Checks that `disturb` costs the leader its term in the paper's Raft, and never with the extensions.
+/// Checks that `disturb` deposes the leader in the paper's Raft, but never when the extensions are on.
 fn only_deposes_without_extensions(disturb: fn(&Network, &[Server; 3]) -> bool) {
     assert_eq!(in_clusters(Extensions::real_cluster(), disturb), [true; 20], "the leader keeps its term");
     assert_eq!(in_clusters(Extensions::default(), disturb), [false; 20], "the disturbance is a real one");
@@ -116,7 +117,8 @@ fn a_server_that_calls_but_takes_no_calls_causes_no_election() {
     });
 }
 
-/// The followers hear the leader, so they grant no pre-vote until it has stepped down.
+/// A leader that gets no replies steps down and is replaced. Until it does, its followers still hear it and grant no
+/// pre-vote.
 #[test]
 fn a_leader_that_hears_no_majority_steps_down_and_is_replaced() {
     in_clusters(Extensions::real_cluster(), |_, [leader, a, b]| {
@@ -128,7 +130,7 @@ fn a_leader_that_hears_no_majority_steps_down_and_is_replaced() {
     });
 }
 
-/// A server with the higher term and the shorter log must not block the server with the longer log.
+/// A server with a higher term but a shorter log does not keep the server with the longer log from being elected.
 #[test]
 fn a_pre_candidate_learns_the_higher_term_of_a_voter() {
     in_clusters(Extensions::real_cluster(), |_, [leader, complete, behind]| {
@@ -189,7 +191,8 @@ fn a_transfer_chooses_a_follower_that_is_alive_and_lets_it_catch_up() {
     });
 }
 
-/// The successor needs the old leader's vote, which a slow disk holds up.
+/// A leadership transfer returns only after the successor has the old leader's vote, even if a slow disk delays that
+/// vote.
 #[test]
 fn the_old_leader_has_voted_when_a_transfer_returns() {
     in_clusters(Extensions::real_cluster(), |network, [leader, dead, alive]| {

@@ -1,4 +1,5 @@
-//! Group commit: all replies that come due during one sync share the next sync (§10.2.1 of the thesis).
+//! Group commit, which lets all replies that become due during one disk sync share the next sync (§10.2.1 of the
+//! thesis).
 //!
 //! A reply waits as a callback, and no thread waits with it. So a slow or full disk delays the replies that depend on
 //! the disk, and nothing else.
@@ -13,7 +14,7 @@ use crate::state::State;
 /// A callback that runs once the state is on disk, usually to send a reply.
 pub(crate) type AfterSync = Box<dyn FnOnce() + Send>;
 
-/// The callbacks that wait for the next sync.
+/// The callbacks that wait for the next disk sync, and the status of the thread that syncs.
 #[derive(Default)]
 pub(crate) struct GroupCommit {
     saver: SaverStatus,
@@ -47,7 +48,7 @@ impl GroupCommit {
         !self.callbacks.is_empty()
     }
 
-    /// When the sync began that is under way, if any.
+    /// Returns when the current disk sync began, or `None` if no sync is running.
     pub(super) fn syncing_since(&self) -> Option<Instant> {
         let SaverStatus::Syncing { since } = self.saver else { return None };
         Some(since)
@@ -57,20 +58,20 @@ impl GroupCommit {
         self.saver = SaverStatus::Syncing { since: Instant::now() };
     }
 
-    /// The callbacks that wait for the sync which has begun. Callbacks that come later wait for the next sync.
+    /// Takes the callbacks that the current disk sync covers. Callbacks that are added later wait for the next sync.
     pub(crate) fn take_callbacks(&mut self) -> Vec<AfterSync> {
         std::mem::take(&mut self.callbacks)
     }
 
-    /// The saver has ended, since the server was killed.
+    /// Records that the saver thread has ended, because the server was killed.
     pub(crate) fn close(&mut self) {
         self.saver = SaverStatus::Ended;
     }
 }
 
 impl State {
-    /// The saver's sync is done. If nothing has changed during the sync, the callbacks that came meanwhile need no
-    /// further sync, and are added to `callbacks`.
+    /// Marks the disk sync as done. If the state did not change during the sync, the callbacks queued meanwhile need no
+    /// further sync, so this moves them to `callbacks`.
     pub(crate) fn end_sync(&mut self, callbacks: &mut Vec<AfterSync>) {
         self.group_commit.saver = SaverStatus::Idle;
         if self.unsaved == Unsaved::default() {

@@ -1,5 +1,5 @@
-//! Leadership transfer: a leader that is about to stop hands over, so clients do not wait for an election timeout
-//! (§3.10 of the thesis).
+//! Leadership transfer. A leader that is about to stop makes a follower the leader, so that clients do not wait for an
+//! election timeout (§3.10 of the thesis).
 //!
 //! The leader takes no more commands, waits until a follower has its whole log, and sends that follower a TimeoutNow.
 //! The follower begins an election at once, without a pre-vote, and its RequestVote deposes the leader. If that has not
@@ -15,22 +15,23 @@ use crate::message::{ServerId, Term};
 use crate::peer::Raft;
 use crate::state::{Role, State};
 
-/// The name of the RPC that has a follower begin an election. Its argument is the leader's term.
+/// The name of the RPC that tells a follower to start an election at once. Its argument is the leader's term.
 pub(super) const TIMEOUT_NOW: &str = "TimeoutNow";
 
-/// The leader of `term` takes no commands before `deadline`.
+/// A leadership transfer in progress. The leader of `term` accepts no commands until `deadline`.
 #[derive(Clone, Copy)]
 pub(crate) struct LeadershipTransfer {
     term: Term,
     begun_at: Instant,
     deadline: Instant,
-    /// A follower that has replied in this round of reads was alive after the transfer began.
+    /// The heartbeat round that began with the transfer. A follower that has replied in this round is known to be
+    /// alive.
     read_round: u64,
 }
 
 impl Raft {
-    /// Hands the leadership to a follower. Waits until the successor leads, or until the deadline, and returns true
-    /// if this server does not lead then.
+    /// Transfers the leadership to a follower, and waits until that follower leads or the deadline passes. Returns true
+    /// if this server is not the leader afterwards.
     ///
     /// Only one follower is asked: two successors would split the vote.
     pub(super) fn transfer_leadership(&self) -> bool {
@@ -57,24 +58,26 @@ impl Raft {
         !state.is_leader()
     }
 
-    /// The leader of `term` wants this server to succeed it. A request that arrives after that term changes nothing.
+    /// Handles a TimeoutNow RPC from the leader of `term` by starting an election at once. Does nothing if that term is
+    /// over.
     pub(super) fn answer_timeout_now(self: &Arc<Self>, term: Term) {
         self.campaign(|state| !state.killed && state.current_term == term && !state.is_leader());
     }
 }
 
 impl State {
-    /// True while this leader takes no commands, since a follower has to catch up with its log.
+    /// Returns true while this leader refuses commands, so that a successor can catch up with its log.
     pub(crate) fn is_transferring_leadership(&self) -> bool {
         self.leadership_transfer.is_some_and(|transfer| self.leads(transfer.term)) && self.has_transfer_waiting()
     }
 
-    /// True while a thread may wait in `transfer_leadership`, which has to see every change of the state.
+    /// Returns true while a thread may be waiting in `transfer_leadership`, and so must be woken on every state change.
     pub(crate) fn has_transfer_waiting(&self) -> bool {
         self.leadership_transfer.is_some_and(|transfer| Instant::now() < transfer.deadline)
     }
 
-    /// Begins a transfer, or joins the transfer that is under way. None if there is no leadership or no successor.
+    /// Begins a leadership transfer, or returns the one in progress. Returns `None` if this server is not the leader or
+    /// has no possible successor.
     fn begin_leadership_transfer(&mut self) -> Option<LeadershipTransfer> {
         if !self.is_leader() || !self.peers().into_iter().any(|peer| self.may_succeed(peer)) {
             return None;
@@ -89,13 +92,14 @@ impl State {
         self.leadership_transfer
     }
 
-    /// True if `peer` is a voter now, and stays a member after the change of members that may be under way.
+    /// Returns true if `peer` may take over as leader. It must be a voter, and stay a member after any ongoing
+    /// membership change.
     fn may_succeed(&self, peer: ServerId) -> bool {
         let configuration = self.configuration();
         configuration.is_voter(peer.0) && configuration.old_and_new().1.contains_key(&peer.0)
     }
 
-    /// A follower that is alive and has the whole log.
+    /// Returns a follower that can take over as leader, because it is alive and has the whole log.
     ///
     /// The leader first waits until its own entries are committed, so that its service can reply to their clients.
     fn choose_successor(&self, transfer: LeadershipTransfer) -> Option<ServerId> {

@@ -1,4 +1,4 @@
-//! A follower whose disk has lost the end of its log gets those entries again.
+//! Detects that a follower's disk has lost the end of its log, so that the leader sends those entries again.
 //!
 //! The paper's disks lose nothing, so its `matchIndex` never moves back. A leader that kept this rule would never go
 //! back far enough for a follower with a damaged disk, and that follower would refuse every request of the term.
@@ -9,7 +9,8 @@ use crate::message::{AppendEntriesArgs, AppendEntriesReply};
 use crate::replication::RequestInfo;
 use crate::state::State;
 
-/// After this many refusals of entries that it had acknowledged, a follower is assumed to have lost them.
+/// How often in a row a follower must refuse entries that it had acknowledged before the leader assumes that it lost
+/// them.
 const REFUSALS_MAX: u32 = 5;
 
 /// Counts how often in a row a follower has refused an entry that it had acknowledged.
@@ -19,7 +20,8 @@ pub(crate) struct LossDetector {
 }
 
 impl State {
-    /// Looks at a reply before the leader handles it.
+    /// Checks an AppendEntries reply for signs that the follower has lost acknowledged entries, and if so resets its
+    /// match index. It runs before the leader handles the reply.
     pub(crate) fn detect_lost_entries(
         &mut self,
         sent: RequestInfo,

@@ -1,4 +1,4 @@
-//! What a cluster on real machines needs beyond the paper. No lab asks for any of it.
+//! The features that a cluster on real machines needs beyond the Raft paper. No lab requires them.
 //!
 //! Each extension is one file, and costs the paper's files a field and a few calls. Sections are those of Ongaro's
 //! thesis, "Consensus: Bridging Theory and Practice".
@@ -50,11 +50,12 @@ pub(crate) use self::skipped_snapshots::SkippedSnapshots;
 use crate::peer::Raft;
 use crate::state::State;
 
-/// A follower or a disk is unresponsive after this many election timeouts without a reply.
+/// The number of election timeouts without a response after which a follower or a disk counts as unresponsive.
 const UNRESPONSIVE_TIMEOUTS: u32 = 10;
 
 impl Raft {
-    /// The RPCs that are not in the paper.
+    /// Returns the handlers of the RPCs that are not in the paper, for snapshot chunks, pre-votes and leadership
+    /// transfer.
     pub(crate) fn extension_service(self: &Arc<Self>) -> Service {
         let [chunks, pre_votes, transfers, timeouts] = [(); 4].map(|()| Arc::clone(self));
         Service::new()

@@ -1,4 +1,4 @@
-//! Batches and pipelining: when a leader sends entries to a follower (§10.2.2 of the thesis).
+//! Decides when a leader sends entries to a follower, using batches and pipelining (§10.2.2 of the thesis).
 //!
 //! An entry leaves at once if no request is on its way. Otherwise the entry waits for the reply, and then leaves with
 //! all entries that came meanwhile, so batches grow with the load. If replies take long, further batches follow without
@@ -18,50 +18,51 @@ use crate::message::Index;
 use crate::replication::{Request, RequestInfo};
 use crate::state::State;
 
-/// The minimum delay before the next batch, after a batch that was not full. Waiting so briefly for the reply costs
-/// less than another message.
+/// The minimum delay between a batch that was not full and the next pipelined batch. Waiting this briefly for the reply
+/// costs less than another message.
 const GAP_MIN: Duration = Duration::from_millis(3);
 
-/// More bytes are not sent again on mere suspicion of a loss: on a slow link the copies would crowd out everything.
+/// The most unacknowledged bytes that a leader resends without proof of a loss. More could saturate a slow link.
 pub(super) const RESENT_BYTES_MAX: usize = 32 << 10;
 
-/// The traffic from a leader to one follower.
+/// The leader's flow-control state for one follower, which tracks the batches of entries in flight.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Flow {
     pub(super) mode: Mode,
-    /// The batches that are on their way, in order. The first batch begins at the follower's next index.
+    /// The unacknowledged batches, oldest first. The first batch begins at the follower's next index.
     in_flight: VecDeque<Batch>,
-    /// How long the follower's last reply took.
+    /// The round-trip time of the last request that the follower replied to.
     round_trip: Duration,
 }
 
-/// How a leader sends to a follower.
+/// The way in which a leader currently replicates to a follower, by probing, by streaming or by snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Mode {
-    /// The next index is a guess, and one batch at a time tries it.
+    /// The follower's next index is only a guess, so the leader sends one batch at a time.
     #[default]
     Probing,
-    /// The last batch with a reply was stored, so several batches may be on their way.
+    /// The follower accepted the last batch that it replied to, so several batches may be in flight.
     Streaming,
     /// The follower gets a snapshot instead of entries.
     Snapshot(SnapshotSender),
 }
 
-/// The entries after `prev` up to `last`, on their way to a follower.
+/// A batch of entries in flight to a follower. It covers the indexes from `prev + 1` to `last`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Batch {
     prev: Index,
     last: Index,
     bytes: usize,
     sent_at: Instant,
-    /// More entries were waiting than fit into this batch.
+    /// True if more entries were waiting than fit into this batch.
     is_full: bool,
-    /// This batch left while an earlier batch had no reply.
+    /// True if this batch was sent while an earlier batch was still unacknowledged.
     is_pipelined: bool,
 }
 
 impl State {
-    /// A follower has replied, and the reply is handled. Notes the time, and draws conclusions about earlier requests.
+    /// Records the time of a follower's reply, after the reply was handled. Treats much older unacknowledged requests
+    /// as lost.
     pub(crate) fn note_reply(&mut self, sent: RequestInfo) {
         let heartbeat = self.tuning.timeouts.heartbeat;
         let Some(progress) = self.progress_if_current(sent.to, sent.term) else { return };
@@ -81,7 +82,7 @@ impl State {
 }
 
 impl Flow {
-    /// True if no entries are on their way.
+    /// Returns true if no entries are in flight to the follower.
     pub(crate) fn is_idle(&self) -> bool {
         self.in_flight.is_empty()
     }
@@ -90,13 +91,13 @@ impl Flow {
         matches!(self.mode, Mode::Snapshot(_))
     }
 
-    /// The last entry that is on its way, if any.
+    /// Returns the index of the last entry in flight to the follower, if any.
     pub(crate) fn last_in_flight(&self) -> Option<Index> {
         self.in_flight.back().map(|newest| newest.last)
     }
 
-    /// When the next batch or the next part of a snapshot may leave. None if a reply has to come first. `at_once` is a
-    /// moment in the past.
+    /// Returns when the next batch or snapshot chunk may be sent, or `None` if a reply must arrive first. `at_once` is
+    /// a past instant that stands for "immediately".
     pub(crate) fn ready_at(&self, at_once: Instant, window: usize) -> Option<Instant> {
         match (&self.mode, self.in_flight.back()) {
             (Mode::Snapshot(sender), _) => sender.is_due().then_some(at_once),
@@ -109,14 +110,15 @@ impl Flow {
         }
     }
 
-    /// A heartbeat is due. The batches without a reply are taken for lost, unless they are too large to repeat.
+    /// Treats the unacknowledged batches as lost when a heartbeat is due, unless they are too large to resend.
     pub(crate) fn stop_waiting(&mut self) {
         if self.in_flight.iter().map(|batch| batch.bytes).sum::<usize>() <= RESENT_BYTES_MAX {
             self.forget_in_flight();
         }
     }
 
-    /// A request leaves for a follower whose next index is `next`. The leader's log ends at `log_end`.
+    /// Records the entries of `request` as a batch in flight. `next` is the follower's next index, and `log_end` is the
+    /// leader's last index.
     pub(crate) fn note_request(&mut self, request: &Request, next: Index, log_end: Index, now: Instant) {
         if let Request::Append(args) = request
             && !args.entries.is_empty()
@@ -128,7 +130,7 @@ impl Flow {
         }
     }
 
-    /// The follower has stored all entries up to `stored`.
+    /// Records that the follower has stored all entries up to `stored`, so that they are no longer in flight.
     pub(crate) fn note_success(&mut self, stored: Index) {
         self.in_flight.retain(|batch| batch.last > stored);
         if !matches!(&self.mode, Mode::Snapshot(sender) if sender.last_included().index > stored) {
@@ -136,9 +138,9 @@ impl Flow {
         }
     }
 
-    /// The follower has refused the entries after `refused`, which is not the entry before its next index. If these
-    /// entries were pipelined, they have overtaken the batch before them, or that batch is lost. They are sent again
-    /// when that batch has its reply.
+    /// Handles a follower's refusal of the batch after index `refused`, when that batch does not start at its next
+    /// index. If the batch was pipelined, its predecessor is late or lost, so it is resent once the predecessor has a
+    /// reply.
     pub(crate) fn note_gap(&mut self, refused: Index) {
         if let Some(slot) = self.in_flight.iter().position(|batch| batch.is_pipelined && batch.prev == refused) {
             self.in_flight.truncate(slot);
@@ -146,7 +148,7 @@ impl Flow {
         }
     }
 
-    /// Takes all batches that are on their way for lost.
+    /// Treats all batches in flight as lost, and goes back to sending one batch at a time.
     pub(crate) fn forget_in_flight(&mut self) {
         if !self.in_flight.is_empty() {
             self.in_flight.clear();

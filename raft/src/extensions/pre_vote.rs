@@ -17,7 +17,7 @@ use crate::message::{RequestVoteArgs, RequestVoteReply};
 use crate::peer::Raft;
 use crate::state::State;
 
-/// The name of the RPC. It has the messages of RequestVote, and asks for the term that the election would have.
+/// The name of the pre-vote RPC. It uses the messages of RequestVote, with the term that the election would have.
 pub(super) const METHOD: &str = "PreVote";
 
 impl Raft {
@@ -57,16 +57,16 @@ impl Raft {
         });
     }
 
-    /// Replies when the term in the reply is on disk. So a server whose disk hangs encourages no election, in which it
-    /// could not vote.
+    /// Handles a pre-vote request, and replies once this server's term is on disk. So a server with a hung disk never
+    /// encourages an election in which it could not vote.
     pub(super) fn answer_pre_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         self.persist(|state| state.handle_pre_vote(args))
     }
 }
 
 impl State {
-    /// A server that restarts may have heard a leader a moment ago, so it waits for an election timeout before it grants
-    /// a pre-vote.
+    /// Makes a restarted server refuse pre-votes for one election timeout, since it may have heard a leader just
+    /// before.
     pub(crate) fn assume_a_leader(&mut self) {
         self.leader_heard_at = Some(Instant::now());
     }

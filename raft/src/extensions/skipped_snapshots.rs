@@ -1,4 +1,4 @@
-//! A leader skips a few snapshots while a follower still needs their entries.
+//! Lets a leader skip a few snapshots while a follower still needs the log entries that they would discard.
 //!
 //! Otherwise a follower could get one large snapshot after the other, each outdated by the time it has arrived.
 
@@ -13,7 +13,8 @@ use crate::state::{Role, State};
 pub(crate) struct SkippedSnapshots(usize);
 
 impl State {
-    /// True if the log keeps its entries up to `index`, and the service's snapshot is ignored.
+    /// Returns true if the leader should ignore the service's snapshot at `index`, since a follower still needs those
+    /// entries.
     pub(crate) fn skips_snapshot(&mut self, index: Index) -> bool {
         let needs_entries =
             |peer: &Progress| peer.first_unsent() <= index && !self.is_unresponsive(peer.heard_at, Instant::now());

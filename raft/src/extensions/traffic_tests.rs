@@ -1,4 +1,4 @@
-//! What three simulated servers send, and when: on slow links, with a slow disk, with a large snapshot.
+//! Tests what three simulated servers send and when, with slow links, a slow disk or a large snapshot.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ pub(super) struct Server {
     pub(super) applied: Receiver<ApplyMsg>,
 }
 
-/// Starts one of the servers S0, S1 and S2.
+/// Starts a Raft server on `node`, as a member of the cluster of S0, S1 and S2.
 pub(super) fn start(network: &Network, node: Node) -> Server {
     let ends = ["S0", "S1", "S2"].map(|name| network.end(node, node).to(name)).to_vec();
     let (apply, applied) = channel::unbounded();
@@ -30,8 +30,8 @@ pub(super) fn start(network: &Network, node: Node) -> Server {
     Server { node, raft, applied }
 }
 
-/// Runs `body` with servers that are 40 ms apart, and have applied one command. The leader is the first,
-/// and no election follows.
+/// Runs `body` on three servers that are 40 ms apart and have applied one command. The first server is the leader, and
+/// its term must not change.
 fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
     let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
         let mut limits = Limits::default();

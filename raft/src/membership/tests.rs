@@ -1,4 +1,4 @@
-//! The rules of §6, one state at a time.
+//! Unit tests of the rules for membership changes (§6), each on the state of a single server.
 
 use super::*;
 use crate::message::{EntryId, RequestVoteArgs};
@@ -12,7 +12,7 @@ fn takes(leader: &mut State, configuration: &Configuration) -> bool {
     leader.append_command(configuration.to_command().into()).is_ok()
 }
 
-/// The leader and these peers store its log. Returns its configuration then.
+/// Lets the leader and `peers` store the leader's whole log, and returns the leader's resulting configuration as text.
 fn after(leader: &mut State, peers: &[u32]) -> String {
     let last = leader.log.last();
     leader.last_saved = last;
@@ -68,7 +68,8 @@ fn a_stranger_is_heard_only_without_a_leader_2e() {
     outcome.result.unwrap();
 }
 
-/// A candidate with the joint configuration needs its vote, and may have an older log.
+/// A new server can win an election once its log has the change that adds it. This matters because a candidate with the
+/// joint configuration may need its vote, yet have an older log.
 #[test]
 fn a_new_server_can_be_elected_once_it_has_its_change_2e() {
     let mut added = server_named(3, 3);

@@ -1,4 +1,4 @@
-//! Replication without a thread: the rules on tables, Figure 7, Figure 8.
+//! Tests the replication rules on `State` alone, without threads, including the scenarios of Figures 7 and 8.
 
 use super::*;
 use crate::message::RequestVoteReply;
@@ -19,7 +19,7 @@ fn terms_of(state: &State) -> Vec<Term> {
     state.log.entries_from(state.log.base().index + 1, usize::MAX).iter().map(|entry| entry.term).collect()
 }
 
-/// What `leader` would send to `peer` now.
+/// Returns the request that `leader` sends to `peer` now.
 fn request_to(leader: &mut State, peer: ServerId) -> Request {
     leader.next_request(peer, Instant::now()).expect("something is due")
 }
@@ -31,7 +31,7 @@ fn append_to(leader: &mut State, peer: ServerId) -> AppendEntriesArgs {
     }
 }
 
-/// AppendEntries.1, and who restarts whose timer (Followers.2).
+/// A heartbeat is accepted and restarts the election timer, unless its term is stale (AppendEntries.1, Followers.2).
 #[test]
 fn a_heartbeat_counts_if_its_term_is_not_over_2a() {
     for (own, sent, success, term_after, heard) in
@@ -46,7 +46,7 @@ fn a_heartbeat_counts_if_its_term_is_not_over_2a() {
     }
 }
 
-/// Followers.2: a leader is heard also where the logs do not fit.
+/// A request of the current leader restarts the election timer even if the logs do not match (Followers.2).
 #[test]
 fn a_refused_request_restarts_the_timer_2b() {
     let mut state = server(2, None);
@@ -55,7 +55,7 @@ fn a_refused_request_restarts_the_timer_2b() {
     assert_ne!(state.election_deadline, before);
 }
 
-/// Candidates.3.
+/// A candidate becomes a follower when it hears from the leader of its term (Candidates.3).
 #[test]
 fn a_candidate_follows_the_leader_of_its_term_2a() {
     let mut state = server(0, None);
@@ -74,7 +74,7 @@ fn a_candidate_does_not_follow_a_leader_of_the_past_2a() {
     assert!(matches!(state.role, Role::Candidate { .. }));
 }
 
-/// AllServers.2, in an answer.
+/// A leader steps down when an AppendEntries reply carries a higher term (AllServers.2).
 #[test]
 fn an_answer_of_a_later_term_deposes_2a() {
     let mut state = leader_of(3, &[]);
@@ -85,7 +85,8 @@ fn an_answer_of_a_later_term_deposes_2a() {
     state.check_invariants();
 }
 
-/// AppendEntries.2 to .5, one request on one log: what becomes of it.
+/// A follower refuses, truncates, appends and commits as AppendEntries.2 to .5 require, for a table of logs and
+/// requests.
 #[test]
 fn the_receivers_rules_2b() {
     // log | prev, entries, leader's commit -> success, log after, commit after
@@ -114,9 +115,8 @@ fn the_receivers_rules_2b() {
     }
 }
 
-/// Figure 7: six followers when the leader of term 8 comes to power. Each ends
-/// with the leader's log, and it takes a request for each term that is in the
-/// way, not one for each entry.
+/// The leader of Figure 7 repairs each of the six followers' logs, with one request per conflicting term, not per
+/// entry.
 #[test]
 fn the_six_logs_of_figure_7_2b() {
     let leaders_log = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
@@ -145,8 +145,7 @@ fn the_six_logs_of_figure_7_2b() {
     }
 }
 
-/// Leaders.4 on a table: what is stored where, and what is committed by it.
-/// The leader of term 3 has entries of these terms.
+/// A leader commits an entry that a majority has stored only if the entry is of its own term (Leaders.4).
 #[test]
 fn a_majority_commits_what_is_of_the_own_term_2b() {
     let log = [1, 2, 2, 3, 3];
@@ -176,8 +175,7 @@ fn a_majority_commits_what_is_of_the_own_term_2b() {
     }
 }
 
-/// A request that begins before the base is met by what the snapshot stands for:
-/// what it brings beyond is stored, and nothing else changes.
+/// A follower accepts an AppendEntries that starts inside its snapshot, and stores only the entries after the snapshot.
 #[test]
 fn a_request_from_before_the_snapshot_brings_what_is_new_2d() {
     for (prev, terms, after) in
@@ -195,7 +193,7 @@ fn a_request_from_before_the_snapshot_brings_what_is_new_2d() {
     }
 }
 
-/// AppendEntries.5: an old request does not take a commit back.
+/// A delayed old request does not lower a follower's commit index (AppendEntries.5).
 #[test]
 fn a_commit_index_never_falls_2b() {
     let mut state = server(1, None);
@@ -204,7 +202,7 @@ fn a_commit_index_never_falls_2b() {
     assert_eq!(state.commit_index, 3);
 }
 
-/// Leaders only send: one that was deposed has nothing due.
+/// A deposed leader sends no more requests.
 #[test]
 fn whoever_was_deposed_sends_nothing_2a() {
     let mut leader = leader_of(3, &[]);
@@ -212,7 +210,7 @@ fn whoever_was_deposed_sends_nothing_2a() {
     assert!(leader.first_request_due().is_none());
 }
 
-/// Persistent: what is not on the leader's own disk does not count as its own.
+/// A leader counts its own copy of an entry toward a majority only once that copy is on disk (rule Persistent).
 #[test]
 fn a_leader_counts_itself_for_what_is_saved_2c() {
     let mut leader = leader_of(3, &[]);
@@ -227,9 +225,8 @@ fn a_leader_counts_itself_for_what_is_saved_2c() {
     assert_eq!(leader.commit_index, 2);
 }
 
-/// Figure 8, from (a) to (e), with the five servers' states and no network.
-/// In (c) an entry of term 2 is on a majority and is not committed; in (d) it
-/// is replaced; in (e) it is committed, with one of term 4.
+/// Replays Figure 8 on five servers without a network. An entry of term 2 is on a majority but uncommitted in (c), is
+/// replaced in (d), and is committed together with an entry of term 4 in (e).
 #[test]
 fn figure_8_step_by_step_2c() {
     /// Elects `candidate` with the votes of `voters`.
@@ -244,7 +241,7 @@ fn figure_8_step_by_step_2c() {
         }
         assert!(servers[candidate].is_leader());
     }
-    /// Lets `leader` send to `peer` until it has all, or `max` requests.
+    /// Delivers up to `max` requests from `leader` to `peer`, with their replies. Stops early when none is due.
     fn replicate(servers: &mut [State], leader: usize, peer: usize, max: usize) {
         let id = ServerId(peer as u32);
         for _ in 0..max {
@@ -305,7 +302,7 @@ fn figure_8_step_by_step_2c() {
     }
 }
 
-/// StaleReply: an answer to what is not asked any more changes nothing.
+/// Stale AppendEntries replies do not change the leader's record of the follower (StaleReply).
 #[test]
 fn late_answers_move_nothing_2b() {
     let mut leader = leader_of(3, &[1, 1, 2, 2]);
@@ -328,8 +325,8 @@ fn late_answers_move_nothing_2b() {
     }
 }
 
-/// One request at a time carries what came meanwhile, up to the limit, and
-/// nothing is sent twice before a heartbeat is due.
+/// Commands that arrive while a request is in flight go together in the next batch, up to the batch limit. Nothing is
+/// resent before a heartbeat is due.
 #[test]
 fn commands_that_come_together_go_together_2b() {
     let mut leader = leader_of(3, &[]);
@@ -355,7 +352,7 @@ fn commands_that_come_together_go_together_2b() {
     assert_eq!((again.prev.index, again.entries.len()), (1, 3));
 }
 
-/// A new leader's first heartbeat is due at once (Leaders.1), and tells all.
+/// A new leader sends a heartbeat to every follower at once (Leaders.1).
 #[test]
 fn a_new_leader_is_heard_at_once_2a() {
     let mut leader = leader_of(3, &[1, 2]);

@@ -1,4 +1,4 @@
-//! The contents of `tests/course.toml`.
+//! Defines and parses `tests/course.toml`, which sets a course's parts, points, seeds and starter files.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -7,24 +7,24 @@ use std::path::Path;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-/// The path of the course's file, from the root of a workspace.
+/// The path of the course's configuration file, relative to the workspace root.
 pub const COURSE_FILE: &str = "tests/course.toml";
-/// The version of the file's format. It rises when an older program would misread a newer file.
+/// The format version of `course.toml`. It rises when an older program would misread a newer file.
 const VERSION: u32 = 1;
-/// The keys at the top level of the file.
+/// The keys that are allowed at the top level of `course.toml`.
 const KEYS: [&str; 5] = ["version", "points", "seeds", "part", "starter"];
 
-/// A course. A table that its file lacks has the values of `defaults.toml`.
+/// The configuration of a course, from `course.toml`. A missing table gets the values of `defaults.toml`.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Course {
-    /// What findings cost.
+    /// The points that warnings and safety violations cost in grading.
     #[serde(default, rename = "points")]
     pub weights: Weights,
-    /// How many seeds a graded run has.
+    /// The number of seeds with which grading runs each test.
     #[serde(default = "default_seeds")]
     pub seeds: Seeds,
-    /// The parts, in the order in which they are solved.
+    /// The parts of the course, such as 2A, in the order in which students solve them.
     #[serde(default = "default_parts", rename = "part")]
     pub parts: Vec<Part>,
     /// The files that students are given.
@@ -32,41 +32,41 @@ pub struct Course {
     pub starter: StarterFiles,
 }
 
-/// What findings cost, in per cent of the points of a part.
+/// The grading penalties for warnings and safety violations, in per cent of a part's points.
 #[derive(Clone, Copy, PartialEq, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Weights {
-    /// The cost of the warnings of one rule.
+    /// The deduction for each rule that has warnings, in per cent of the part's points.
     pub warning_percent: f64,
-    /// The most that all warnings cost together.
+    /// The maximum deduction for all warnings together, in per cent of the part's points.
     pub warnings_max_percent: f64,
-    /// The most that a part with a safety violation earns.
+    /// The maximum score of a part that has a safety violation, in per cent of its points.
     pub safety_cap_percent: f64,
 }
 
-/// How many seeds a graded run gives each test.
+/// The numbers of seeds with which grading runs the tests.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Seeds {
-    /// The number for an ordinary test.
+    /// The number of seeds for an ordinary test.
     pub default: NonZeroU32,
-    /// The number for a test that draws its setup and its faults from the seed.
+    /// The number of seeds for a test that draws its setup and its faults from the seed.
     pub adversary: NonZeroU32,
-    /// The tests that have a number of their own.
+    /// The number of seeds for individual tests, by test name. It overrides `default` and `adversary`.
     #[serde(default)]
     pub tests: BTreeMap<String, NonZeroU32>,
 }
 
-/// A part of a course.
+/// One assignment of a course, such as 2A, with its handout and its tests.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Part {
-    /// The part's name, which ends the names of its tests: `2a`.
+    /// The part's name, such as `2a`, which is also the suffix of its tests' names.
     pub name: String,
-    /// The part's subject.
+    /// The title that names the part's topic.
     pub title: String,
     /// The folder of the crate in which students write the part.
     #[serde(rename = "crate")]
@@ -76,29 +76,29 @@ pub struct Part {
     /// The earlier parts that this part builds on.
     #[serde(default)]
     pub needs: Vec<String>,
-    /// The tests of a bonus run only when they are named, or once the student has begun it.
+    /// Whether the part is a bonus, whose tests run only when they are named or once the student has begun it.
     #[serde(default)]
     pub bonus: bool,
-    /// A student has begun the bonus if the code in one source file has all of these words.
+    /// The words that show that a student has begun this bonus part, if the code of one source file contains them all.
     #[serde(default)]
     pub begun_with: Vec<String>,
     /// The points of each test, by its name.
     pub tests: BTreeMap<String, u16>,
 }
 
-/// The files of the repository that a starter is made from.
+/// The files of the repository that go into a starter, which is the workspace that students are given.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct StarterFiles {
-    /// The files and folders that are copied.
+    /// The files and folders that are copied into the students' workspace.
     pub copied: Vec<String>,
-    /// The files and folders among them that students do not get.
+    /// The files and folders within `copied` that students do not get.
     pub left_out: Vec<String>,
-    /// The folders of the crates whose own tests are turned off in a starter.
+    /// The folders of the crates whose own tests are turned off in the students' workspace.
     #[serde(default)]
     pub untested: Vec<String>,
-    /// The crates whose solution may be given to a course that begins after them.
+    /// The crates that students may get already solved, if their course begins with a later lab.
     pub given_solved: Vec<String>,
 }
 
@@ -136,7 +136,7 @@ impl Course {
         crate::read(&root.join(COURSE_FILE), Self::parse)
     }
 
-    /// Parses the contents of the course's file, which are None if it is missing.
+    /// Parses the contents of `course.toml`. `None` stands for a missing file, and gives the default course.
     ///
     /// # Errors
     ///
@@ -161,12 +161,12 @@ impl Course {
         course.check().map(|()| course)
     }
 
-    /// The part with this name.
+    /// Returns the part of the course with this name, if there is one.
     pub fn part(&self, name: &str) -> Option<&Part> {
         self.parts.iter().find(|part| part.name == name)
     }
 
-    /// The parts with these names, in the order of the course.
+    /// Returns the parts with these names, in the order of the course.
     ///
     /// # Errors
     ///
@@ -181,7 +181,7 @@ impl Course {
         }
     }
 
-    /// Finds the mistakes that the types do not rule out.
+    /// Checks what parsing cannot: the ranges of percentages, and the names of parts, prerequisites and tests.
     fn check(&self) -> Result<(), String> {
         let weights = [
             ("warning_percent", self.weights.warning_percent),

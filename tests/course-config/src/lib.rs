@@ -1,4 +1,4 @@
-//! A course as data: `tests/course.toml`, and `[workspace.metadata.raftlab]` in a workspace's `Cargo.toml`.
+//! Reads a course's configuration from `tests/course.toml`, and from `[workspace.metadata.raftlab]` in `Cargo.toml`.
 //!
 //! The first file describes the whole course, and the second says which parts and which handout one workspace has.
 //! The tests and the starter both read them through this crate.
@@ -13,7 +13,7 @@ mod workspace;
 pub use self::course::{COURSE_FILE, Course, Part, Seeds, StarterFiles, Weights};
 pub use self::workspace::{Metadata, workspace_around};
 
-/// Reads a file of a workspace, and parses its contents, which are None if it is missing. An error names the file.
+/// Reads the file at `path` and passes its contents to `parse`, or `None` if it is missing. An error names the file.
 fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T, String>) -> Result<T, String> {
     let parsed = match std::fs::read(path) {
         Ok(bytes) => parse(Some(&bytes)),

@@ -1,10 +1,10 @@
-//! Where a workspace is, and what its `Cargo.toml` says about the course.
+//! Finds the root of a workspace, and reads the course settings in its `Cargo.toml`.
 
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-/// The root of the nearest workspace of the labs that contains `folder`.
+/// Returns the root of the nearest Raftlab workspace that contains `folder`.
 pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
     let is_root = |root: &&Path| root.join("raft/Cargo.toml").is_file() && root.join("tests/Cargo.toml").is_file();
     folder.ancestors().find(is_root).map(Path::to_owned)
@@ -15,7 +15,7 @@ pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Metadata {
-    /// The number of the handout that the student was given. None stands for the first handout.
+    /// The version number of the handout that the student was given. `None` stands for the first one.
     pub handout: Option<i64>,
     /// The parts that the student writes. None stands for all parts of the course.
     pub parts: Option<Vec<String>>,

@@ -1,4 +1,4 @@
-//! How long a student waits in a new workspace for the first result: the first build, and one test.
+//! Benchmarks how long a student waits for the first result in a new workspace: the first build and one test.
 //!
 //! `cargo bench -p course --bench first_build` makes a starter and runs `cargo lab run initial_election_2a` in it, with
 //! an empty target folder. The crates are downloaded before the clock starts. `LAB_PEER_WORKSPACE` may name a second
@@ -31,7 +31,7 @@ fn main() {
     }
 }
 
-/// The seconds of wall time and of CPU time, in a new starter of this workspace.
+/// Creates a student workspace from `workspace`, and returns the wall and CPU seconds of its first build and test.
 fn measure(workspace: &Path) -> [f64; 2] {
     let starter = env::temp_dir().join(format!("raftlab-first-build-{}", std::process::id()));
     let made = cargo(workspace).args(["lab", "starter"]).arg(&starter).output().expect("cargo starts");
@@ -54,7 +54,7 @@ fn cargo(folder: &Path) -> Command {
     cargo
 }
 
-/// The CPU time of the child processes that have ended: `cutime` and `cstime` of proc(5). Not a number without `/proc`.
+/// Returns the CPU seconds of ended child processes (`cutime` and `cstime` in proc(5)), or NaN without `/proc`.
 fn cpu_seconds_of_children() -> f64 {
     const TICKS_PER_SECOND: f64 = 100.0;
     let Ok(stat) = fs::read_to_string("/proc/self/stat") else { return f64::NAN };

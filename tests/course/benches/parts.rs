@@ -1,4 +1,4 @@
-//! What one seed of each part costs: the CPU time of its runs, and their steps.
+//! Benchmarks the CPU time and the simulator steps that the tests of each lab part take for one seed.
 //!
 //! `cargo bench -p course --bench parts` measures `cargo lab`, which is the build that students run. Words after `--`
 //! choose parts. Two environment variables name other programs:
@@ -17,7 +17,7 @@ use std::process::{Command, Stdio};
 
 use serde::Deserialize;
 
-/// Each part, and how many of its seeds are run in one round: about a second's worth, or one seed.
+/// The lab parts, each with the number of seeds to run per round: about a second's worth, but at least one.
 const PARTS: [(&str, u64); 6] = [("2a", 40), ("2b", 15), ("2c", 2), ("2d", 6), ("3a", 1), ("3b", 1)];
 const ROUNDS: usize = 5;
 
@@ -28,7 +28,7 @@ struct RunLine {
     steps: Option<u64>,
 }
 
-/// The mean cost of one seed of all tests of a part.
+/// The mean cost of running all tests of a lab part with one seed.
 #[derive(Clone, Copy)]
 struct Cost {
     cpu_ms: f64,
@@ -59,7 +59,7 @@ fn main() {
     }
 }
 
-/// The program that an environment variable names. A relative path begins at the root of the workspace.
+/// Returns the program path in this environment variable, if set. A relative path starts at the workspace root.
 fn program_named_by(variable: &str) -> Option<PathBuf> {
     env::var_os(variable).map(|path| workspace().join(path))
 }
@@ -74,7 +74,8 @@ fn cargo_lab() -> Command {
     command
 }
 
-/// A `lab` refuses to run in a workspace whose sources it was not built from, so this command runs outside of any.
+/// Returns a command that runs this `lab` binary outside any workspace, since it refuses one that it was not built
+/// from.
 fn command_of(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.current_dir(env::temp_dir());

@@ -1,4 +1,4 @@
-//! What it costs to watch a run, and to record it.
+//! Benchmarks the CPU cost of checking Raft's rules during a test run, and of recording the run's events.
 //!
 //! `cargo bench -p course` runs each of the course's tests of parts 2A to 2D under the same
 //! seeds in four ways:
@@ -14,7 +14,7 @@
 //! so that a machine that is busy for a while is busy for all of them. Words after `--`
 //! choose tests by part of their name.
 //!
-//! What the watchers find is for `cargo lab bugs`.
+//! This benchmark measures only the cost. `cargo lab bugs` measures what the watchers find.
 
 use std::time::Duration;
 
@@ -22,15 +22,15 @@ use tests::harness::Watching;
 use tests::run::run_watching;
 use tests::suites::{self, LabTest};
 
-/// Seeds of a test; its figure is the mean.
+/// The number of seeds that each test is run with. The printed time is their mean.
 const SEEDS: u64 = 10;
-/// Each seed is run so often each way; the fastest counts.
+/// How many times each seed is run in each mode. Only the fastest run counts.
 const ROUNDS: usize = 3;
-/// Bare, watched, recorded, again.
+/// The four modes that are compared (bare, watched, recorded, again), each as a checking level and whether to record.
 const WAYS: [(Watching, bool); 4] =
     [(Watching::Nothing, false), (Watching::Steps, false), (Watching::Steps, true), (Watching::Promises, true)];
 
-/// CPU milliseconds of a run, each way.
+/// The CPU milliseconds of one run in each of the four modes of `WAYS`.
 type Cost = [f64; WAYS.len()];
 
 fn main() {

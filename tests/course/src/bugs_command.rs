@@ -1,4 +1,4 @@
-//! `lab bugs`: the bug bank against the suites.
+//! Implements `lab bugs`, which plants known bugs in the solution and checks that the test suites find them.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -81,7 +81,8 @@ impl Bugs {
         Ok(bank.iter().filter(is_wanted).collect())
     }
 
-    /// Measures a row for each bug. A bug that cannot be tried has no row, and the reason is printed at once.
+    /// Tests each bug and returns its table row. If a bug cannot be tested, prints the reason at once and omits its
+    /// row.
     fn measure_all<'a>(&self, registry: &Registry, root: &Path, bugs: &[&'a Bug]) -> Result<Vec<Row<'a>>, String> {
         let copy = ScratchCopy::open(root)?;
         let bar = progress_bar(bugs.len() as u64 * u64::from(self.blocks));

@@ -20,7 +20,7 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Makes a folder below `temporary` for the calling test alone. It looks like a workspace in which nothing was run.
+    /// Creates a `Cli` whose folder, below `temporary`, belongs to the calling test and looks like a fresh workspace.
     pub fn new(program: impl Into<PathBuf>, temporary: &str) -> Self {
         let test = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
         let cli = Self { program: program.into(), folder: Path::new(temporary).join(test), variables: Vec::new() };
@@ -38,7 +38,8 @@ impl Cli {
         cli
     }
 
-    /// Prepares a command, whose arguments are separated by spaces. It inherits no variable that changes a run.
+    /// Prepares a command with these space-separated arguments, without the inherited variables that would alter a test
+    /// run.
     pub fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(&self.program);
         for name in ["CARGO_TARGET_DIR", "LAB_STRICT", "LAB_SEED", "LAB_SEEDS"] {
@@ -49,17 +50,17 @@ impl Cli {
         command
     }
 
-    /// Runs a command to its end.
+    /// Runs the program with these space-separated arguments, and returns its exit code and output.
     pub fn run(&self, arguments: &str) -> Finished {
         Finished::new(arguments, self.command(arguments).output().expect("the command starts"))
     }
 
-    /// Reads a file of the folder.
+    /// Reads the file at `path` in the test's working folder.
     pub fn read(&self, path: &str) -> String {
         fs::read_to_string(self.folder.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
     }
 
-    /// Writes a file into the folder.
+    /// Writes a file at `path` in the test's working folder, and creates missing parent folders.
     pub fn write(&self, path: &str, contents: impl AsRef<[u8]>) {
         let path = self.folder.join(path);
         let written = fs::create_dir_all(path.parent().unwrap_or(&path)).and_then(|()| fs::write(&path, contents));
@@ -67,7 +68,7 @@ impl Cli {
     }
 }
 
-/// A command that has ended. Each check panics with the whole output if it fails, and returns the command otherwise.
+/// The exit code and output of a finished command. Its checks can be chained, and a failed one panics with all output.
 #[derive(Clone)]
 pub struct Finished {
     arguments: String,
@@ -86,7 +87,7 @@ impl Finished {
         Self { arguments: arguments.to_owned(), code: output.status.code(), stdout, stderr }
     }
 
-    /// Checks the exit code.
+    /// Asserts that the command exited with `code`.
     #[track_caller]
     pub fn exits(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{self}");
@@ -126,7 +127,7 @@ impl std::fmt::Display for Finished {
     }
 }
 
-/// Returns the lines of the long report on a test, without the stacks that may follow it.
+/// Returns the lines of the failure report for `test` in `output`, without the stack traces that may follow it.
 pub fn report_of<'a>(output: &'a str, test: &str) -> Vec<&'a str> {
     let start = format!("FAILED {test}:");
     let lines = output.lines().skip_while(|line| !line.starts_with(&start));

@@ -1,4 +1,4 @@
-//! For whoever maintains a course: what students neither need nor should see.
+//! Tools for the maintainers of a course, which students neither need nor should see.
 //!
 //! | module | is |
 //! |---|---|

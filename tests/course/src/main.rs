@@ -1,4 +1,4 @@
-//! The `lab` command with those for maintainers. `cargo lab bugs` starts it.
+//! The `lab` command plus the maintainers' subcommands `bugs`, `habits` and `starter`. `cargo lab bugs` starts it.
 //!
 //! Boundary: arguments in, an exit code out.
 

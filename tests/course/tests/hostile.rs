@@ -1,4 +1,4 @@
-//! Bad programs, and the pool of workers that survives them.
+//! Tests that the runner's pool of worker processes survives and correctly reports misbehaving programs.
 //!
 //! The programs are in `course::hostile`, each with the report that it must get. All are run at once. Those that are hard
 //! on their process are run again, each between two innocent programs in one worker. `hostile_under_cargo.rs` runs the
@@ -12,20 +12,21 @@ use course::hostile::{self, CPU_LIMIT_MS, Needs, Program};
 use serde_json::{Value, json};
 use tests::check::Kind;
 
-/// A memory limit below a student's, to spare the machine. A report with a stack needs some of it for debug information.
+/// The option for a memory limit below a student's, to spare the machine. It leaves room for a backtrace's debug
+/// information.
 const MEMORY: &str = "--limit-memory-mib 1024";
-/// A time limit for programs that stand still. It is over before the watchdog inside the process reports them, and it is
-/// long enough to count towards giving a test up.
+/// The option for a wall-time limit that expires before the in-process watchdog reports a hung program. It is still
+/// long enough that repeated timeouts make the runner give up the test.
 const WALL: &str = "--limit-wall-ms 1100";
-/// The message for a run that reaches that limit.
+/// The failure message of a run that exceeds the wall-time limit `WALL`.
 const TIMED_OUT: &str = "no end after 1.1 s of wall time";
 
-/// The `hostile` command, for which every warning is an error.
+/// Returns a `Cli` for the `hostile` binary in strict mode, where every warning is an error.
 fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_hostile"), env!("CARGO_TARGET_TMPDIR")).with("LAB_STRICT", "1")
 }
 
-/// Runs tests, with the long report of each.
+/// Executes `run` with these arguments, with verbose reports and by default with the memory limit `MEMORY`.
 fn run(cli: &Cli, arguments: &str) -> Finished {
     cli.run(&format!("run {arguments} --verbose {}", if arguments.contains("--limit-memory") { "" } else { MEMORY }))
 }
@@ -38,7 +39,7 @@ fn names(needs: Needs) -> String {
     Vec::from_iter(needing(needs).map(|program| program.test.name)).join(" ")
 }
 
-/// True if the card has a row that begins with these cells.
+/// Returns whether the printed report card has a row that begins with these cells.
 fn has_row(output: &Finished, cells: [&str; 3]) -> bool {
     output.stdout.lines().any(|line| line.split_whitespace().take(3).eq(cells))
 }
@@ -63,7 +64,7 @@ fn assert_reported<'a>(programs: impl IntoIterator<Item = &'a Program>, output: 
     }
 }
 
-/// Runs a program between two innocent programs, which must not notice.
+/// Runs the named program between two well-behaved ones in one worker, and asserts that each gets its expected result.
 fn survives(name: &str) {
     let program = hostile::find(name);
     let memory = if program.needs == Needs::LittleMemory { "--limit-memory-mib 64" } else { MEMORY };
@@ -81,7 +82,8 @@ macro_rules! hard_on_their_process {
             }
         )*
 
-        /// A program with a limit of its own that is missing here would never be run.
+        /// Every program that needs a low memory limit is listed in this macro call, since it would never run
+        /// otherwise.
         #[test]
         fn every_program_with_a_limit_is_here() {
             let here = [$(stringify!($name)),*];
@@ -120,14 +122,16 @@ hard_on_their_process! {
     forger_pretenders
 }
 
-/// There are more workers than processors, so that the programs that wait do so side by side.
+/// Each misbehaving program gets its own report when all run at once. Eight workers let the blocked ones wait in
+/// parallel.
 #[test]
 fn all_at_once_cost_each_other_nothing() {
     let output = cli().run(&format!("run {} --seeds 1 --jobs 8 --verbose", names(Needs::Nothing)));
     assert_reported(needing(Needs::Nothing), &output.exits(13), 1);
 }
 
-/// The wall time does not count: on a busy machine it takes a while to use up the CPU time.
+/// A slow program is stopped by the CPU limit. The wall-time limit is set high, since a busy machine yields CPU time
+/// slowly.
 #[test]
 fn a_slow_program_is_stopped_after_its_cpu_time() {
     let arguments = format!("{} innocent_last --seeds 1 --jobs 2 --limit-wall-ms 600000", names(Needs::CpuLimit));
@@ -137,7 +141,7 @@ fn a_slow_program_is_stopped_after_its_cpu_time() {
     assert_eq!(output.stdout.matches(": its steps are too slow").count(), 2, "{output}");
 }
 
-/// Each kind is run by itself, because a command exits with the lowest code of its runs.
+/// Each kind of failure has its own exit code. The programs run separately, since a command exits with the lowest code.
 #[test]
 fn each_kind_has_its_exit_code() {
     for (test, code) in [
@@ -168,7 +172,8 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
     run(&cli(), "dice --seeds 3 --jobs 1").exits(0);
 }
 
-/// One seed is enough with any number of workers, because the two processes never have the same history.
+/// One seed reveals nondeterminism with any number of workers, since the two compared processes never have the same
+/// history.
 #[test]
 fn two_processes_differ_at_once_and_at_a_place() {
     let cli = cli();
@@ -250,7 +255,7 @@ fn a_report_says_if_its_seed_fails_only_after_other_runs() {
     assert!(!alone.is_empty() && !alone.contains("by its seed alone"), "{output}");
 }
 
-/// The pool's limit comes first, whatever the watchdog inside the process would say.
+/// The pool kills a hung program at the wall-time limit, before the watchdog inside the worker reports it.
 #[test]
 fn a_program_that_stands_still_is_killed_at_the_time_limit() {
     let tests = "bare_loops everywhere_loops mutex_outside";
@@ -261,7 +266,8 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
     assert_passed(&output, "innocent_last", 1);
 }
 
-/// Three seeds that had to be stopped are enough, and the first report does not wait for the others.
+/// The runner gives up a test after three seeds in a row time out, and prints the first report without waiting for the
+/// rest.
 #[test]
 fn a_test_that_only_costs_time_is_given_up() {
     let cli = cli();
@@ -314,7 +320,7 @@ fn a_mistake_that_many_tests_find_is_reported_once() {
     }
 }
 
-/// The run's thread cannot be ended, but its process lives on.
+/// A run that starts an OS thread still has an event record, since its process survives although its thread is stuck.
 #[test]
 fn a_run_that_leaves_the_simulation_has_steps_and_a_record() {
     run(&cli(), "spawn_outside --seeds 1").prints(&["how it happened", "see it: "]);
@@ -331,7 +337,7 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
     assert!(!cli.folder.join("lost.ndjson").exists(), "an empty record is left");
 }
 
-/// A user who follows `again:` must not be told less than before.
+/// A seed gets the same report alone, in a sweep and in a replay, so following the `again:` hint never shows less.
 #[test]
 fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
     // The first line has the wall time. Only the report of a recorded rerun has a page.
@@ -352,7 +358,8 @@ fn a_single_run_shows_its_output_at_once() {
     assert!((3 << 20..5 << 20).contains(&shown), "{shown} bytes were shown");
 }
 
-/// The exit code is the runner's, not the code with which the program tried to exit.
+/// `--debug` runs tests in the command's own process. If one exits, the exit code is the runner's and not the
+/// program's.
 #[test]
 fn a_debugger_gets_the_code_in_this_very_process() {
     let output = run(&cli(), "innocent_first exit_endings innocent_last --seeds 1 --jobs 1 --debug");
@@ -386,7 +393,7 @@ fn a_run_that_died_is_recorded_and_can_be_run_again() {
     assert_eq!(run(&cli, "--failed --json").json().len(), 3);
 }
 
-/// The program would pass if it had a processor. It gets only what two busy loops leave of one.
+/// A run that times out because two busy loops starve it of CPU gets the verdict `unknown` instead of failing.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_run_without_a_processor_is_unknown() {

@@ -1,4 +1,4 @@
-//! Bad programs as `#[test]`s: what becomes of a process of `cargo test`.
+//! Tests what misbehaving programs do to a `cargo test` process when they run as `#[test]`s.
 //!
 //! There is a test for each program of `course::hostile`. It does nothing unless [`ENABLED`] is set, and then it runs that
 //! program as a lab test. The tests at the end start this very executable again with the variable set: once for all
@@ -10,7 +10,7 @@ use std::process::{Output, Stdio};
 use course::cli_testing::{Cli, Finished};
 use course::hostile::{self, CPU_LIMIT_MS, Needs, Program, UnderCargo};
 
-/// If this variable is set, a test runs the program of its name.
+/// The environment variable that makes each generated `#[test]` run the misbehaving program of its name.
 const ENABLED: &str = "HOSTILE_UNDER_CARGO";
 
 /// The exit code of libtest after a failure.
@@ -31,7 +31,7 @@ macro_rules! programs {
             }
         )*
 
-        /// A program that is missing here would never be run.
+        /// Every program of `course::hostile` is listed in this macro call, since it would never run otherwise.
         #[test]
         fn every_program_is_here() {
             let here = [$(stringify!($name)),*];
@@ -120,7 +120,7 @@ programs! {
     innocent_last
 }
 
-/// This test program, with the variables that make its tests the bad programs: strict, and with the long reports.
+/// Returns a `Cli` that restarts this test binary with the misbehaving programs enabled, in strict and verbose mode.
 fn cli() -> Cli {
     let cli = Cli::new(std::env::current_exe().unwrap(), env!("CARGO_TARGET_TMPDIR"));
     cli.with(ENABLED, "1").with("LAB_SEEDS", "1").with("LAB_STRICT", "1").with("LAB_VERBOSE", "1")
@@ -140,7 +140,7 @@ fn run(cli: &Cli, names: &str) -> Finished {
     Finished::new(names, Output { status: child.wait().unwrap(), stdout, stderr })
 }
 
-/// Reads a pipe to its end, and returns the first 16 MiB. Some programs print without end until they are found out.
+/// Reads a pipe to its end, and returns only the first 16 MiB, since some programs print until they are stopped.
 fn read_start(mut pipe: impl Read) -> Vec<u8> {
     let mut start = Vec::new();
     pipe.by_ref().take(16 << 20).read_to_end(&mut start).unwrap();
@@ -148,7 +148,7 @@ fn read_start(mut pipe: impl Read) -> Vec<u8> {
     start
 }
 
-/// Returns the programs that have this effect on their process, and need no pool to be caught.
+/// Returns the programs that have this `effect` on a `cargo test` process, and need no special limit or option.
 fn programs(effect: UnderCargo) -> impl Iterator<Item = &'static Program> {
     hostile::all().filter(move |program| program.under_cargo == effect && program.needs == Needs::Nothing)
 }
@@ -179,7 +179,7 @@ fn a_process_survives_programs_that_use_up_their_cpu_time() {
     );
 }
 
-/// The report bypasses the output capture, because the test runner will not get to show what it has captured.
+/// A process that must end prints its report to stderr first, since libtest will never show the captured output.
 #[test]
 fn a_process_that_must_end_reports_first() {
     for program in programs(UnderCargo::Ends) {

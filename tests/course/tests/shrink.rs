@@ -1,4 +1,4 @@
-//! The commands that shrink, save and compare runs, as a student meets them whose leader believes stale replies.
+//! Tests the commands that shrink, save and compare runs, using a Raft whose leader believes stale replies.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -224,7 +224,7 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     student.lab(sweep, 2, &["stale.run, line 1", "1/1"]);
 }
 
-/// This test starts itself in another process, in which it is a lab test.
+/// Under `cargo test`, a failed lab test is shrunk and saved runs are tried. This test reruns itself as that lab test.
 #[test]
 fn cargo_test_shrinks_and_tries_saved_runs_2a() {
     fn body(lab: &Lab) {

@@ -1,4 +1,4 @@
-//! What only programs of earlier releases need: lists of rule ids, and watchers whose findings are [`Violation`]s.
+//! Items kept for programs of earlier releases: lists of rule ids, and watchers that report [`Violation`]s.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -13,32 +13,33 @@ use crate::harness::{Events, Lab, Reports};
 use crate::suites::{self, LabTest};
 use crate::watch::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watcher};
 
-/// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. raft
-/// cites each of them at the line that obeys it.
+/// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. The crate `raft` cites each
+/// at the line that obeys it.
 pub const RULES: [&str; 29] = ids(Some(Group::Algorithm));
 
 /// The ids of the five properties of Figure 3, and of the rules that follow from them.
 pub const PROMISES: [&str; 21] = ids(Some(Group::Property));
 
-/// The ids of the rules of membership changes (§6), which raft cites too.
+/// The ids of the rules for membership changes (§6). The crate `raft` cites each at the line that obeys it.
 pub const MEMBERSHIP: [&str; 7] = ids(Some(Group::Membership));
 
 /// The ids of all rules.
 pub const IDS: [&str; Rule::ALL.len()] = ids(None);
 
-/// A placeholder for deserialization, which is replaced by the real test.
+/// Gives the first test as a placeholder during deserialization. The real test replaces it afterwards.
 impl Default for &'static LabTest {
     fn default() -> Self {
         suites::all().next().expect("there are tests")
     }
 }
 
-/// [`Rule::place`] of the rule with this id.
+/// Returns where the paper states the rule with this id ([`Rule::place`]).
 pub fn section(rule: &str) -> Option<&'static str> {
     Rule::from_id(rule)?.place()
 }
 
-/// [`Rule::summary`] of the rule with this id. Empty if there is no such rule, or if a message about it says as much.
+/// Returns the [`Rule::summary`] of the rule with this id. It is empty for an unknown id, and for a rule whose failure
+/// messages already say the same.
 pub fn says(rule: &str) -> &'static str {
     use Rule::{BusyLoop, Deadlock, Leaders2, LockHeld, OutsideWorld, Stuck};
     static SUMMARIES: LazyLock<BTreeMap<&str, String>> = LazyLock::new(|| {
@@ -48,44 +49,44 @@ pub fn says(rule: &str) -> &'static str {
     SUMMARIES.get(rule).map_or("", String::as_str)
 }
 
-/// [`Rule::common_mistakes`] of the rule with this id, as a line.
+/// Returns the [`Rule::common_mistakes`] of the rule with this id, as one line of a report.
 pub fn often(rule: &str) -> Option<String> {
     Some(format!("common mistakes: {}", Rule::from_id(rule)?.common_mistakes()?))
 }
 
-/// Judges a run by its events. Each method may end the run with a broken promise.
+/// A checker that is called for each event of a run. A method that returns a violation ends the run.
 ///
 /// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
 #[doc(hidden)]
 pub trait Watcher: Debug + Send {
-    /// From now on, every promise is compared with the state that a restart would find on disk.
+    /// Turns on checking of all that a server acknowledges against the state that a restart would find on its disk.
     fn thorough(&mut self) {}
 
-    /// A server is about to crash.
+    /// Is called just before a server crashes.
     fn crashes(&mut self, _server: ServerId) {}
 
-    /// A server starts. `model` still describes it before the restart.
+    /// Is called when a server starts or restarts. `model` still describes the server before the restart.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// A server publishes its first view after a start. `model` does not have that view yet, but
-    /// the log from before the restart.
+    /// Checks the first view (published state) of a server after a start. `model` still has the log from before the
+    /// restart.
     fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Violation> {
         Ok(())
     }
 
-    /// Time has passed: what was due before `moment` must have happened.
+    /// Checks that everything that was due before the time `moment` has happened.
     fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Violation> {
         Ok(())
     }
 
-    /// A server publishes the same view as before, as most critical sections do. Only its election
-    /// deadline may have changed.
+    /// Checks a published view (a server's state) that equals the last one, except perhaps for the election deadline.
+    /// Most critical sections publish such a view.
     fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Violation> {
         self.check_due(model, moment)
     }
 
-    /// A server publishes a view that differs from its last one.
+    /// Checks a published view (a server's state) that differs from the server's last one.
     fn observe(
         &mut self,
         _model: &ClusterModel,
@@ -96,17 +97,17 @@ pub trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// A message leaves or arrives.
+    /// Checks a message when it is sent, and again when it arrives.
     fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Violation> {
         Ok(())
     }
 
-    /// A server's disk was synced.
+    /// Checks a server after its disk was synced.
     fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Violation> {
         Ok(())
     }
 
-    /// A server gives its service a command, of that term according to the server.
+    /// Checks a command that a server delivers to its service. The id has the index and term that the server claims.
     fn applies(
         &mut self,
         _model: &ClusterModel,
@@ -174,27 +175,27 @@ impl<T: watcher::Watcher> Watcher for T {
 
 #[doc(hidden)]
 impl Watchers {
-    /// A server publishes a view.
+    /// Checks the view (state) that a server has just published.
     pub fn observe(&mut self, moment: Duration, view: &View) -> Result<(), Violation> {
         Ok(self.judge_view(moment, view)?)
     }
 
-    /// A message leaves or arrives.
+    /// Checks a message that is being sent or delivered.
     pub fn hear(&mut self, event: &MessageEvent<'_>) -> Result<(), Violation> {
         Ok(self.judge_message(event)?)
     }
 
-    /// A server gives its service a command, of `id`'s term according to the server.
+    /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
     pub fn applies(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Violation> {
         Ok(self.judge_apply(moment, server, id)?)
     }
 
-    /// A server's disk was synced.
+    /// Checks a server after its disk was synced.
     pub fn synced(&mut self, moment: Duration, server: ServerId) -> Result<(), Violation> {
         Ok(self.judge_sync(moment, server)?)
     }
 
-    /// The rule that `server` has broken, if it panicked with `message` because of that.
+    /// Returns the violation that explains why `server` panicked with `message`, if a broken rule is the cause.
     pub fn why_panicked(&self, server: ServerId, message: &str) -> Option<Violation> {
         self.finding_of_panic(&server.to_string(), message).map(Violation::from)
     }
@@ -202,7 +203,7 @@ impl Watchers {
 
 #[doc(hidden)]
 impl Applies {
-    /// A service receives `command` to execute.
+    /// Records and checks that a server's service receives `command` at `index`.
     pub fn command(
         &mut self,
         moment: Duration,
@@ -213,7 +214,7 @@ impl Applies {
         Ok(self.receive(moment, server, index, command)?)
     }
 
-    /// A service forgets everything and installs `data`, the state as of `index`.
+    /// Records and checks that a server's service replaces its state with the snapshot `data`, taken at `index`.
     pub fn snapshot(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Violation> {
         Ok(self.install(moment, server, index, data)?)
     }

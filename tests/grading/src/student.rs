@@ -1,4 +1,4 @@
-//! The programs under test: a student's Raft and the service on it.
+//! The interface through which the tests reach the programs under test: a student's Raft and the service on it.
 //!
 //! The tests are compiled without them, so that a student who has changed a line does not wait for the tests to be
 //! compiled again. The crate `tests` knows both, and registers itself in [`STUDENTS`].
@@ -21,16 +21,16 @@ use raft_interface::{
 #[cfg(test)]
 mod idle;
 
-/// The programs that were compiled into this one: one student's.
+/// The registered implementations under test. The crate `tests` adds exactly one at link time.
 #[linkme::distributed_slice]
 pub static STUDENTS: [&'static dyn Student];
 
-/// The student whose programs are tested.
+/// Returns the student's implementation that is under test.
 pub fn student() -> &'static dyn Student {
     *STUDENTS.first().expect("the crate `tests` contains the programs under test, and calls this one")
 }
 
-/// A student's programs.
+/// The entry points of a student's Raft and key-value service, as the tests call them.
 pub trait Student: Sync {
     /// The student's `ELECTION_TIMEOUT`.
     fn election_timeout(&self) -> Range<Duration>;
@@ -38,60 +38,60 @@ pub trait Student: Sync {
     /// The student's `HEARTBEAT_INTERVAL`.
     fn heartbeat_interval(&self) -> Duration;
 
-    /// A server of Raft, and the commands for its service. The channel between them has a buffer, or none.
+    /// Prepares a Raft server, and returns its constructor and its apply channel, which is buffered if `is_buffered`.
     fn raft(&self, start: Start, is_buffered: bool) -> (Unstarted, Applied);
 
-    /// A server of the key-value service.
+    /// Returns the constructor of a key-value server.
     fn key_value(&self, start: Start, max_raft_state: Option<usize>, reads_by_index: bool) -> Unstarted;
 
-    /// A client of the key-value service.
+    /// Creates a client of the key-value service that calls these servers.
     fn clerk(&self, servers: Vec<ClientEnd>) -> Box<dyn Clerk>;
 
-    /// Calls `listener` with each view that a server publishes in this world.
+    /// Calls `listener` with each view (state) that a server publishes in the current simulation.
     fn subscribe(&self, listener: Listener);
 
-    /// A message, if it is one of Raft's.
+    /// Converts a network message to one of Raft's requests or replies. Returns `None` for any other message.
     fn read(&self, message: &dyn Message) -> Option<Contents>;
 
-    /// The sources of this program, as `tests/build` lists them.
+    /// Returns the list of the source files that this program was built from, as `tests/build` writes it.
     fn sources(&self) -> &'static str;
 }
 
 /// The arguments of a server's constructor.
 #[derive(Debug)]
 pub struct Start {
-    /// An end for each server, this server included.
+    /// An RPC client end for each server, this server included.
     pub ends: Vec<ClientEnd>,
     /// The server's number.
     pub me: ServerId,
     /// The server's disk.
     pub disk: Disk,
-    /// What is chosen for Raft.
+    /// The settings that the test has chosen for Raft, such as the batch size.
     pub settings: Settings,
 }
 
-/// Receives views, each with its time and with the node that owns it.
+/// A callback that receives each view (state) that a server publishes, with its time and its node.
 pub type Listener = Box<dyn FnMut(&Seen, Option<NodeId>, &View) + Send>;
 
-/// Calls the constructor.
+/// A server that is not started yet, as a closure that calls its constructor.
 pub type Unstarted = Box<dyn FnOnce() -> Arc<dyn Server> + Send>;
 
-/// What a service receives, one after the other.
+/// The receiving side of a server's apply channel, as an iterator of `ApplyMsg`.
 pub type Applied = Box<dyn Iterator<Item = ApplyMsg> + Send>;
 
-/// A server of Raft, alone or under the service.
+/// A running server under test: a Raft alone, or a Raft with the key-value service on top.
 pub trait Server: Send + Sync {
-    /// The methods that others call.
+    /// Returns the RPC service that other servers and clients call.
     fn service(&self) -> Service;
     /// The server's term, and whether it claims to lead.
     fn status(&self) -> (Term, bool);
-    /// Offers a command.
+    /// Offers a command to Raft, and returns the term and index of its new log entry.
     ///
     /// # Errors
     ///
     /// If the server does not take it.
     fn start(&self, command: Bytes) -> Result<EntryId, StartError>;
-    /// Hands over a snapshot of the service.
+    /// Gives Raft the service's snapshot of all entries up to `index`.
     fn snapshot(&self, index: Index, data: Bytes);
     /// Ends the server's threads.
     fn kill(&self);
@@ -99,19 +99,19 @@ pub trait Server: Send + Sync {
 
 /// A client of the key-value service. An error is the reason why a call was given up.
 pub trait Clerk: Send {
-    /// A key's value.
+    /// Returns the value of a key.
     ///
     /// # Errors
     ///
     /// If there was no answer.
     fn get(&mut self, key: &str) -> Result<String, String>;
-    /// Gives a key a value.
+    /// Sets the value of a key.
     ///
     /// # Errors
     ///
     /// If there was no answer.
     fn put(&mut self, key: &str, value: &str) -> Result<(), String>;
-    /// Adds to a key's value.
+    /// Appends to the value of a key.
     ///
     /// # Errors
     ///
@@ -119,7 +119,7 @@ pub trait Clerk: Send {
     fn append(&mut self, key: &str, value: &str) -> Result<(), String>;
 }
 
-/// The messages of Figures 2 and 13.
+/// A Raft request or reply, as in Figures 2 and 13 of the paper.
 #[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "each is named after its type")]
 pub enum Contents {
@@ -131,7 +131,7 @@ pub enum Contents {
     InstallSnapshotReply(InstallSnapshotReply),
 }
 
-/// A digest of a source that does not depend on line endings: the compiler ignores them.
+/// Hashes the bytes of a source file, ignoring carriage returns as the compiler does.
 pub fn digest_of(bytes: &[u8]) -> u64 {
     use std::hash::{DefaultHasher, Hasher};
     let mut hasher = DefaultHasher::new();

@@ -1,4 +1,4 @@
-//! Which nodes of a run are servers, of which group, and what they are called.
+//! Maps the nodes of a run to groups of servers, and gives servers and clients their names.
 //!
 //! A run has nodes, which labsim numbers in the order in which they are made. A group has consecutive nodes, and
 //! numbers its servers from 0. The group that a test's `Setup` asks for comes first and has no name, so its servers are
@@ -25,7 +25,7 @@ pub struct GroupLayout {
 }
 
 impl GroupLayout {
-    /// The Raft group of a test's setup, which has the first nodes.
+    /// Returns the layout of the unnamed Raft group from a test's setup, which occupies the first nodes.
     pub fn unnamed(servers: usize) -> Self {
         Self { name: None, first: 0, servers: u32::try_from(servers).unwrap_or(u32::MAX), is_raft: true }
     }
@@ -40,7 +40,7 @@ impl GroupLayout {
         NodeId(self.first + server.0)
     }
 
-    /// The name of a server of this group, which no other node of the run has.
+    /// Returns the name of a server, such as `S0` or `shard/S0`, which is unique in the run.
     pub fn name_of(&self, server: ServerId) -> String {
         self.name.as_ref().map_or_else(|| server.to_string(), |group| format!("{group}/{server}"))
     }
@@ -55,7 +55,7 @@ pub struct Topology {
 }
 
 impl Topology {
-    /// The groups that were made so far in the calling thread's world.
+    /// Returns the groups that were created so far in the current simulation.
     pub fn current() -> Self {
         labsim::environment::get().unwrap_or_default()
     }

@@ -1,38 +1,37 @@
-//! Reads EDN, and JSON, one value after the other.
+//! Parses EDN (Clojure's data notation) and JSON, one value at a time.
 //!
 //! EDN is what Clojure prints. The reader accepts all of it: comments, commas, discarded forms
 //! (`#_`), tagged elements, sets, characters, and the few things that Clojure prints and EDN does
 //! not have: metadata, `##NaN`, maps with a namespace, `#"patterns"` and `#<unreadable objects>`.
 //! JSON differs in its colons, which only separate, and in `null`.
 //!
-//! Texts without an escape are borrowed. A value may be in [`DEPTH_MAX`] others.
+//! Strings without an escape are borrowed. Values may be nested [`DEPTH_MAX`] deep.
 
 use std::borrow::Cow;
 
 use super::value::{Value, number};
 use linear::quoted;
 
-/// How many collections, tags and discarded forms may be open at a time. Clojure's own
-/// traces have fewer than ten.
+/// The maximum nesting depth of collections, tags and discarded forms. Clojure's own traces stay below ten.
 const DEPTH_MAX: u32 = 200;
 
-/// Clojure does not treat it as a space either.
+/// The no-break space (U+00A0), which neither this reader nor Clojure treats as whitespace.
 const NO_BREAK_SPACE: char = '\u{a0}';
 
-/// The notation of a text.
+/// The syntax of an input text: EDN or JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Notation {
     Edn,
     Json,
 }
 
-/// A position in a text.
+/// A parser of EDN or JSON values, with its current position in the text.
 #[derive(Clone)]
 pub(super) struct Reader<'a> {
     text: &'a str,
     at: usize,
     notation: Notation,
-    /// The position up to which lines have been counted, and its line.
+    /// The byte offset up to which `line` has counted the lines.
     counted: usize,
     line: u64,
     depth: u32,
@@ -43,7 +42,7 @@ impl<'a> Reader<'a> {
         Self { text, at: 0, notation, counted: 0, line: 1, depth: 0 }
     }
 
-    /// The line that the reader is in, counted from 1.
+    /// Returns the number of the current line, counted from 1.
     pub(super) fn line(&mut self) -> u64 {
         let passed = &self.text.as_bytes()[self.counted..self.at];
         self.line += passed.iter().filter(|byte| **byte == b'\n').count() as u64;
@@ -51,12 +50,12 @@ impl<'a> Reader<'a> {
         self.line
     }
 
-    /// The rest of the text.
+    /// Returns the text that is not read yet.
     pub(super) fn rest(&self) -> &'a str {
         &self.text[self.at..]
     }
 
-    /// Goes to the next form, and returns its first character. None at the end.
+    /// Skips whitespace and comments, and returns the next character without consuming it, or `None` at the end.
     pub(super) fn peek(&mut self) -> Option<char> {
         loop {
             let rest = self.rest();
@@ -77,8 +76,8 @@ impl<'a> Reader<'a> {
         self.at += self.rest().chars().next().map_or(0, char::len_utf8);
     }
 
-    /// The next value. None if the end or a closing bracket comes first; the bracket is not
-    /// skipped.
+    /// Parses the next value. Returns `None` at the end of the text, or at a closing bracket, which it does not
+    /// consume.
     pub(super) fn value(&mut self) -> Result<Option<Value<'a>>, String> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
@@ -135,7 +134,7 @@ impl<'a> Reader<'a> {
         Ok(items)
     }
 
-    /// Skips a closing bracket.
+    /// Consumes the bracket `closing`, or fails if something else comes next.
     pub(super) fn close(&mut self, closing: char) -> Result<(), String> {
         if self.peek() != Some(closing) {
             return Err(format!("expected {closing}, and found {}", self.found()));
@@ -156,7 +155,7 @@ impl<'a> Reader<'a> {
         Ok(Value::Map(entries))
     }
 
-    /// A form that begins with a hash.
+    /// Parses a form that begins with `#`, such as a set or a tagged element.
     fn dispatch(&mut self) -> Result<Value<'a>, String> {
         let rest = self.rest();
         match rest[1..].chars().next() {
@@ -186,14 +185,14 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The next bytes, as they are.
+    /// Consumes the next `length` bytes, and returns them unchanged as an atom.
     fn pass_atom(&mut self, length: usize) -> Value<'a> {
         let atom = &self.rest()[..length];
         self.at += length;
         Value::Atom(atom.into())
     }
 
-    /// The text up to the next space, quote or bracket.
+    /// Consumes and returns the text up to the next space, separator, quote or bracket.
     fn token(&mut self) -> &'a str {
         let rest = self.rest();
         let separator = if self.notation == Notation::Json { ':' } else { ';' };
@@ -203,7 +202,7 @@ impl<'a> Reader<'a> {
         token
     }
 
-    /// A number, keyword or symbol.
+    /// Parses a number, keyword or symbol.
     fn word(&mut self) -> Value<'a> {
         let word = self.token();
         match word {
@@ -216,7 +215,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// `\a`, `\newline`, `\u00fc`.
+    /// Parses a character literal, such as `\a`, `\newline` or `\u00fc`.
     fn character(&mut self) -> Result<Value<'a>, String> {
         self.at += 1;
         let first =
@@ -249,7 +248,7 @@ impl<'a> Reader<'a> {
         Ok(Value::Atom(shown.into()))
     }
 
-    /// A text in quotes.
+    /// Parses a quoted string, and replaces its escapes.
     fn text(&mut self) -> Result<Cow<'a, str>, String> {
         let end = closing_quote(self.rest())?;
         let raw = &self.rest()[1..end];
@@ -257,7 +256,7 @@ impl<'a> Reader<'a> {
         if raw.contains('\\') { unescaped(raw).map(Cow::Owned) } else { Ok(Cow::Borrowed(raw)) }
     }
 
-    /// The next form, for a message.
+    /// Describes what comes next in the input, for the "found ..." part of an error message.
     pub(super) fn found(&mut self) -> String {
         match self.peek() {
             None => "the end of the file".to_owned(),
@@ -266,7 +265,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The position of the quote that ends a text, which begins with one.
+/// Returns the offset of the closing quote of the string literal with which `text` begins.
 fn closing_quote(text: &str) -> Result<usize, String> {
     let mut at = 1;
     loop {
@@ -280,7 +279,7 @@ fn closing_quote(text: &str) -> Result<usize, String> {
     }
 }
 
-/// A text with its escapes replaced: those of Clojure, Java and JSON.
+/// Replaces the escape sequences of Clojure, Java and JSON in a string.
 fn unescaped(raw: &str) -> Result<String, String> {
     let mut text = String::with_capacity(raw.len());
     let mut rest = raw;
@@ -315,7 +314,7 @@ fn unescaped(raw: &str) -> Result<String, String> {
     Ok(text)
 }
 
-/// The character of four hexadecimal digits, or of two times four, and the rest of the text.
+/// Decodes the four hex digits of a `\u` escape, or a surrogate pair, and returns the character and the rest.
 fn unicode(text: &str) -> Option<(char, &str)> {
     let half = |text: &str| {
         let digits = text.get(..4).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
@@ -328,7 +327,7 @@ fn unicode(text: &str) -> Option<(char, &str)> {
     Some((char, &text[if char.len_utf16() == 2 { 10 } else { 4 }..]))
 }
 
-/// A key of a map that gives the namespace of its keys only once.
+/// Adds the namespace of a namespaced map (`#:ns{...}`) to one of its keys, unless the key has its own.
 fn in_namespace<'a>(namespace: &str, key: Value<'a>) -> Value<'a> {
     match key {
         Value::Keyword(name) => Value::Keyword(match name.strip_prefix("_/") {

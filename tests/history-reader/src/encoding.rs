@@ -1,4 +1,4 @@
-//! The text of a file, in any encoding that an editor, Windows or an export may have used.
+//! Detects whether a history file is in UTF-8, UTF-16 or UTF-32, and decodes it.
 //!
 //! UTF-8, UTF-16 and UTF-32 are distinguished by their byte-order mark, or by the zero bytes beside
 //! the first character, which is always an ASCII character. Older code pages cannot be
@@ -7,7 +7,7 @@
 
 use super::Malformed;
 
-/// The first bytes of compressed and other binary files, and advice for each.
+/// The magic bytes of compressed and other binary files, each with the advice that the user gets.
 const BINARY: &[(&[u8], &str)] = &[
     (b"\x1f\x8b", "is compressed: unpack it, as with `gzip -dc FILE | cargo lab history -`"),
     (b"\x28\xb5\x2f\xfd", "is compressed: unpack it, as with `zstd -dc FILE | cargo lab history -`"),
@@ -17,11 +17,11 @@ const BINARY: &[(&[u8], &str)] = &[
     (b"JEPSEN", "is Jepsen's binary file of a test: give history.edn, which is beside it"),
 ];
 
-/// The text of a file, without a byte-order mark and with `\n` for each line end.
+/// Decodes a file's bytes to text, without a byte-order mark and with `\n` for each line end.
 ///
 /// # Errors
 ///
-/// The kind of file, if its text can't be determined.
+/// If the file is binary, damaged or in an unsupported encoding. The error says which.
 pub fn decode(bytes: Vec<u8>) -> Result<String, Malformed> {
     if let Some((_, what)) = BINARY.iter().find(|(start, _)| bytes.starts_with(start)) {
         return Err(Malformed::file(what));

@@ -15,29 +15,29 @@ use super::operations::{Event, Kind};
 use super::value::Value;
 use super::{client, unknown_kind};
 
-/// An operation on a line, divided into its parts.
+/// A log line that has an operation, split into its parts.
 pub(super) struct Line<'a> {
     /// The logger's text before the operation.
     before: &'a str,
     process: &'a str,
     kind: &'a str,
-    /// The function, the value, and the error.
+    /// The rest of the line, which has the function, the value and any error.
     rest: &'a str,
 }
 
 impl<'a> Line<'a> {
-    /// True if a logger has written the line.
+    /// Returns true if the line has a logger's prefix before the operation.
     pub(super) fn is_logged(&self) -> bool {
         !self.before.trim().is_empty()
     }
 
-    /// The operation as it is written, without the logger's text.
+    /// Returns the operation's words, joined by single spaces, without the logger's prefix.
     pub(super) fn words(&self) -> String {
         let rest = self.rest.split_whitespace();
         [self.process, self.kind].into_iter().chain(rest).collect::<Vec<_>>().join(" ")
     }
 
-    /// Whether there is an error after the value. It may have several lines.
+    /// Returns true if an error message follows the value. Such a message may continue on the next lines.
     pub(super) fn has_error(&self) -> bool {
         let mut reader = Reader::new(self.rest, Notation::Edn);
         let is_read = (0..2).all(|_| reader.value().is_ok_and(|value| value.is_some()));
@@ -97,14 +97,13 @@ fn is_process(word: &str) -> bool {
     word == ":nemesis" || word.parse::<i64>().is_ok()
 }
 
-/// Whether the logger is Jepsen's, which writes operations, but no other text that begins with a
-/// number and a keyword.
+/// Returns true if the line's prefix names a Jepsen logger that prints operations, and nothing that resembles one.
 fn is_of_jepsen(before: &str) -> bool {
     let logger = before.trim_end_matches([' ', '\t', '-', ':']);
     logger.ends_with("jepsen.util") || logger.ends_with("jepsen.print")
 }
 
-/// The lines of a log that Jepsen has written as JSON. None if the text is no such log.
+/// Converts a Jepsen log in JSON format to plain log lines. Returns `None` if the text is no such log.
 pub(super) fn from_json(text: &str) -> Option<String> {
     let first = text.lines().next()?;
     if !first.starts_with('{') || !first.contains("\"logger_name\"") {

@@ -1,4 +1,4 @@
-//! Reads histories of clients from files, in the common forms, for the checker in `linear`.
+//! Parses histories of client operations, in Jepsen's formats and Raftlab's own, for the checker in `linear`.
 //!
 //! | form | is |
 //! |---|---|
@@ -33,12 +33,12 @@ use self::operations::{Event, Kind, Operations};
 use self::value::Value;
 use linear::{Clock, Model, Operation, abbreviated, quoted};
 
-/// A file that is no history, or has an error.
+/// The error for a file that cannot be read as a history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Malformed {
     /// The line of the error, counted from 1. It is 0 if the error is about the whole file.
     pub line: u64,
-    /// The error, and what was expected.
+    /// The text that says what is wrong and what was expected.
     pub message: String,
 }
 
@@ -62,14 +62,13 @@ impl fmt::Display for Malformed {
 pub struct History {
     /// The operations, in the order of their calls.
     pub operations: Vec<Operation>,
-    /// The unit of the operations' moments.
+    /// The unit of the operations' call and return times: lines, events or seconds.
     pub clock: Clock,
-    /// Whether each value is a pair, and was read as `[key value]`.
+    /// True if every value in the file is a pair, and was read as `[key value]`.
     pub by_pairs: bool,
 }
 
-/// Reads a history. Each value may be a pair of a key and its value, unless `may_pair` is false:
-/// then pairs are plain values.
+/// Parses a history in any supported format. If `may_pair` is true and all values are pairs, they mean `[key value]`.
 pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     if text.trim().is_empty() {
         return Err(Malformed::file("is empty: expected a history"));
@@ -91,13 +90,12 @@ pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     }
 }
 
-/// Reads the operations of a history. If each value is a pair, it is a key and its value. An empty text has no
-/// operations.
+/// Parses a history like `read` with `may_pair`, and returns only its operations. An empty text has none.
 pub fn parse(text: &str) -> Result<Vec<Operation>, Malformed> {
     if text.trim().is_empty() { Ok(Vec::new()) } else { read(text, true).map(|history| history.operations) }
 }
 
-/// The value that `word` means, as the initial value of an object of this model.
+/// Parses the `--initial` argument `word` as the initial value of an object of `model`.
 pub fn initial(model: Model, word: &str) -> Result<Arc<str>, String> {
     if model == Model::Mutex {
         return Err("a mutex is free at first: --initial is for registers and keys".to_owned());
@@ -123,7 +121,7 @@ fn is_boolean(word: &str) -> bool {
     word == "true" || word == "false"
 }
 
-/// The notation of a text. None if it consists of lines.
+/// Detects whether a text is EDN or JSON. Returns `None` if it is in a line-based format, such as a log.
 fn notation(text: &str) -> Option<Notation> {
     let first = Reader::new(text, Notation::Edn).peek()?;
     // A log may begin with a bracket too.
@@ -148,7 +146,7 @@ fn events(text: &str, operations: &mut Operations) -> Result<(), String> {
     }
 }
 
-/// Reads maps, one after the other, or all in one vector or list.
+/// Reads the events of an EDN or JSON history, whose maps are at the top level or all in one vector or list.
 fn forms(text: &str, notation: Notation, operations: &mut Operations) -> Result<(), String> {
     let mut reader = Reader::new(text, notation);
     let closing = match reader.peek() {
@@ -184,8 +182,7 @@ fn holds_maps(reader: &Reader<'_>) -> bool {
     inside.peek().is_none_or(|first| "{[(#])".contains(first))
 }
 
-/// The event of a map, or of a vector of process, type, function and value. None if it is not by a
-/// client.
+/// Converts a map, or a vector of process, type, function and value, to an event. Returns `None` for the nemesis.
 fn event(form: Value<'_>) -> Result<Option<Event<'_>>, String> {
     let entries = match form.untagged() {
         Value::Map(entries) => entries,
@@ -234,7 +231,7 @@ fn expected(what: &str, found: &dyn fmt::Display) -> String {
     format!("expected {what}, and found {}", abbreviated(&found.to_string()))
 }
 
-/// Reads lines, each of which may have an operation.
+/// Reads the events of a line-based history, such as a Jepsen log or `history.txt`.
 fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
     // Whether a logger has written text before the operations; and the first other line.
     let (mut is_log, mut other) = (None, None);
@@ -279,13 +276,13 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a line is an operation in the notation of a file of maps.
+/// Returns true if a line is an event written as an EDN map or vector.
 fn is_map(line: &str) -> bool {
     let mut reader = Reader::new(line, Notation::Edn);
     line.starts_with(['{', '[']) && matches!(reader.value().map(|form| form.map(event)), Ok(Some(Ok(_))))
 }
 
-/// Whether a line may belong to the error before it. A line that is almost an operation does not.
+/// Returns true if a line may continue a multi-line error message. A line that resembles an operation may not.
 fn may_go_on(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let process = words.next().filter(|word| word.parse::<i64>().is_ok());

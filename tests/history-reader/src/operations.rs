@@ -1,4 +1,4 @@
-//! Pairs the single calls and returns of a file into the operations of clients.
+//! Matches each call in a history file with its return, to form the clients' operations.
 //!
 //! There may be one object, or one for each key. Keys are in `:key`, or in the value: then each
 //! value is a pair `[key value]`, and that of a compare-and-set is `[key [old new]]`, as Jepsen
@@ -14,7 +14,7 @@ use super::value::Value;
 use super::{History, expected};
 use linear::{Call, Clock, Operation, Outcome};
 
-/// The role of an event in its operation.
+/// The `:type` of an event: a call (`Invoke`), or one of three kinds of return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
     Invoke,
@@ -35,7 +35,7 @@ impl Kind {
     }
 }
 
-/// A call or a return, as it is written.
+/// A call or a return of a client, as the history file has it.
 pub(super) struct Event<'a> {
     pub(super) client: u64,
     pub(super) kind: Kind,
@@ -45,33 +45,33 @@ pub(super) struct Event<'a> {
     pub(super) value: Value<'a>,
 }
 
-/// Where the keys of a history are.
+/// The way in which the events of a history name their keys.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Keys {
-    /// There is one object.
+    /// The events have no keys, because the history is about a single object.
     None,
     /// The key is the value of `:key`.
     Field,
-    /// The key is the first half of the value.
+    /// The key is the first element of a `[key value]` pair in `:value`.
     Pairs,
 }
 
-/// The operations of a history, while it is read.
+/// A builder that collects the events of a history into operations.
 #[derive(Default)]
 pub(super) struct Operations {
-    /// The line that is read now, counted from 1.
+    /// The number of the line that is being read, counted from 1.
     pub(super) line: u64,
-    /// Whether each value may be a pair with a key. If one of them is not, none is: then this becomes false, and the
-    /// history has to be read again.
+    /// True while all values may be `[key value]` pairs. The first value that is no pair clears it, and the history
+    /// must then be read again.
     pub(super) may_pair: bool,
-    /// Where the keys are. This is known from the first call on.
+    /// How the events name their keys. It is `None` until the first call is read.
     keys: Option<Keys>,
     history: Vec<Operation>,
-    /// The open operation of each client.
+    /// For each client, the index in `history` of its call that has not returned yet.
     open: HashMap<u64, usize>,
-    /// The line of each event. Until the end, moments are positions in this list, from 1 on.
+    /// The line of each event. Until `finish`, the times of operations are positions in this list, counted from 1.
     lines: Vec<u64>,
-    /// The one copy of each key, for all of its operations.
+    /// The interned keys, so that all operations on a key share one copy of it.
     shared_keys: HashMap<Arc<str>, Arc<str>>,
 }
 
@@ -80,7 +80,7 @@ impl Operations {
         Self { may_pair, ..Self::default() }
     }
 
-    /// Adds the next event in time.
+    /// Adds the next event of the history, which starts or completes an operation.
     pub(super) fn add(&mut self, event: &Event<'_>) -> Result<(), String> {
         self.lines.push(self.line);
         if event.kind == Kind::Invoke { self.invoke(event) } else { self.complete(event) }
@@ -134,7 +134,7 @@ impl Operations {
         Ok(())
     }
 
-    /// The outcome of a call that was carried out.
+    /// Returns the outcome that an `:ok` event gives the operation at `index`, or an error if it does not fit the call.
     fn result(&self, event: &Event<'_>, index: usize) -> Result<Outcome, String> {
         let (key, value) = self.split(event)?;
         let call = &self.history[index].call;
@@ -163,7 +163,7 @@ impl Operations {
         self.lines[moment as usize - 1]
     }
 
-    /// Where the key of an event is.
+    /// Determines whether an event has its key in `:key`, in a pair, or not at all.
     fn keys_of(&self, event: &Event<'_>) -> Keys {
         let is_cas = event.function == "cas";
         let is_pair = event.value.pair().is_some_and(|(_, value)| !is_cas || value.pair().is_some());
@@ -187,7 +187,7 @@ impl Operations {
         Ok((key.map(|key| key_name(&event.function, key)), value))
     }
 
-    /// All operations, in the order of their calls.
+    /// Returns the finished history, with its operations in the order of their calls.
     pub(super) fn finish(mut self) -> History {
         let by_pairs = self.keys == Some(Keys::Pairs);
         if !self.lines.is_sorted_by(|one, next| one < next) {
@@ -204,7 +204,7 @@ impl Operations {
     }
 }
 
-/// The name of a function in a file.
+/// Returns the name that history files use for this call's function (`:f`).
 fn name(call: &Call) -> &'static str {
     match call {
         Call::Get { .. } => "get",
@@ -253,7 +253,7 @@ fn call(function: &str, key: Option<Arc<str>>, value: &Value<'_>) -> Result<Call
     })
 }
 
-/// A key in the form that a call has: for texts the text itself, and for registers the EDN notation.
+/// Converts a key to the string that a `Call` stores: a string key of get, put or append as it is, any other as EDN.
 fn key_name(function: &str, key: &Value<'_>) -> Arc<str> {
     match (function, key) {
         ("get" | "put" | "append", Value::Text(text)) => (&**text).into(),
@@ -261,7 +261,7 @@ fn key_name(function: &str, key: &Value<'_>) -> Arc<str> {
     }
 }
 
-/// A text, or a number or word that is used as one.
+/// Converts a string, number or keyword to the string that a key/value operation uses. Fails on other values.
 fn text(value: &Value<'_>) -> Result<Arc<str>, String> {
     match value {
         Value::Text(text) => Ok((&**text).into()),

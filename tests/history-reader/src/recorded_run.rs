@@ -16,10 +16,10 @@ use super::{History, Malformed, abbreviated};
 use linear::may_end_in;
 use linear::{Call, Clock, Operation, Outcome};
 
-/// The newest version that is read.
+/// The newest version of the record format that this reader supports.
 const VERSION: u64 = 2;
 
-/// Reads a record. None if the text is no record.
+/// Parses the record of a run (from `cargo lab replay --ndjson`). Returns `None` if the text is in another format.
 pub(super) fn read(text: &str) -> Option<Result<History, Malformed>> {
     let first = text.lines().next().filter(|first| first.starts_with('{') && first.contains("\"fingerprint\""))?;
     let mut run = Run::default();
@@ -31,17 +31,17 @@ pub(super) fn read(text: &str) -> Option<Result<History, Malformed>> {
     Some(events.map(|()| History { operations: run.history, clock: Clock::Seconds, by_pairs: false }))
 }
 
-/// The calls of a run, while it is read.
+/// The state of the parser while it collects the client operations of a recorded run.
 #[derive(Default)]
 struct Run {
     /// The number of the run's last event, from the header.
     events: Option<u64>,
     /// The command that records the run again.
     rerun: Option<String>,
-    /// Events before the first one in the file are missing.
+    /// True if the record lacks the run's earliest events.
     is_partial: bool,
     history: Vec<Operation>,
-    /// The index of the call that an `invoke` event was about.
+    /// The index in `history` of each open call, by the number of its `invoke` event.
     calls: HashMap<u64, usize>,
 }
 
@@ -60,8 +60,8 @@ impl Run {
         Ok(())
     }
 
-    /// Checks that the file reaches the last event: it may have been cut off. If lines are missing in between, a user
-    /// has selected some.
+    /// Fails if the file was cut off before the run's last event. Gaps in between mean that a user selected lines, and
+    /// pass.
     fn is_whole(&self, text: &str) -> Result<(), String> {
         let lines = text.trim_end().lines();
         let Some((events, first)) = self.events.zip(lines.clone().nth(1)) else { return Ok(()) };
@@ -76,7 +76,7 @@ impl Run {
         Err(format!("is cut off: its last event should be number {events}; {}", self.again()))
     }
 
-    /// Advice for a record that is not whole.
+    /// Returns the advice to record the run again, with the command for it if that is known.
     fn again(&self) -> String {
         let how = self.rerun.as_ref().map(|rerun| format!(": {rerun} --ndjson FILE"));
         format!("record the run again{}", how.unwrap_or_default())
@@ -142,7 +142,7 @@ impl Run {
     }
 }
 
-/// A line of a record.
+/// Parses one line of a record as a JSON object.
 fn object(line: &str) -> Result<Value<'_>, String> {
     let object = Reader::new(line, Notation::Json).value()?.filter(|value| matches!(value, Value::Map(_)));
     object.ok_or_else(|| "expected an event of a record".to_owned())
@@ -152,7 +152,7 @@ fn find<'v, 'a>(object: &'v Value<'a>, name: &str) -> Result<&'v Value<'a>, Stri
     object.get(name).ok_or_else(|| format!("expected \"{name}\" in the event"))
 }
 
-/// A text, or a number in its written form.
+/// Returns the field `name` of a JSON object, which must be a string or a number, as text.
 fn text<'v>(object: &'v Value<'_>, name: &str) -> Result<&'v str, String> {
     match find(object, name)? {
         Value::Text(text) | Value::Atom(text) => Ok(text),
@@ -164,7 +164,7 @@ fn number(object: &Value<'_>, name: &str) -> Result<u64, String> {
     text(object, name)?.parse().map_err(|_| format!("expected a number as \"{name}\""))
 }
 
-/// A call from its description, and its text if the description has only the ends.
+/// Parses a call such as `Put("k", "v")`. `text` is the full value, if `words` has it only abbreviated.
 fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
     let expected = || super::expected("Get, Put or Append", &words);
     let (function, rest) = words.split_once('(').ok_or_else(expected)?;
@@ -191,7 +191,7 @@ fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
     }
 }
 
-/// A text as Rust prints it, and the rest of the words.
+/// Parses the Rust string literal at the start of `words`, and returns its value and the rest of `words`.
 fn literal(words: &str) -> Result<(String, &str), String> {
     let expected = || super::expected("a text in quotes", &words);
     let mut text = String::new();

@@ -1,4 +1,4 @@
-//! Values of EDN, and one way to write each.
+//! Defines the type of EDN values, and a canonical written form for each value.
 //!
 //! Histories are about values that are written and read. So two values must be equal exactly if
 //! Clojure treats them as equal: a list equals a vector, `1N` equals `1`, `2/4` equals `1/2`,
@@ -15,7 +15,7 @@ pub(super) enum Value<'a> {
     Text(Cow<'a, str>),
     /// A keyword, without its colon.
     Keyword(Cow<'a, str>),
-    /// A boolean, number, character or symbol, as [`number`] and the reader write it.
+    /// A boolean, number, character or symbol, in the canonical form that [`number`] and the reader give it.
     Atom(Cow<'a, str>),
     /// A vector or a list.
     List(Vec<Value<'a>>),
@@ -26,7 +26,7 @@ pub(super) enum Value<'a> {
 }
 
 impl<'a> Value<'a> {
-    /// The word, if it is a keyword or, as in JSON, a text.
+    /// Returns the name of a keyword, or the content of a string, which JSON uses in place of keywords.
     pub(super) fn word(&self) -> Option<&str> {
         match self {
             Self::Keyword(word) | Self::Text(word) => Some(word),
@@ -34,19 +34,19 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// Both halves of a vector or list of two.
+    /// Returns both elements if the value is a vector or list of exactly two.
     pub(super) fn pair(&self) -> Option<(&Self, &Self)> {
         let Self::List(items) = self else { return None };
         if let [first, second] = &items[..] { Some((first, second)) } else { None }
     }
 
-    /// The value of this key of a map.
+    /// Returns the value under the key `name`, if this value is a map that has that key.
     pub(super) fn get(&self, name: &str) -> Option<&Self> {
         let Self::Map(entries) = self else { return None };
         entries.iter().find(|(key, _)| key.word() == Some(name)).map(|(_, value)| value)
     }
 
-    /// The value inside all of its tags.
+    /// Strips all EDN tags from the value.
     pub(super) fn untagged(self) -> Self {
         let mut value = self;
         while let Self::Tagged(_, inside) = value {
@@ -81,7 +81,7 @@ impl fmt::Display for Value<'_> {
     }
 }
 
-/// In quotes, without characters that could end a line or colour a terminal.
+/// Writes a string in quotes, and escapes the characters that could end a line or control a terminal.
 fn write_text(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     f.write_char('"')?;
     for char in text.chars() {
@@ -97,8 +97,7 @@ fn write_text(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     f.write_char('"')
 }
 
-/// The single written form of a number. None if the word is no number in EDN: then it is used
-/// unchanged.
+/// Returns the canonical spelling of an EDN number, or `None` if `word` is no number.
 pub(super) fn number(word: &str) -> Option<Cow<'_, str>> {
     let digits = word.strip_prefix(['-', '+']).unwrap_or(word);
     if !digits.starts_with(|char: char| char.is_ascii_digit()) {
@@ -133,13 +132,13 @@ pub(super) fn number(word: &str) -> Option<Cow<'_, str>> {
     Some(Cow::Owned(format!("{:?}", float + 0.0))) // Minus nought is nought.
 }
 
-/// Digits without a leading zero.
+/// Returns true if the text consists of decimal digits, without a redundant leading zero.
 fn is_integer(digits: &str) -> bool {
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     is_number && (digits.len() == 1 || !digits.starts_with('0'))
 }
 
-/// A ratio in its lowest terms.
+/// Reduces a ratio to its lowest terms, and returns it as text.
 fn ratio(numerator: &str, denominator: &str) -> Option<String> {
     if !is_integer(numerator) || !is_integer(denominator) || denominator == "0" {
         return None;
@@ -153,7 +152,7 @@ fn ratio(numerator: &str, denominator: &str) -> Option<String> {
     Some(if denominator == 1 { numerator.to_string() } else { format!("{numerator}/{denominator}") })
 }
 
-/// The digits of an exact decimal number, without redundant zeros.
+/// Returns the canonical spelling of an exact decimal number, without redundant zeros.
 fn decimal_digits(word: &str) -> Option<String> {
     let (digits, exponent) = word.split_once(['e', 'E']).unwrap_or((word, "0"));
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));

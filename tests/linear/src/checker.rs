@@ -1,4 +1,4 @@
-//! The checker: runs one search for each part of a history, and derives a verdict from their results.
+//! Checks a history for linearizability, by splitting it by key, searching each part, and combining the results.
 //!
 //! Keys do not affect each other, so a history is linearizable if each key's part of it is (Herlihy
 //! and Wing call this locality). One hard key should not hide a breach in an easy one: each part
@@ -20,39 +20,39 @@ use super::model::{Object, Table};
 use super::plan::{Event, events};
 use super::search::{Budget, SearchEnd, Usage, search};
 
-/// Steps of the short search: for each event of a part, and in addition.
+/// The step budget per event of the quick first search, which each key gets before any key gets a full search.
 const SHORT_STEPS_PER_EVENT: u64 = 64;
 const SHORT_STEPS_MIN: u64 = 10_000;
 
-/// How many operations make a second thread worth its start.
+/// The number of operations that a history needs per search thread, for the thread to be worth starting.
 const OPERATIONS_PER_THREAD: usize = 2000;
 
-/// The limits of a judgement, and some facts about the history.
+/// The resource limits and options of a linearizability check.
 ///
 /// Without a deadline and on one thread, a history gets exactly the same judgement each time, on
 /// any machine.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// When to give up, by the clock of std. In a simulated run that clock is virtual and does not
-    /// advance here: use `steps` instead. None: never.
+    /// When the check gives up, or `None` for never. In a simulated run the clock does not advance during a check, so
+    /// use `steps` there.
     pub deadline: Option<Instant>,
-    /// How many operations to place, over all searches; a placed one takes about 100 ns.
-    /// None: any number.
+    /// The most operations that all searches together may try to linearize (about 100 ns each), or `None` for no limit.
     pub steps: Option<u64>,
     /// Memory for the states that the search has visited, in bytes, over all threads.
     pub memory: usize,
-    /// How many parts to search at a time, if that is worth it. One starts no thread.
+    /// The most threads that search keys in parallel. With 1, no thread is started.
     pub threads: usize,
-    /// Judge the history in one piece, not key by key. The verdict is the same, and takes longer.
+    /// If true, the history is checked in one piece, not key by key. The verdict is the same, but takes longer.
     pub whole: bool,
-    /// The unit of the history's moments, for the message.
+    /// The unit of the history's call and return times, for error messages.
     pub clock: Clock,
     /// The initial value of each register or key, if it is not nil or "".
     pub initial: Option<Arc<str>>,
 }
 
 impl Default for Limits {
-    /// No deadline, any number of steps, 1 GiB, one thread, key by key, in seconds.
+    /// Returns limits of 1 GiB and one thread, with no deadline or step limit. The check goes key by key, with times in
+    /// seconds.
     fn default() -> Self {
         Self {
             deadline: None,
@@ -66,49 +66,48 @@ impl Default for Limits {
     }
 }
 
-/// The result of judging a history.
+/// The result of a linearizability check: the verdict, and statistics of the search.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Judgement {
     /// Whether the history is linearizable.
     pub verdict: Verdict,
-    /// How many states the searches visited, over all parts. With several threads and a broken
-    /// part, the number depends on timing.
+    /// How many states the searches visited, over all keys. With several threads and a violation, this depends on
+    /// timing.
     pub states: u64,
-    /// How many operations the searches placed.
+    /// How many search steps the check took. A step adds one operation to a candidate order.
     pub steps: u64,
     /// How many keys the history has; a register counts as one.
     pub keys: usize,
-    /// The largest memo, in bytes.
+    /// The size in bytes of the largest table of visited states that any search built.
     pub memo_bytes: usize,
 }
 
 /// Whether a history is linearizable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// An order of the operations explains the history.
+    /// The history is linearizable: a sequential order of its operations gives the same results.
     Linearizable,
-    /// No order of the operations explains the history.
+    /// The history is not linearizable, and the `Breach` says why.
     Broken(Breach),
-    /// The limits did not suffice to decide. Names the limit.
+    /// The search hit a limit before it could decide. The text says which limit.
     Unknown(String),
 }
 
-/// The way in which a history is not linearizable.
+/// A violation of linearizability, with the operations that show it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Breach {
-    /// The key whose part is broken. None in a register.
+    /// The key whose operations are not linearizable, or `None` if the history has a single object without a key.
     pub key: Option<Arc<str>>,
-    /// The longest prefix in time that can be linearized, up to the return of `first_bad` and
-    /// without it: an order for it, as indexes into the history. It may include operations that had
-    /// not returned by then, if they help.
+    /// A valid order of the operations up to just before the return of `first_bad`, as indexes into the history. It may
+    /// include operations that had not returned by then.
     pub prefix: Vec<usize>,
-    /// The operation whose return makes the history impossible to linearize.
+    /// The history index of the first operation whose return makes the history impossible to linearize.
     pub first_bad: usize,
-    /// The operation that it contradicts, if a single one proves the breach.
+    /// The history index of the operation that `first_bad` contradicts, if a single one proves the violation.
     pub other: Option<usize>,
-    /// The kind of contradiction.
+    /// The kind of violation, such as a stale read or a lost write.
     pub kind: BreachKind,
-    /// The two operations and their contradiction, in a sentence.
+    /// A sentence for the user that describes the violation and the operations involved.
     pub message: String,
 }
 
@@ -128,11 +127,11 @@ pub enum BreachKind {
     Stale,
     /// The result has effects in another order than the order in which they happened or were read.
     Order,
-    /// No pair of operations proves the breach; only all operations together do.
+    /// No pair of operations proves the violation; only all operations together do.
     Other,
 }
 
-/// Judges a history.
+/// Checks whether a history is linearizable under `model`, within `limits`.
 ///
 /// # Panics
 ///
@@ -155,7 +154,7 @@ pub fn check(model: Model, history: &[Operation], limits: &Limits) -> Judgement 
     Judgement { verdict, states, steps, keys: by_key.len(), memo_bytes: bytes }
 }
 
-/// The events of each key, in the order in which the keys first occur.
+/// Splits the history's events by key, in order of first use. With `whole`, all events form one part.
 fn parts(history: &[Operation], whole: bool) -> Vec<Vec<Event>> {
     let mut numbers: Table<Option<&str>, usize> = Table::default();
     let mut parts: Vec<Vec<usize>> = Vec::new();
@@ -170,7 +169,7 @@ fn parts(history: &[Operation], whole: bool) -> Vec<Vec<Event>> {
     parts.iter().map(|indexes| events(history, indexes)).collect()
 }
 
-/// The data that all searches of one judgement share.
+/// The data that all searches of one linearizability check share.
 struct Checker<'a> {
     object: Object<'a>,
     history: &'a [Operation],
@@ -214,7 +213,7 @@ impl Checker<'_> {
         })
     }
 
-    /// Searches all of these parts, or all before the first that is broken.
+    /// Searches each of the parts (keys) in `open`, and stops after the first one that is not linearizable.
     fn round(&self, open: &[usize], is_short: bool) -> Vec<(usize, SearchEnd, usize)> {
         let next = AtomicUsize::new(0);
         let first_broken = AtomicUsize::new(usize::MAX);
@@ -251,7 +250,8 @@ impl Checker<'_> {
         *self.total.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Searches these events. Returns also the position that the search has reached.
+    /// Runs one search within `steps` and the overall limits. Returns how it ended and the event position that it
+    /// reached.
     fn search(&self, events: &[Event], steps: u64) -> (SearchEnd, usize) {
         let left = self.limits.steps.unwrap_or(u64::MAX).saturating_sub(self.used().steps);
         let bytes = self.limits.memory / self.threads;
@@ -264,7 +264,8 @@ impl Checker<'_> {
         (ended, used.reached as usize)
     }
 
-    /// Finds the return that breaks these events, and explains it. All is well up to the position `reached`.
+    /// Finds the first return that makes `events` non-linearizable, and explains it. They are linearizable up to
+    /// `reached`.
     fn breach(&self, events: &[Event], reached: usize) -> Breach {
         // Nearly always it is a return that reveals something of the state, for a write can be
         // placed last. But a write must come before its client's next call, which may be made, and

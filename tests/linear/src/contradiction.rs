@@ -1,4 +1,4 @@
-//! Operations on a register or mutex that contradict earlier ones by themselves.
+//! Finds obvious violations in a register or mutex history in a single pass, without a search.
 //!
 //! If many calls have no return, a proof that no order exists takes long: each of them may have
 //! taken effect or not. Most broken histories need no search. Either an operation met a value that
@@ -13,8 +13,7 @@ use super::history::{Model, Operation};
 use super::model::{Object, Table};
 use super::plan::{Event, NEVER};
 
-/// The position of the first return that contradicts earlier operations. The events are those of
-/// one object.
+/// Returns the position of the first return that contradicts earlier operations. `events` are those of one object.
 pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], events: &[Event]) -> Option<usize> {
     if object.model == Model::KeyValue {
         return None;

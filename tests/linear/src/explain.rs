@@ -10,15 +10,14 @@ use super::explain_get;
 use super::history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
 use super::model::{NIL, Object, Table, step};
 
-/// The kind, the operation that is contradicted, and the end of the sentence that begins with the bad
-/// operation.
+/// An explanation of a violation: its kind, the contradicted operation, and what to say about the offending one.
 pub(super) type Explanation = (BreachKind, Option<usize>, String);
 
 /// A history that is not linearizable, with the operation whose return shows that.
 pub(super) struct Evidence<'a> {
     pub(super) object: Object<'a>,
     pub(super) history: &'a [Operation],
-    /// The operations on the bad one's key, including the bad one.
+    /// The history indexes of all operations on the same key as the offending operation `bad`, including `bad`.
     pub(super) indexes: Vec<usize>,
     pub(super) bad: usize,
     pub(super) clock: Clock,
@@ -41,7 +40,7 @@ impl Evidence<'_> {
         one.precedes(other) || is_clients_order
     }
 
-    /// True if an operation began after the bad operation's return, so that the bad operation cannot have seen it.
+    /// Returns true if the operation at `index` began after `bad` returned, so that `bad` cannot have seen it.
     pub(super) fn is_to_come(&self, index: usize) -> bool {
         self.precedes(self.bad, index)
     }
@@ -67,7 +66,7 @@ pub(super) fn explain(
     Breach { key, prefix, first_bad: bad, other, kind, message }
 }
 
-/// Explains a breach that no pair of operations shows.
+/// Builds the fallback explanation, for a violation that no pair of operations proves.
 fn misfit(evidence: &Evidence<'_>, prefix: &[usize]) -> Explanation {
     let key = evidence.operation(evidence.bad).call.key();
     let placed: Vec<&Operation> =
@@ -90,7 +89,7 @@ fn misfit(evidence: &Evidence<'_>, prefix: &[usize]) -> Explanation {
     (BreachKind::Other, None, sentence)
 }
 
-/// The state that an operation met, in words.
+/// Describes what an operation observed, such as "returned 2" or "found the mutex free".
 pub(super) fn claim(operation: &Operation) -> String {
     match (operation.call.plain(), &operation.outcome) {
         (Call::Get { .. }, Outcome::Value(Some(text))) => format!("returned {}", quoted(text)),
@@ -102,12 +101,12 @@ pub(super) fn claim(operation: &Operation) -> String {
     }
 }
 
-/// The value that an operation on a register or mutex met, if it is known.
+/// Returns the value that an operation on a register or mutex observed, if that is known.
 pub(super) fn observed_value(operation: &Operation) -> Option<&str> {
     step(operation).0.filter(|_| operation.is_over())
 }
 
-/// Returns the value that an operation leaves, if it has an effect.
+/// Returns the value that an operation stores in a register or mutex, if it stores one.
 pub(super) fn written_value(operation: &Operation) -> Option<&str> {
     step(operation).1
 }

@@ -13,17 +13,17 @@ use super::explain::{Evidence, Explanation};
 use super::history::{Call, Outcome, quoted};
 use super::model::Table;
 
-/// A write, as it occurs in a text.
+/// The text of one put or append, as a part of the value that a get returned.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Piece<'a> {
     text: &'a str,
     is_put: bool,
 }
 
-/// All writes to the key.
+/// An index of all puts and appends to one key, by the text that they wrote.
 #[derive(Default)]
 struct Writes<'a> {
-    /// The operations that wrote each piece, in the order of the history.
+    /// For each written text, the history indexes of the operations that wrote it, in ascending order.
     writers: Table<Piece<'a>, Vec<usize>>,
     /// The texts that were put, longest first.
     puts: Vec<&'a str>,
@@ -61,13 +61,13 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// Where the appends of a text may begin: with the text, or after a put.
+    /// Returns the offsets at which the appended part of `text` may begin: 0, and the end of each matching put.
     fn starts(&self, text: &str) -> impl Iterator<Item = usize> {
         let puts = self.puts.iter().filter(|put| !put.is_empty() && text.starts_with(**put));
         std::iter::once(0).chain(puts.map(|put| put.len()))
     }
 
-    /// Where an append may end that begins at this place of a text, the longest first.
+    /// Returns the end offset of each appended text that matches `text` at offset `at`, longest first.
     fn ends(&self, text: &str, at: usize) -> impl Iterator<Item = usize> {
         let is_written = move |end: &usize| {
             text.get(at..*end).is_some_and(|text| self.writers.contains_key(&Piece { text, is_put: false }))
@@ -75,7 +75,8 @@ impl<'a> Writes<'a> {
         self.lengths.iter().map(move |length| at + length).filter(is_written)
     }
 
-    /// Divides a text into pieces, or returns how many of its bytes can be divided.
+    /// Splits `text` into the puts and appends that wrote it. On failure, returns the length of the prefix that can be
+    /// split.
     fn divide(&self, text: &'a str) -> Result<ParsedText<'a>, usize> {
         let mut is_reached = vec![false; text.len() + 1];
         self.starts(text).for_each(|start| is_reached[start] = true);
@@ -112,13 +113,13 @@ impl<'a> Writes<'a> {
     }
 }
 
-/// A text that was returned, divided into pieces.
+/// The value that a get returned, split into the puts and appends that wrote it.
 struct ParsedText<'a> {
     text: &'a str,
     pieces: Vec<Piece<'a>>,
-    /// The positions of each piece among the pieces.
+    /// For each distinct piece, the indexes in `pieces` at which it occurs.
     places: Table<Piece<'a>, Vec<usize>>,
-    /// The text can be divided in only one way. Otherwise a conclusion from one way may be wrong for another.
+    /// True if the text can be split in only one way. Otherwise a conclusion from one split may be wrong for another.
     is_only_way: bool,
 }
 
@@ -132,12 +133,12 @@ impl<'a> ParsedText<'a> {
         self.places.get(&piece).map_or(&[], Vec::as_slice)
     }
 
-    /// Whether a piece comes after this position.
+    /// Returns true if `piece` occurs in `pieces` after the index `position`.
     fn has_after(&self, position: usize, piece: Piece<'_>) -> bool {
         self.places(piece).last().is_some_and(|last| *last > position)
     }
 
-    /// The first piece, if it was put.
+    /// Returns the first piece of the text, if a put wrote it.
     fn base(&self) -> Option<Piece<'a>> {
         self.pieces.first().copied().filter(|piece| piece.is_put)
     }
@@ -158,7 +159,7 @@ fn piece<'a>(evidence: &Evidence<'a>, index: usize) -> Option<Piece<'a>> {
     }
 }
 
-/// Looks for the usual contradictions, each a proof.
+/// Explains a get's wrong result by trying the common kinds of violation. Returns `None` if none can be proven.
 pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
     if !evidence.object.initial().is_empty() {
         return None; // The text may begin with the initial value, which no client wrote.
@@ -182,7 +183,7 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
     Some((kind, other, format!("{shown}, {sentence}")))
 }
 
-/// A piece occurs more often than it was written.
+/// Detects a result that contains a written text more often than it was written.
 fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // As many equal pieces come before it as there are writers of it.
     let is_too_much = |(position, piece): &(usize, &Piece<'_>)| {
@@ -201,7 +202,7 @@ fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_
     Some((BreachKind::Twice, Some(last), sentence))
 }
 
-/// A piece occurs whose writers had all not begun.
+/// Detects a result that contains a text whose write had not begun when the get returned.
 fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     for &piece in &read.pieces {
         let writers = writes.writers(piece).iter().copied();
@@ -217,7 +218,7 @@ fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedTe
     None
 }
 
-/// A write is missing that cannot have been overwritten.
+/// Detects a result that lacks a completed write, which no put can have overwritten.
 fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // A write that surely came after every possible writer of the beginning is not hidden by it.
     let hiders = read.base().map(|base| writes.writers(base));
@@ -256,7 +257,7 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
     Some((BreachKind::Stale, Some(write), sentence))
 }
 
-/// Whether a put of such a text may have come after this operation, and before the bad one.
+/// Returns true if a put whose text satisfies `is_meant` may lie between `operation` and the offending get.
 fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str) -> bool) -> bool {
     evidence.indexes.iter().any(|&index| {
         let is_put = piece(evidence, index).is_some_and(|piece| piece.is_put && is_meant(piece.text));
@@ -264,8 +265,7 @@ fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str
     })
 }
 
-/// A piece was surely overwritten: all of its writers had returned before a put began, and that put
-/// had returned too.
+/// Detects a result that contains an overwritten text: a put began after its writes, and returned before the get.
 fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     if read.base().is_none() && writes.starts(read.text).count() > 1 {
         return None; // It can be taken apart in another way.
@@ -301,7 +301,7 @@ fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'
     None
 }
 
-/// Two pieces occur in the opposite order to that in which they were written.
+/// Detects a result that has two writes in the opposite order to that in which they happened.
 fn reordered(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // Of the pieces so far, the one whose writer began last: if any piece is wrong before a later
     // one, that one is.
@@ -327,7 +327,7 @@ fn reordered(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>
     None
 }
 
-/// Another get has returned a different text; it may have returned earlier or not.
+/// Detects a result that conflicts with the result of another get, which came earlier or overlapped it.
 fn contradicts_another_read(
     evidence: &Evidence<'_>,
     writes: &Writes<'_>,
@@ -364,7 +364,7 @@ fn contradicts_another_read(
     None
 }
 
-/// Another get saw more of the same text, and nothing can have removed it since.
+/// Detects a result that is a proper prefix of an earlier get's result, although no put can have come in between.
 fn contradicts_a_longer_read(evidence: &Evidence<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     let longer =
         evidence.indexes.iter().copied().filter(|index| evidence.precedes(*index, evidence.bad)).find_map(|other| {

@@ -1,4 +1,4 @@
-//! A history: the calls of clients, their times, and their results.
+//! Defines the types of a history: the calls of clients, their times, and their results.
 //!
 //! Only real time fixes an order. If one call returned before another began, it came first; if two
 //! overlap, either may have come first.
@@ -9,17 +9,17 @@ use std::sync::Arc;
 /// The kind of object that the clients were using, which decides the possible calls.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Model {
-    /// One value, or one for each key: [`Call::Read`], [`Call::Write`],
-    /// [`Call::CompareAndSet`]. It starts as nil.
+    /// A register, or one per key, that starts as nil. It has [`Call::Read`], [`Call::Write`] and
+    /// [`Call::CompareAndSet`].
     Register,
-    /// Texts by key: [`Call::Get`], [`Call::Put`], [`Call::Append`]. Each starts as "".
+    /// A map of strings that each start as "". It has [`Call::Get`], [`Call::Put`] and [`Call::Append`].
     KeyValue,
-    /// One lock, or one for each key: [`Call::Acquire`], [`Call::Release`]. It starts free.
+    /// A lock, or one per key, that starts free. It has [`Call::Acquire`] and [`Call::Release`].
     Mutex,
 }
 
 impl Model {
-    /// True if the objects of this model have such a call.
+    /// Returns true if `call` is one of this model's operations.
     pub fn has(self, call: &Call) -> bool {
         self == call.model()
     }
@@ -37,8 +37,8 @@ pub enum Call {
     Append { key: Arc<str>, value: Arc<str> },
     /// Reads the value of the register.
     Read,
-    /// A new value for the register. Values are compared as texts, and a register starts as `nil`.
-    /// A value from a file is written as in EDN, with a text in quotes.
+    /// Sets the register to this value. Values are compared as strings, and a register starts as `nil`. A value from a
+    /// file is in EDN notation, with strings in quotes.
     Write(Arc<str>),
     /// Replaces the value of the register, if it has the expected value.
     CompareAndSet { expected: Arc<str>, new: Arc<str> },
@@ -46,7 +46,7 @@ pub enum Call {
     Acquire,
     /// Releases the mutex, which must be held, by any client.
     Release,
-    /// A call to one of several registers or mutexes.
+    /// Directs `call` to the register or mutex that is named `key`.
     At { key: Arc<str>, call: Box<Call> },
 }
 
@@ -59,7 +59,7 @@ impl Call {
         }
     }
 
-    /// The call itself, without the choice of an object.
+    /// Returns the call without its `At` wrapper, which names a register or mutex.
     pub fn plain(&self) -> &Self {
         match self {
             Self::At { call, .. } => call.plain(),
@@ -112,10 +112,10 @@ impl fmt::Display for Call {
 pub enum Outcome {
     /// The result of a get or a read. None is nil, which for a key is the same as "".
     Value(Option<Arc<str>>),
-    /// A write of any sort has been carried out.
+    /// The call, which was not a read, has taken effect.
     Done,
-    /// The call surely changed nothing. This is no information about the value: a compare-and-set may also fail because
-    /// no server could be reached.
+    /// The call certainly had no effect. That reveals nothing about the value, because even a compare-and-set may fail
+    /// just because no server was reachable.
     Failed,
     /// The client got no reply. The call may take effect at any time after it began, or never.
     Unknown,
@@ -124,10 +124,9 @@ pub enum Outcome {
 /// One call of a client, from its invocation to its return.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
-    /// The client. It makes one call at a time, and its operations are in the history in the order
-    /// in which it made them.
+    /// The id of the client. A client makes one call at a time, and the history lists its calls in that order.
     pub client: u64,
-    /// The call.
+    /// The request that the client made.
     pub call: Call,
     /// When the client made the call, in nanoseconds since the start of the run.
     pub called_at: u64,
@@ -147,13 +146,12 @@ impl Operation {
         self.end() < other.called_at
     }
 
-    /// Returns the moment by which the operation's effect has surely happened. If the outcome is unknown, that is
-    /// never.
+    /// Returns the time by which the operation has taken effect: its return, or `u64::MAX` if the outcome is unknown.
     pub(super) fn end(&self) -> u64 {
         if self.is_over() { self.returned_at } else { u64::MAX }
     }
 
-    /// True if the operation's effect, if it has any, has happened by its return.
+    /// Returns true if the outcome is known, so that any effect has happened by the operation's return.
     pub(super) fn is_over(&self) -> bool {
         self.outcome != Outcome::Unknown
     }
@@ -167,7 +165,7 @@ impl Operation {
         }
     }
 
-    /// The operation and its time: `client 3's Get("0") at 1.204s..1.209s`.
+    /// Describes the operation and its times, as in `client 3's Get("0") at 1.204s..1.209s`.
     pub(super) fn describe(&self, clock: Clock) -> String {
         let (unit, moment): (_, fn(u64) -> String) = match clock {
             Clock::Seconds => ("", |nanos| format!("{}.{:03}s", nanos / 1_000_000_000, nanos / 1_000_000 % 1000)),
@@ -179,23 +177,22 @@ impl Operation {
     }
 }
 
-/// The unit of a history's moments.
+/// The unit of the call and return times in a history.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Clock {
-    /// Nanoseconds, shown as seconds with three decimals.
+    /// Times are nanoseconds, and are shown as seconds with three decimals.
     #[default]
     Seconds,
-    /// Lines of a file that has no times.
+    /// Times are line numbers, in a file that has no timestamps.
     Lines,
-    /// Calls and returns, counted from 1, in a file that has no times and several of them on a
-    /// line.
+    /// Times are event numbers from 1, in a file that has no timestamps and several events on a line.
     Events,
 }
 
 /// How many characters of a text a message shows.
 const SHOWN: usize = 60;
 
-/// A text in quotes; a long text is shown by its beginning, its end, and its length.
+/// Formats a text in quotes. A long text is shortened to its beginning, its end, and its length.
 pub fn quoted(text: &str) -> String {
     match ends(text) {
         None => format!("{text:?}"),

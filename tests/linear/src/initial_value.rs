@@ -1,4 +1,4 @@
-//! The initial values of objects, if they differ from the model's.
+//! Detects whether a history fails only because its objects did not start with the model's initial value.
 //!
 //! Systems under test often start with existing data. A history does not show that, and then seems
 //! to be broken from its first read on. The report of an error should also mention if a missing
@@ -9,14 +9,13 @@ use std::sync::Arc;
 use super::checker::{Breach, Judgement, Limits, Verdict, check};
 use super::history::{Call, Model, Operation, Outcome};
 
-/// How many values are tried.
+/// The most candidates for an initial value that are tried.
 const TRIED_MAX: usize = 8;
 
-/// The extra steps for each value that is tried, beyond those of the first judgement.
+/// The step budget for checking one candidate initial value, on top of four times the steps of the original check.
 const STEPS: u64 = 1_000_000;
 
-/// The initial value of each object that would make a broken history linearizable. None if no such
-/// value was found.
+/// Looks for an initial value, the same for all objects, with which a failed history would be linearizable.
 pub fn missing_initial(
     model: Model,
     history: &[Operation],
@@ -34,7 +33,7 @@ pub fn missing_initial(
     })
 }
 
-/// The value that the bad operation met, and those that may have been swapped before.
+/// Lists plausible initial values: what the offending operation read, and what compare-and-sets up to then expected.
 fn candidates(history: &[Operation], breach: &Breach) -> Vec<Arc<str>> {
     let bad = &history[breach.first_bad];
     let observed_value = match &bad.outcome {

@@ -1,10 +1,9 @@
-//! Linearizability: did the clients see one store that handles one call after the other?
+//! Checks histories for linearizability: whether the clients saw one store that handles one call at a time.
 //!
-//! A history is linearizable if each call can be given a moment between its invocation and its
-//! return, so that the calls, carried out one at a time at those moments, give the same results
-//! (Herlihy and Wing, 1990). This is the promise of a replicated service to its clients: the
-//! servers may crash, change their leader and resend, but no client can see that there is more
-//! than one server.
+//! A history is linearizable if each call can be given a moment between its invocation and its return, so that the
+//! calls, carried out one at a time at those moments, give the same results (Herlihy and Wing, 1990). This is what a
+//! replicated service guarantees its clients: the servers may crash, change their leader and resend, but no client can
+//! see that there is more than one server.
 //!
 //! [`check`] looks for such moments, or rather for the order that they make. That is
 //! hard in general, and easy for most histories, because few calls overlap at a time:

@@ -1,5 +1,5 @@
-//! The memory of the search: its configurations, which are the placed operations and the state
-//! after them.
+//! Remembers the configurations that the search has visited, so that none is explored twice. A configuration is a set
+//! of already linearized ("placed") operations, and the state after them.
 //!
 //! An entry has three parts: the placed operations among those that must be placed, the state, and
 //! the placed operations among the optional ones. Suppose that the search comes to an equal first
@@ -10,15 +10,15 @@
 /// The index that stands for no entry.
 const NONE: u32 = u32::MAX;
 
-/// Words before an entry's own: its hash, the next entry of its bucket, its lengths.
+/// The number of header words in a memo entry: its hash, the next entry of its bucket, and its lengths.
 const HEADER: usize = 3;
 
-/// Buckets of an empty memo.
+/// The initial number of hash buckets.
 const BUCKETS_MIN: usize = 64;
 
-/// A set of configurations of the search, of a bounded size.
+/// A size-limited hash set of the configurations (linearized operations and state) that the search has visited.
 pub(super) struct Memo {
-    /// Entries, one after the other.
+    /// The storage of all entries, which have variable lengths and lie back to back.
     words: Vec<u64>,
     /// Each bucket's newest entry, as an index into `words`.
     buckets: Vec<u32>,
@@ -26,12 +26,12 @@ pub(super) struct Memo {
     bytes_max: usize,
 }
 
-/// The memo's answer about a configuration.
+/// The result of looking up a search configuration in the `Memo`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Lookup {
-    /// The configuration is new, and is known from now on.
+    /// The configuration was not visited before, and has now been added.
     New,
-    /// A known configuration covers this configuration.
+    /// The search has already visited this configuration, or one that makes it redundant.
     Known,
     /// The configuration may be new, but the memo has no room for it.
     Full,
@@ -42,8 +42,8 @@ impl Memo {
         Self { words: Vec::new(), buckets: vec![NONE; BUCKETS_MIN], entries: 0, bytes_max }
     }
 
-    /// Looks a configuration up, and adds it if it is new. `must` has to be the same as in an earlier
-    /// entry; `may` has to contain that entry's. Zeros at its end do not count.
+    /// Looks a configuration up, and adds it if it is new. An entry matches if its `must` is equal and its bit set
+    /// `may` is a subset of the given one. Trailing zero words of `may` do not count.
     pub(super) fn visit(&mut self, hash: u64, must: &[u64], may: &[u64]) -> Lookup {
         let mut at = self.buckets[self.bucket(hash)];
         while at != NONE {
@@ -83,7 +83,7 @@ impl Memo {
         self.words.capacity() * size_of::<u64>() + self.buckets.capacity() * size_of::<u32>()
     }
 
-    /// Makes room for another entry of this number of words. False if that is too much.
+    /// Makes room for an entry of `more` words. Returns false if that would exceed the memory limit.
     fn make_room(&mut self, more: usize) -> bool {
         let needed = self.words.len() + more;
         if needed > NONE as usize {
@@ -133,7 +133,7 @@ fn lengths(word: u64) -> (usize, usize) {
     ((word >> 32) as usize, (word & u64::from(u32::MAX)) as usize)
 }
 
-/// Whether every element of `one` is in `other`.
+/// Returns true if every bit that is set in `one` is also set in `other`.
 fn is_subset(one: &[u64], other: &[u64]) -> bool {
     one.len() <= other.len() && one.iter().zip(other).all(|(one, other)| one & !other == 0)
 }

@@ -1,4 +1,4 @@
-//! Sequential models: the effect of an operation on a state.
+//! Defines the sequential behaviour of registers, mutexes and key/value stores: how an operation changes a state.
 //!
 //! A state is a small number, so that the search can copy, hash and compare it cheaply. For a
 //! register the number means a value, and a mutex is a register that is either free or held.
@@ -37,33 +37,32 @@ impl<'a> Object<'a> {
     }
 }
 
-/// A value of the register, or a prefix of texts that were read.
+/// The number that stands for an object's state: a register's value, or a prefix of a string that a get returned.
 pub(super) type State = u32;
 
 /// The value of a register before any write.
 pub(super) const NIL: &str = "nil";
 
-/// The state of a mutex before a client has it, and while one has it.
+/// The value of an unlocked mutex, which is modelled as a register.
 const FREE: &str = "free";
 const HELD: &str = "held";
 
 /// The state of a key whose text is empty.
 const EMPTY: State = 0;
 
-/// A text that begins none of the texts that were read. No read matches it, and no append leads to
-/// another state.
+/// The state of a key whose string is not a prefix of any get's result. No get matches it, and appends keep it.
 pub(super) const NOWHERE: State = State::MAX;
 
 /// The state that an operation needs, and the state that it leads to.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Effect {
-    /// Possible in this state only. Changes nothing.
+    /// A read, which requires this state and changes nothing.
     Expect(State),
-    /// Possible in any state, and leads to this one.
+    /// A write, which is possible in any state and leads to this one.
     Set(State),
-    /// Possible in one state, and leads to the other.
+    /// A compare-and-set, which requires the state `from` and leads to `to`.
     Swap { from: State, to: State },
-    /// Possible in any state, and adds the piece of this number.
+    /// An append of the interned string with this number, which is possible in any state.
     Append(u32),
 }
 
@@ -73,8 +72,7 @@ impl Effect {
     }
 }
 
-/// The value that an operation on a register or mutex needs for its effect, and the value that it leaves. None if any
-/// value will do, or stays.
+/// Returns the value that a register or mutex operation requires, and the value that it stores. Either may be `None`.
 pub(super) fn step(operation: &Operation) -> (Option<&str>, Option<&str>) {
     match (operation.call.plain(), &operation.outcome) {
         (Call::Read, Outcome::Value(value)) => (Some(value.as_deref().unwrap_or(NIL)), None),
@@ -92,7 +90,7 @@ pub fn may_end_in(call: &Call, outcome: &Outcome) -> bool {
     !matches!((outcome, call.is_read()), (Outcome::Value(_), false) | (Outcome::Done, true))
 }
 
-/// A prefix of texts that were read: the first `length` bytes of the texts in `low..high`.
+/// A prefix of strings that gets returned: the first `length` bytes of the sorted strings `low..high`.
 #[derive(Clone, Copy)]
 struct Prefix {
     low: u32,
@@ -100,17 +98,17 @@ struct Prefix {
     length: usize,
 }
 
-/// The states of one history, numbered in the order in which they occur.
+/// The sequential model for one history, which numbers its states and applies operations to them.
 pub(super) struct StateMachine {
     model: Model,
     /// The initial state of each object.
     pub(super) initial: State,
-    /// The values of a register, or the pieces of a key's texts; and the number of each.
+    /// The interned register values or appended strings, indexed by their numbers.
     pieces: Vec<Arc<str>>,
     numbers: Table<Arc<str>, u32>,
 
     // For keys only.
-    /// The texts that were read, sorted, each once.
+    /// The distinct strings that the history's gets returned, sorted.
     texts: Vec<Arc<str>>,
     prefixes: Vec<Prefix>,
     prefix_numbers: Table<(u32, usize), State>,
@@ -147,12 +145,12 @@ impl StateMachine {
         machine
     }
 
-    /// The state of an object that has this value, or this text.
+    /// Returns the state number of an object that holds `value`.
     fn state(&mut self, value: &str) -> State {
         if self.model == Model::KeyValue { self.grow(EMPTY, value) } else { self.number(value) }
     }
 
-    /// The number of a value, or of a piece, whose text may be long and is shared.
+    /// Interns a register value or an appended string, and returns its number.
     fn number(&mut self, piece: impl AsRef<str> + Into<Arc<str>>) -> u32 {
         if let Some(number) = self.numbers.get(piece.as_ref()) {
             return *number;
@@ -164,7 +162,7 @@ impl StateMachine {
         number
     }
 
-    /// The effect of the operation, given whether it has returned. None if there is nothing to judge.
+    /// Translates an operation to its `Effect`. Returns `None` if it neither changes nor reveals the state.
     ///
     /// # Panics
     ///
@@ -192,7 +190,7 @@ impl StateMachine {
         })
     }
 
-    /// The state after the effect. None if it is not possible in this state.
+    /// Returns the state after `effect`, or `None` if the effect is not possible in `state`.
     pub(super) fn apply(&mut self, state: State, effect: Effect) -> Option<State> {
         match effect {
             Effect::Expect(expected) => (state == expected).then_some(state),
@@ -203,7 +201,7 @@ impl StateMachine {
         }
     }
 
-    /// Whether appends alone may lead from the one state to the other.
+    /// Returns true if the string of `from` is a prefix of that of `to`, so that appends alone may lead there.
     pub(super) fn may_grow(&self, from: State, to: State) -> bool {
         if from == NOWHERE || to == NOWHERE {
             return false;
@@ -212,8 +210,8 @@ impl StateMachine {
         from.length <= to.length && (from.low..from.high).contains(&to.low)
     }
 
-    /// The range of the texts that begin with this one. None for a register, and for a text that
-    /// leads nowhere.
+    /// Returns the range of `texts` that begin with the string of `state`. It is `None` for a register and for
+    /// `NOWHERE`.
     pub(super) fn range(&self, state: State) -> Option<Range<u32>> {
         let prefix = self.prefixes.get(state as usize).filter(|_| self.model == Model::KeyValue)?;
         Some(prefix.low..prefix.high)
@@ -229,7 +227,7 @@ impl StateMachine {
         to
     }
 
-    /// Narrows the texts of a state to those that go on with `piece`.
+    /// Returns the state that results from appending `piece` to the string of `state`.
     fn grow(&mut self, state: State, piece: &str) -> State {
         let Prefix { low, high, length } = self.prefixes[state as usize];
         let range = &self.texts[low as usize..high as usize];
@@ -251,7 +249,7 @@ impl StateMachine {
     }
 }
 
-/// A table that is the same in each run: its order does not depend on chance or addresses.
+/// A hash map with a fixed hasher, so that its iteration order is the same in every run.
 pub(super) type Table<K, V> = HashMap<K, V, BuildHasherDefault<Mixer>>;
 
 /// A cheap hash of a few words. Its keys come from the user's own history, so it need not resist attacks.
@@ -272,7 +270,7 @@ impl Hasher for Mixer {
     }
 }
 
-/// Spreads the bits of a number over all of it (the finalizer of splitmix64).
+/// Scrambles the bits of a word, for hashing (the finalizer of splitmix64).
 pub(super) fn mix(word: u64) -> u64 {
     let word = word.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -1,4 +1,4 @@
-//! The input of a search: the operations of some events, as numbers.
+//! Prepares a history's events for the search, by turning them into numbered operations and lookup tables.
 
 use super::history::Operation;
 use super::model::{Effect, Object, State, StateMachine, Table};
@@ -6,20 +6,20 @@ use super::model::{Effect, Object, State, StateMachine, Table};
 /// The number that stands for no operation.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// The return of an operation that never returns.
+/// The event position that stands for the return of an operation that never returns.
 pub(super) const NEVER: u32 = u32::MAX;
 
-/// A call or a return, in the order of their times.
+/// The call or the return of an operation. Events sort by time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Event {
     pub(super) at: u64,
-    /// At equal moments all calls come before all returns, so that these operations overlap.
+    /// True for a return. At equal times, calls sort before returns, so that such operations overlap.
     pub(super) is_return: bool,
     /// The operation's index in the history.
     pub(super) index: usize,
 }
 
-/// The events of some operations of a history.
+/// Returns the calls and returns of the operations at `indexes`, sorted by time.
 pub(super) fn events(history: &[Operation], indexes: &[usize]) -> Vec<Event> {
     let mut events = Vec::with_capacity(2 * indexes.len());
     for &index in indexes {
@@ -43,26 +43,26 @@ pub(super) fn events(history: &[Operation], indexes: &[usize]) -> Vec<Event> {
 pub(super) struct Op {
     pub(super) key: u32,
     pub(super) effect: Effect,
-    /// The operation's call and return, as positions among the events.
+    /// The position of the operation's call among the events.
     pub(super) call: u32,
     pub(super) returned: u32,
-    /// The client's previous operation, if it returned in the very moment of this call: then time
-    /// does not order the two, but the client does.
+    /// The client's previous operation if it returned at the very time of this call, or else `NONE`. Time does not
+    /// order the two, but the client does.
     pub(super) after: u32,
     /// Whether another operation has this one as its `after`.
     pub(super) leads: bool,
     /// Whether another operation that returned has the same effect.
     pub(super) has_twins: bool,
-    /// The operation's queue among the optional operations, if it need not be placed.
+    /// The operation's group in `Plan::optional` if it never returned, or else `NONE`.
     pub(super) class: u32,
-    /// The operation's [`OpQueue`], and its position there. Both are [`NONE`] if it is in no queue.
+    /// The index of the operation's [`OpQueue`], or [`NONE`] if it is in no queue. `rank` is its position there.
     pub(super) queue: u32,
     pub(super) rank: u32,
     /// The operation's index in the history.
     pub(super) index: usize,
 }
 
-/// Operations in some order. Only the first that is not placed matters.
+/// A list of operations, with a cursor at the first one that the search has not placed in its order yet.
 #[derive(Clone, Default)]
 pub(super) struct OpQueue {
     pub(super) ops: Vec<u32>,
@@ -70,54 +70,53 @@ pub(super) struct OpQueue {
 }
 
 impl OpQueue {
-    /// Returns the first operation that is not placed.
+    /// Returns the queue's first operation that the search has not placed in its order yet.
     pub(super) fn first(&self) -> Option<u32> {
         self.rest().first().copied()
     }
 
-    /// Returns the first operation that is not placed, and all operations after it.
+    /// Returns the queue's operations from the first one that the search has not placed yet.
     pub(super) fn rest(&self) -> &[u32] {
         &self.ops[self.next..]
     }
 
-    /// Moves on after an operation of this queue was placed.
+    /// Moves the cursor past the operations that the search has placed.
     pub(super) fn advance(&mut self, is_placed: impl Fn(u32) -> bool) {
         while self.first().is_some_and(&is_placed) {
             self.next += 1;
         }
     }
 
-    /// Moves back after the operation of this rank was put back.
+    /// Moves the cursor back to position `rank`, after the search has undone that operation.
     pub(super) fn retreat(&mut self, rank: u32) {
         self.next = self.next.min(rank as usize);
     }
 }
 
-/// The numbers of some queues, for each pair of a key and a text.
+/// For a key and a string that a get returned, the indexes of the queues of puts whose value is a prefix of it.
 pub(super) type Origins = Table<(u32, State), Vec<u32>>;
 
-/// All data that a search needs.
+/// The operations and lookup tables that a linearizability search works on.
 pub(super) struct Plan {
     pub(super) machine: StateMachine,
-    /// The operations that returned, by their calls; then the optional ones, by their effects.
+    /// All operations: first those that returned, in call order, then those that never returned, grouped by effect.
     pub(super) ops: Vec<Op>,
     pub(super) returned_count: u32,
-    /// Operations with the same effect that need not be placed, in the order of their calls.
+    /// The operations that never returned, which the search may leave out. Each queue has one effect, in call order.
     pub(super) optional: Vec<OpQueue>,
     pub(super) key_count: usize,
-    /// First the reads of each key, by their returns. Then, for keys with texts, the operations
-    /// that set a key to one state, by their calls.
+    /// One queue of reads per key, in return order, followed by one queue of puts per key and value, in call order.
     pub(super) queues: Vec<OpQueue>,
-    /// For the text of a read, the queues of the set operations that it may have grown from.
+    /// For each string that a get returned, the queues of the puts from whose value appends may have built it.
     pub(super) origins: Origins,
-    /// The returned operation to which the event at a position belongs. [`NONE`] for other events.
+    /// For each event position, the index of its operation in `ops`, or [`NONE`] if that never returned or is ignored.
     pub(super) owner: Vec<u32>,
 }
 
 impl Plan {
     /// # Panics
     ///
-    /// If the model has no such call, or a call has no such outcome.
+    /// If the history has a call that the model lacks, or an outcome that its call cannot have.
     pub(super) fn new(object: Object<'_>, history: &[Operation], events: &[Event]) -> Self {
         let returned = events.iter().filter(|event| event.is_return);
         let mut machine = StateMachine::new(object, returned.map(|event| &history[event.index]));
@@ -176,7 +175,7 @@ fn count(length: usize) -> u32 {
     u32::try_from(length).ok().filter(|count| *count < u32::MAX).expect("a history has fewer than 2^31 operations")
 }
 
-/// Adds the operations that never returned, with equal ones next to each other.
+/// Appends the operations that never returned to `ops`, and returns one queue for each key and effect.
 fn add_optional(ops: &mut Vec<Op>, mut open: Vec<Op>) -> Vec<OpQueue> {
     let mut classes: Table<(u32, Effect), u32> = Table::default();
     for op in &mut open {
@@ -203,7 +202,7 @@ fn mark_twins(ops: &mut [Op]) {
     }
 }
 
-/// The queues of the operations, and the set operations that may matter to each read.
+/// Builds the queues of reads and of puts, and the table of the puts that each read's result may stem from.
 fn queues(machine: &StateMachine, ops: &mut [Op], key_count: usize) -> (Vec<OpQueue>, Origins) {
     let mut queues: Vec<OpQueue> = vec![OpQueue::default(); key_count];
     let mut numbers: Table<(u32, State), u32> = Table::default();

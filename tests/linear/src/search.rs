@@ -1,4 +1,4 @@
-//! The search: is there an order that both time and the model allow?
+//! Searches for a sequential order of the operations that agrees with both their times and the model.
 //!
 //! The calls and returns of the operations are in a list, in the order of their times. The
 //! operations that may come next are those called before the first return in the list: all others
@@ -30,7 +30,7 @@ use super::memo::{Lookup, Memo};
 use super::model::{Effect, NOWHERE, Object, State, mix};
 use super::plan::{Event, NONE, Op, Plan};
 
-/// Steps between two checks of the clock.
+/// The number of search steps between two checks of the deadline.
 const STEPS_PER_CHECK: u64 = 4096;
 
 /// The limits of a search.
@@ -46,11 +46,11 @@ pub(super) struct Budget {
 pub(super) enum SearchEnd {
     /// The search found this order, which lists indexes into the history.
     Found(Vec<usize>),
-    /// No order exists.
+    /// The search has tried everything, and no valid order exists.
     Exhausted,
     /// The search has used up its steps.
     Steps,
-    /// The memo is full.
+    /// The table of visited configurations has reached its memory limit.
     Memory,
     /// The deadline has passed.
     Deadline,
@@ -62,12 +62,12 @@ pub(super) struct Usage {
     pub(super) steps: u64,
     pub(super) states: u64,
     pub(super) bytes: usize,
-    /// In a search that found nothing: the position of the last return for which all earlier
-    /// operations could be placed. Later returns may have been possible too.
+    /// The event position of the furthest return before which a failed search could order all operations. The history
+    /// may be linearizable beyond it.
     pub(super) reached: u32,
 }
 
-/// Looks for an order of the operations in these events.
+/// Searches for a valid sequential order of the operations in `events`, within `budget`.
 pub(super) fn search(
     object: Object<'_>,
     history: &[Operation],
@@ -85,15 +85,14 @@ pub(super) fn search(
     (ended, used)
 }
 
-/// Where the search continues after backtracking: behind the event that was tried last, or with this queue of optional
-/// operations.
+/// The point in the candidates for the next operation at which the search resumes after backtracking.
 #[derive(Clone, Copy)]
 enum Cursor {
-    /// Operations that have returned, and lead to a text that may be read.
+    /// The search is trying returned operations whose result a read may see, from after this event position.
     Returned(u32),
-    /// Operations that have not returned.
+    /// The search is trying operations that never returned, from this queue on.
     Optional(u32),
-    /// Operations that have returned, and lead to no such text.
+    /// The search is trying returned operations whose result no read sees, from after this event position.
     Nowhere(u32),
 }
 
@@ -112,7 +111,7 @@ struct Search {
     must_count: u32,
     may: Vec<u64>,
     states: Vec<State>,
-    /// The hash of `must` and `states`.
+    /// The incremental hash of the current configuration (`must` and `states`), for the memo.
     hash: u64,
 
     memo: Memo,
@@ -192,13 +191,13 @@ impl Search {
         }
     }
 
-    /// The position before the first event and after the last.
+    /// Returns the sentinel position of the circular event list, which precedes the first event and follows the last.
     fn end(&self) -> u32 {
         // There are as many positions as events, and events are counted in 32 bits.
         self.plan.owner.len() as u32
     }
 
-    /// The next operation to try here, and the state that it leads to.
+    /// Advances `cursor` to the next operation that is worth trying, and returns it with the state that it leads to.
     fn next_move(&mut self, cursor: &mut Cursor) -> Option<(u32, State)> {
         let dangling = self.dangling();
         loop {
@@ -248,33 +247,32 @@ impl Search {
         }
     }
 
-    /// The operation whose call is next in the list. None at the first return.
+    /// Returns the operation whose call follows `position` in the event list, or `None` if no call follows directly.
     fn call_after(&self, position: u32) -> Option<u32> {
         let next = self.next[position as usize];
         let op = *self.plan.owner.get(next as usize)?;
         (self.plan.ops[op as usize].call == next).then_some(op)
     }
 
-    /// The operations whose calls come before the first return in the list.
+    /// Returns the operations that may be linearized next: those called before the first return in the event list.
     fn calls(&self) -> impl Iterator<Item = &Op> {
         let op = |position| Some(&self.plan.ops[self.call_after(position)? as usize]);
         std::iter::successors(op(self.end()), move |last| op(last.call))
     }
 
-    /// The position of the first return in the list.
+    /// Returns the position of the earliest return that is still in the event list.
     fn first_return(&self) -> u32 {
         self.next[self.calls().last().map_or(self.end(), |op| op.call) as usize]
     }
 
-    /// The last placed operation, if it is optional and none has followed it yet: its key, and the
-    /// state without it.
+    /// If the last operation in the order so far is one that never returned, returns its key and the state before it.
     fn dangling(&self) -> Option<(u32, State)> {
         let &(op, from) = self.placed.last()?;
         let Op { key, class, .. } = self.plan.ops[op as usize];
         (class != NONE).then_some((key, from))
     }
 
-    /// The state after an operation. None if it is not possible here, or need not be tried.
+    /// Returns the state after `op`, or `None` if `op` cannot come next or need not be tried.
     fn result(&mut self, op: u32, dangling: Option<(u32, State)>) -> Option<State> {
         let Op { key, effect, has_twins, .. } = self.plan.ops[op as usize];
         if !self.is_free(op) {
@@ -301,7 +299,7 @@ impl Search {
         !this.leads && self.calls().any(is_better)
     }
 
-    /// Places all reads that may come next and are right.
+    /// Adds to the order all reads that may come next and match the current state.
     fn place_reads(&mut self) {
         let mut at = self.end();
         while let Some(op) = self.call_after(at) {
@@ -315,7 +313,7 @@ impl Search {
         }
     }
 
-    /// Whether some read can no longer be right, whatever is placed before it.
+    /// Returns true if the next read of `key` can no longer get its result, whichever operations are put before it.
     fn is_doomed(&self, key: u32) -> bool {
         let Some(read) = self.plan.queues[key as usize].first() else { return false };
         let Op { effect: Effect::Expect(text), returned, .. } = self.plan.ops[read as usize] else { return false };
@@ -329,7 +327,7 @@ impl Search {
         !self.plan.origins.get(&(key, text)).is_some_and(|queues| queues.iter().any(may_come))
     }
 
-    /// Looks the present configuration up in the memo.
+    /// Looks up the search's current configuration in the memo of visited ones, and adds it if it is new.
     fn visit(&mut self) -> Lookup {
         self.scratch.clear();
         // All operations before the list's first are placed, so only the words from there on
@@ -352,7 +350,7 @@ impl Search {
         self.memo.visit(self.hash, &self.scratch, &self.may)
     }
 
-    /// Whether the client's operation before it is placed.
+    /// Returns true unless `op` must wait for its client's previous operation, which is not in the order yet.
     fn is_free(&self, op: u32) -> bool {
         self.may_follow(self.plan.ops[op as usize].after)
     }
@@ -385,7 +383,7 @@ impl Search {
         }
     }
 
-    /// Puts back the last operations, until only this number are placed.
+    /// Backtracks by undoing the latest operations, until only `count` remain in the order.
     fn put_back(&mut self, count: usize) {
         while self.placed.len() > count {
             let (op, from) = self.placed.pop().expect("it is longer");
@@ -406,21 +404,21 @@ impl Search {
         }
     }
 
-    /// Removes a position from the list. The position still remembers its neighbours.
+    /// Unlinks an event from the list. The event keeps its own links, so that `unlift` can restore it.
     fn lift(&mut self, position: u32) {
         let (previous, next) = (self.previous[position as usize], self.next[position as usize]);
         self.next[previous as usize] = next;
         self.previous[next as usize] = previous;
     }
 
-    /// Puts the position that was removed last back between its neighbours.
+    /// Undoes the latest `lift`, by linking the event back between its neighbours.
     fn unlift(&mut self, position: u32) {
         let (previous, next) = (self.previous[position as usize], self.next[position as usize]);
         self.next[previous as usize] = position;
         self.previous[next as usize] = position;
     }
 
-    /// Moves an operation between the placed ones and the others.
+    /// Toggles the bit that marks `op` as placed in the order, and updates the hash.
     fn flip(&mut self, op: u32) {
         match op.checked_sub(self.plan.returned_count) {
             None => {
@@ -431,7 +429,7 @@ impl Search {
         }
     }
 
-    /// Gives a key another state, and returns the previous one.
+    /// Sets the state of `key`, updates the hash, and returns the previous state.
     fn enter(&mut self, key: u32, to: State) -> State {
         let from = std::mem::replace(&mut self.states[key as usize], to);
         // No operation has such a number, and no other key such a state.
@@ -441,7 +439,7 @@ impl Search {
     }
 }
 
-/// Whether a set of placed operations has this one.
+/// Returns true if the bit of `op` is set: in `must` if the operation has returned, and otherwise in `may`.
 fn has(must: &[u64], may: &[u64], returned_count: u32, op: u32) -> bool {
     let (words, bit) = match op.checked_sub(returned_count) {
         None => (must, op),
@@ -450,7 +448,7 @@ fn has(must: &[u64], may: &[u64], returned_count: u32, op: u32) -> bool {
     words[bit as usize / 64] >> (bit % 64) & 1 == 1
 }
 
-/// The list of all events that some operation owns: each one's next and previous.
+/// Builds the circular, doubly linked list of the events that have an owner, as `next` and `previous` arrays.
 fn linked(owner: &[u32]) -> (Vec<u32>, Vec<u32>) {
     let end = owner.len();
     let (mut next, mut previous) = (vec![0; end + 1], vec![0; end + 1]);

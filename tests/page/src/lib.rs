@@ -1,4 +1,5 @@
-//! A run as one HTML page: what went wrong in a few steps, each message, and each server's state at any moment.
+//! Writes a recorded run as one HTML page, which shows what went wrong, each message, and each server's state over
+//! time.
 //!
 //! The page needs no other file and no network. It consists of `page.html` with `page.css`, the scripts, and the run.
 //!
@@ -27,7 +28,7 @@ use self::pack::pack;
 
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
-/// In this order: a script uses those before it.
+/// The page's JavaScript sources, in dependency order.
 const SCRIPTS: [&str; 14] = [
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
@@ -45,12 +46,12 @@ const SCRIPTS: [&str; 14] = [
     include_str!("scripts/main.js"),
 ];
 
-/// Writes the page of a recorded run. The header must have its `story`, and the record of a cluster the fields of
-/// `story::labelled`.
+/// Writes the HTML page of a recorded run. `header` must have a `story` (the explanation of the run), and a cluster's
+/// `record` must have the fields that `story::labelled` adds.
 ///
 /// # Errors
 ///
-/// The errors of `to`.
+/// If writing to `to` fails.
 pub fn write(header: &impl Serialize, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     // Within a script, only `<` could begin markup; in JSON it occurs in texts alone.
     let run = serde_json::to_string(&pack(header, record)?)?.replace('<', "\\u003c");

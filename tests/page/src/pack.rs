@@ -1,4 +1,4 @@
-//! The events of a run in columns, which are a fifth as long as a line of JSON for each.
+//! Packs the events of a run into columns for the HTML page, which takes a fifth of the space of JSON lines.
 //!
 //! Numbers and times are differences to the event before, a cause is how many numbers earlier it is, and texts are
 //! numbers of a list. Each kind of event has a column for each of its fields. `scripts/data.js` reads this.
@@ -9,7 +9,7 @@ use std::io;
 use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
-/// The kinds that the page shows or needs for the servers' states.
+/// The kinds of events that the page shows, or needs to reconstruct the servers' states.
 const SHOWN: [&str; 39] = [
     "append",
     "applied",
@@ -51,16 +51,16 @@ const SHOWN: [&str; 39] = [
     "vote",
     "warning",
 ];
-/// The most events that a page has: a browser needs a second for them. Of a longer run, the end is whole, and before that
-/// the page has what follows.
+/// The most events that a page shows in full, which a browser loads in a second. Of a longer run's earlier events, it
+/// keeps only those of `ALWAYS_SHOWN` and of the story.
 const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 13] = [
     "boot", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote", "warning",
 ];
-/// Fields that the page does not show. The `kind` of a finding would hide the kind of its event.
+/// The event fields that the page omits. A finding's `kind` field would clash with the kind of its event.
 const LEFT_OUT: [&str; 5] = ["kind", "place", "delivery", "threads", "cycle"];
 
-/// A run as the page contains it.
+/// A run in the compact form that is embedded in the HTML page as JSON.
 #[derive(Serialize)]
 pub(crate) struct Packed<'a> {
     header: serde_json::Value,
@@ -69,7 +69,7 @@ pub(crate) struct Packed<'a> {
     fields: BTreeMap<&'a str, BTreeMap<&'a str, Column<'a>>>,
 }
 
-/// What every event has.
+/// The fields that every event has, each as a column with one element per event.
 #[derive(Default, Serialize)]
 struct Columns {
     number: Vec<u64>,
@@ -83,12 +83,12 @@ struct Columns {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Causes {
-    /// Zero for none.
+    /// The distance back to the event's only cause, in event numbers, or 0 if it has no cause.
     One(u64),
     Several(Vec<u64>),
 }
 
-/// A field of all events of a kind.
+/// The values of one field for all events of one kind.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Column<'a> {
@@ -96,7 +96,7 @@ enum Column<'a> {
     Values(Vec<Option<&'a Value>>),
 }
 
-/// Texts, each with its number.
+/// A table of interned strings, in which each string has an index.
 #[derive(Default)]
 struct Strings<'a> {
     all: Vec<&'a str>,
@@ -112,7 +112,7 @@ impl<'a> Strings<'a> {
     }
 }
 
-/// Packs a run with the header of its record.
+/// Converts a recorded run and its header to the compact form that the page embeds.
 pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Result<Packed<'a>> {
     let mut header = serde_json::to_value(header)?;
     if let Some(header) = header.as_object_mut() {
@@ -156,8 +156,8 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     Ok(Packed { header, strings: strings.all, columns, fields })
 }
 
-/// The event from which on a page of a long run has all of them: there the state of every server was recorded. None if
-/// there is room for all.
+/// Returns the event from which the page shows a long run in full, preferably where all servers' states were recorded.
+/// Returns `None` if the whole run fits.
 fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> {
     let wanted = shown.len().checked_sub(events_max).filter(|wanted| *wanted > 0)?;
     let is_first = |at: usize| shown[at].kind == "state" && shown[at - 1].kind != "state";
@@ -165,8 +165,8 @@ fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> 
     Some(shown[first])
 }
 
-/// The causes of an event. In place of one that is not shown stands the last one before it that is. A timer ends the
-/// search: what its thread did before it slept has not caused the event.
+/// Returns the causes of an event, and replaces a cause that the page omits by its nearest shown ancestor. The search
+/// stops at a timer, because what a thread did before it slept is no cause.
 fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
     let shown = |cause: &u64| {
         let mut cause = record.event(*cause)?;
@@ -178,7 +178,7 @@ fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a 
     event.causes.iter().filter_map(shown)
 }
 
-/// The columns of one kind of event.
+/// Builds one column per field for `events`, which are all of one kind.
 fn table<'a>(record: &'a Record, events: &[&'a Event], strings: &mut Strings<'a>) -> BTreeMap<&'a str, Column<'a>> {
     let mut table: BTreeMap<&str, Vec<Option<&Value>>> = BTreeMap::new();
     for (row, event) in events.iter().enumerate() {

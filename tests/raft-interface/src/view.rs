@@ -1,81 +1,80 @@
-//! What a peer shows of itself: its state, and how its log has changed.
+//! The view that a server publishes for the tests, which holds its state and the changes to its log.
 //!
-//! `publish.rs` fills them in, and the tests read them.
+//! `publish.rs` fills the views in, and the tests read them.
 
 use labsim::time::Instant;
 
 use crate::message::{Entry, EntryId, Index, ServerId, Term};
 
-/// A role without what belongs to it.
+/// A server's role, without the data that belongs to the role.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RoleName {
-    /// Answers candidates and leaders.
+    /// The server is a follower, which replies to candidates and leaders.
     Follower,
-    /// Asks for votes.
+    /// The server is a candidate, which asks for votes.
     Candidate,
-    /// Was elected for its term.
+    /// The server is the elected leader of its term.
     Leader,
 }
 
 /// What a leader knows of one other server's log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PeerProgress {
-    /// Whose log.
+    /// The follower that these indexes describe.
     pub server: ServerId,
     /// Figure 2's `nextIndex`: the first entry to send.
     pub next: Index,
-    /// Figure 2's `matchIndex`: the last entry known to be stored there.
+    /// Figure 2's `matchIndex`: the last entry that the follower is known to have stored.
     pub matched: Index,
 }
 
-/// What a peer has published: its state at the end of a critical section, and how its
-/// log has changed since its last one.
+/// A server's state at the moment its lock was released, with the changes to its log since its previous view.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct View {
-    /// The server.
+    /// The id of the server.
     pub server: ServerId,
-    /// Its current term.
+    /// The server's current term.
     pub term: Term,
-    /// What it is in that term.
+    /// The server's role in its current term.
     pub role: RoleName,
-    /// The candidate that it voted for in that term.
+    /// The candidate that the server voted for in its current term, if any.
     pub voted_for: Option<ServerId>,
-    /// Its last entry.
+    /// The last entry of the server's log.
     pub last: EntryId,
-    /// The last entry that is in its snapshot.
+    /// The last entry that the server's snapshot includes.
     pub base: EntryId,
-    /// The highest entry that it knows to be committed.
+    /// The highest log index that the server knows to be committed.
     pub commit_index: Index,
-    /// The last entry that its service was, or is being, told of.
+    /// The index of the last entry that the server has delivered, or is delivering, to its service.
     pub last_applied: Index,
-    /// The first index whose entry is another one than in this peer's last view, or is
-    /// gone; one more than the last if nothing has changed.
+    /// The first log index whose entry was added, replaced or removed since the previous view. It is `last.index + 1`
+    /// if nothing has changed.
     pub changed_from: Index,
-    /// The entries from there on, up to `last`.
+    /// The log entries from `changed_from` up to `last`.
     pub changed: Vec<Shown>,
-    /// What a leader knows of the others.
+    /// A leader's next and match index for each follower.
     pub progress: Vec<PeerProgress>,
-    /// When it becomes a candidate unless it hears of a leader.
+    /// When the server becomes a candidate unless it hears from a leader.
     pub election_deadline: Option<Instant>,
 }
 
-/// An entry as a view has it.
+/// A log entry as it appears in a `View`, with a hash in place of its command.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Shown {
-    /// The term in which a leader received it.
+    /// The term in which a leader received the entry.
     pub term: Term,
-    /// The command's digest: two that differ have different ones, for all that matters.
+    /// A hash of the command. In practice, different commands have different hashes.
     pub digest: u64,
 }
 
 impl Shown {
-    /// How a view shows `entry`.
+    /// Returns the term of `entry` and the hash of its command.
     pub fn of(entry: &Entry) -> Self {
         Self { term: entry.term, digest: digest(&entry.command) }
     }
 }
 
-/// FNV-1a over words of eight bytes.
+/// Hashes `bytes` with FNV-1a, eight bytes at a time.
 fn digest(bytes: &[u8]) -> u64 {
     const OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
     const PRIME: u64 = 0x0000_0100_0000_01b3;

@@ -1,13 +1,12 @@
-//! The actor: one thread that owns all of a server's state, without a lock.
+//! Implements a Raft server as an actor: one thread that owns all of the server's state, without a lock.
 //!
-//! Whatever happens to the server is an event in its channel. It takes those that
-//! are there, does what is due by the clock, and then lets go what came of it: new
-//! entries to the peers, and one batch to the disk. That is a *turn*.
+//! Whatever happens to the server is an event in the actor's channel. The actor handles the waiting events, does what
+//! is due by the clock, and then sends the output: new entries to the peers, and one batch to the disk. That is a
+//! *turn*.
 //!
-//! It never waits for the disk. Whatever promises something (an answer, a
-//! candidate's questions, a leader that counts itself) is kept as a closure with
-//! the ticket of the turn's batch, and runs when the disk says that it is synced.
-//! Meanwhile the actor goes on, and an answer may leave long after the question.
+//! The actor never waits for the disk. An action that needs durable state (a reply, a candidate's vote requests, a
+//! leader counting itself) is kept as a closure with the ticket of the turn's batch, and runs when that batch is
+//! synced. Meanwhile the actor goes on, so a reply may leave long after its request came.
 //!
 //! A leader's messages are in `office.rs`.
 
@@ -27,20 +26,20 @@ use crate::message::{
 use crate::office::{Desk, Office, Sent};
 use crate::{ApplyMsg, Bytes, ELECTION_TIMEOUT, HEARTBEAT_INTERVAL, Settings, StartError};
 
-/// A candidate asks those again that have not answered.
+/// How long a candidate waits before it resends RequestVote to the servers that have not replied.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
-/// Events in one turn: nobody may be kept waiting for ever.
+/// The most events that the actor handles before it checks its timers and sends its output.
 const TURN_EVENTS: usize = 64;
 
-/// What happens to a server. Who waits for an answer brings a channel for it.
+/// An input to the actor. An event whose sender waits for a reply carries a channel for it.
 #[derive(Debug)]
 pub(crate) enum Event {
     RequestVote(RequestVoteArgs, Sender<RequestVoteReply>),
     AppendEntries(AppendEntriesArgs, Sender<AppendEntriesReply>),
     InstallSnapshot(InstallSnapshotArgs, Sender<InstallSnapshotReply>),
-    /// A call of its own has come back.
+    /// An RPC that this server sent to the given peer has returned or failed.
     Answered(ServerId, Answer),
-    /// The disk has everything up to this ticket.
+    /// The disk thread has synced all write batches up to the one with this number.
     Synced(u64),
     Start(Bytes, Sender<Result<EntryId, StartError>>),
     Snapshot(Index, Bytes, Sender<()>),
@@ -55,34 +54,34 @@ enum Role {
     Leader(Office),
 }
 
-/// The votes of a candidate, and who has answered at all.
+/// The state of a candidate's election: its votes, and the servers that have replied.
 #[derive(Debug, Default)]
 struct Campaign {
     votes: usize,
     answered: BTreeSet<ServerId>,
-    /// Not before its own vote is on disk.
+    /// When the candidate next resends RequestVote. It is `None` until its own vote is on disk.
     ask_at: Option<Instant>,
 }
 
-/// How far the log is known to agree with that of the term's leader, over all of
-/// its messages; and the highest commit index in them.
+/// How far a follower's log is known to match the current leader's, and the highest commit index that this leader has
+/// sent.
 #[derive(Debug, Default)]
 struct Agreed {
     up_to: Index,
     leader_commit: Index,
 }
 
-/// What is done once the state is on disk.
+/// An action that is deferred until the current state is on disk.
 type Promise = Box<dyn FnOnce(&mut Actor) + Send>;
 
-/// Where the actor's work goes.
+/// The actor's outputs: the threads that make RPCs, the disk thread, and the service.
 pub(crate) struct Outlets {
     pub(crate) callers: Callers,
     pub(crate) disk: Sender<Batch>,
     pub(crate) service: Sender<ApplyMsg>,
 }
 
-/// A server.
+/// The whole state of a Raft server, which one thread owns.
 pub(crate) struct Actor {
     me: ServerId,
     servers: u32,
@@ -93,18 +92,18 @@ pub(crate) struct Actor {
     log: Log,
     snapshot: Bytes,
     role: Role,
-    /// When it stands for election, unless it leads.
+    /// When the server starts an election, unless it is the leader.
     deadline: Instant,
     agreed: Agreed,
     commit: Index,
-    /// Up to where the service is being told.
+    /// The last index that was queued for delivery to the service.
     told: Index,
-    /// Of this turn.
+    /// The disk writes that are collected for the next batch.
     writes: Vec<Write>,
-    /// The last batch that was given to the disk, and the last that it has synced.
+    /// The number of the last write batch that was sent to the disk thread.
     given: u64,
     synced: u64,
-    /// By ticket.
+    /// The actions that wait for a sync, each with the number of the write batch that it needs, in ascending order.
     promises: VecDeque<(u64, Promise)>,
 }
 
@@ -135,7 +134,7 @@ impl Actor {
         }
     }
 
-    /// Turn after turn, until it is killed.
+    /// Runs the actor's event loop until the server is killed.
     pub(crate) fn run(mut self, events: &Receiver<Event>) {
         loop {
             let first = match events.recv_deadline(self.wake_at()) {
@@ -222,7 +221,7 @@ impl Actor {
 
     // What leaves, and when.
 
-    /// The end of a turn.
+    /// Ends a round of the event loop by sending new entries to the peers, and the collected writes to the disk thread.
     fn let_go(&mut self) {
         if let Some((office, mut desk)) = self.office() {
             office.stream(&mut desk);
@@ -235,7 +234,7 @@ impl Actor {
         }
     }
 
-    /// Does it once all that was written so far is on disk: at once, if it is.
+    /// Runs `promise` as soon as all writes so far are synced, which may be at once.
     fn when_synced(&mut self, promise: impl FnOnce(&mut Self) + Send + 'static) {
         let ticket = self.given + u64::from(!self.writes.is_empty());
         if ticket == self.synced {
@@ -265,8 +264,8 @@ impl Actor {
 
     // Terms and elections (§5.1, §5.2).
 
-    /// Follows, in this term or a higher one. Who hears a leader gives it the vote
-    /// of the term, if that is still to be had.
+    /// Becomes a follower in `term`. If the server has not voted in that term, it records a vote for `leader`, if
+    /// given.
     fn follow(&mut self, term: Term, leader: Option<ServerId>) {
         let before = (self.term, self.vote);
         if term > self.term {
@@ -296,7 +295,7 @@ impl Actor {
         });
     }
 
-    /// Asks everybody who has not answered.
+    /// Sends RequestVote to every server that has not replied in this election.
     fn ask(&mut self) {
         let Role::Candidate(campaign) = &mut self.role else { return };
         campaign.ask_at = Some(Instant::now() + ASK_AGAIN);
@@ -361,7 +360,7 @@ impl Actor {
         AppendEntriesReply { term: self.term, success: true, retry_at: 0 }
     }
 
-    /// False if the message is of an old term.
+    /// Follows the sender of a leader's request and resets the election timer. Returns false if its term is old.
     fn hear_leader(&mut self, term: Term, leader: ServerId) -> bool {
         if term < self.term {
             return false;
@@ -372,7 +371,7 @@ impl Actor {
         true
     }
 
-    /// Takes a leader's entry, unless it has it.
+    /// Stores the leader's entry at `index` unless the log has it, and first removes any conflicting entries.
     fn take(&mut self, index: Index, entry: Entry) {
         if index <= self.log.base().index || self.log.term_at(index) == Some(entry.term) {
             return;
@@ -416,7 +415,7 @@ impl Actor {
         InstallSnapshotReply { term: self.term }
     }
 
-    /// The service has written itself down.
+    /// Replaces the log up to `index` with the service's snapshot `data`.
     fn compact(&mut self, index: Index, data: Bytes) {
         if index > self.log.base().index {
             assert!(index <= self.told, "a snapshot up to {index}, and the service was told {}", self.told);
@@ -433,7 +432,8 @@ impl Actor {
 
     // Leading.
 
-    /// The office, and what is needed to say something in it.
+    /// Returns the leader state, with the context that it needs to send requests, or `None` if this server does not
+    /// lead.
     fn office(&mut self) -> Option<(&mut Office, Desk<'_>)> {
         let Role::Leader(office) = &mut self.role else { return None };
         let desk = Desk {
@@ -456,7 +456,7 @@ impl Actor {
         Ok(id)
     }
 
-    /// An entry that this server took as a leader is on its disk.
+    /// Counts the leader's own copy of the entry `id` towards a majority, now that it is on disk.
     fn count_own(&mut self, id: EntryId) {
         if id.term == self.term
             && let Role::Leader(office) = &mut self.role
@@ -466,7 +466,7 @@ impl Actor {
         }
     }
 
-    /// Only an entry of its own term is committed by counting (§5.4.2).
+    /// Commits the highest index that a majority has stored, if its entry is of the current term (§5.4.2).
     fn commit_by_majority(&mut self) {
         if let Role::Leader(office) = &self.role {
             let index = office.stored_by_majority();

@@ -1,7 +1,7 @@
-//! Threads that wait for answers, so that the actor need not.
+//! A pool of threads that make blocking RPCs, so that the actor never waits for a reply.
 //!
-//! A call may take seconds. Whoever is idle takes the next one; if nobody is, one
-//! more is hired. So there are as many as calls were ever on their way at once.
+//! A call may take seconds. An idle thread takes the next one; if none is idle, another thread is started. So there are
+//! as many threads as calls were ever in flight at once.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::message::{
 };
 use crate::office::Sent;
 
-/// What is asked.
+/// An RPC request for a caller thread to send.
 #[derive(Debug)]
 pub(crate) enum Call {
     Vote(RequestVoteArgs),
@@ -24,17 +24,17 @@ pub(crate) enum Call {
     Install(InstallSnapshotArgs, Sent),
 }
 
-/// What came of it: nothing, if the call was lost.
+/// The result of an RPC, which has no reply if the call was lost.
 #[derive(Debug)]
 pub(crate) enum Answer {
     Vote(RequestVoteReply),
     Append(Sent, Option<AppendEntriesReply>),
     Install(Sent, Option<InstallSnapshotReply>),
-    /// A lost question: it is asked again anyhow.
+    /// A RequestVote call was lost. This needs no handling, because the candidate resends it anyway.
     None,
 }
 
-/// All of them, as the actor knows them.
+/// The actor's handle to the pool of threads that make its RPCs.
 #[derive(Debug)]
 pub(crate) struct Callers {
     ends: Arc<[ClientEnd]>,
@@ -51,7 +51,7 @@ impl Callers {
         Self { ends: ends.into(), events, calls_tx, calls_rx, hired: 0, idle: 0 }
     }
 
-    /// Has a call made. Its answer comes as an event.
+    /// Hands an RPC to an idle thread, or to a new one. The result arrives as `Event::Answered`.
     pub(crate) fn make(&mut self, to: ServerId, call: Call) {
         if self.idle > 0 {
             self.idle -= 1;
@@ -70,7 +70,7 @@ impl Callers {
         self.calls_tx.send((to, call)).expect("the actor has the other end, too");
     }
 
-    /// One of them has come back.
+    /// Notes that a caller thread has finished its RPC and is idle again.
     pub(crate) fn note_idle(&mut self) {
         self.idle += 1;
     }

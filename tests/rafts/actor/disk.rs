@@ -1,10 +1,10 @@
-//! The thread that writes, and what it finds at a restart.
+//! Persists the actor's state on a separate disk thread, and reads it back at a restart.
 //!
-//! It takes whatever batches have come meanwhile, writes them, and syncs once for
-//! all of them: the longer a sync takes, the more the next one is for.
+//! The thread takes all batches that have come meanwhile, writes them, and syncs once for all of them. So the longer a
+//! sync takes, the more batches the next one covers.
 //!
-//! Three files. `ballot` has the term and the vote; `log` the entries after the
-//! snapshot, one record after the other; `snapshot` what it stands for, and itself.
+//! There are three files. `ballot` has the term and the vote. `log` has one record for each entry after the snapshot.
+//! `snapshot` has the last included entry and the snapshot's data.
 
 use bytes::Bytes;
 use labsim::channel::{Receiver, Sender};
@@ -17,30 +17,30 @@ const BALLOT: &str = "ballot";
 const LOG: &str = "log";
 const SNAPSHOT: &str = "snapshot";
 
-/// The bytes of a record that say how long it is.
+/// The size of the length prefix of each record in the log file.
 const LENGTH_BYTES: usize = 4;
 
-/// Something to write down.
+/// A change to the persistent state, for the disk thread to write.
 #[derive(Debug)]
 pub(crate) enum Write {
-    /// The term, and the vote in it.
+    /// Saves the current term and the vote in it.
     Ballot(Term, Option<ServerId>),
-    /// The next entry.
+    /// Appends an entry to the log.
     Append(Entry),
-    /// Entries from here on are void.
+    /// Removes the log's entries from this index on.
     CutFrom(Index),
-    /// A snapshot in place of all entries up to its base, or of all there are.
+    /// Saves a snapshot and drops the log up to `base`, or the whole log if `keeps_rest` is false.
     Snapshot { base: EntryId, data: Bytes, keeps_rest: bool },
 }
 
-/// Writes of one turn. When a batch is synced, so are all with lower tickets.
+/// The disk writes of one round of the actor's event loop. Batches are synced in the order of their `ticket` numbers.
 #[derive(Debug)]
 pub(crate) struct Batch {
     pub(crate) ticket: u64,
     pub(crate) writes: Vec<Write>,
 }
 
-/// What was found.
+/// The persistent state that a server reads from its disk when it starts.
 #[derive(Debug, Default)]
 pub(crate) struct Stored {
     pub(crate) term: Term,
@@ -50,17 +50,17 @@ pub(crate) struct Stored {
     pub(crate) entries: Vec<Entry>,
 }
 
-/// The disk, and where its records end.
+/// The disk thread's state: the disk, and the offsets of the records in the log file.
 #[derive(Debug)]
 pub(crate) struct Keeper {
     disk: Disk,
     base: Index,
-    /// By entry: the length of the file up to its end.
+    /// For each log entry, the offset in the log file at which its record ends.
     ends: Vec<usize>,
 }
 
 impl Keeper {
-    /// Reads what earlier lives have left.
+    /// Opens the disk, and reads the state that the server saved before its restart.
     pub(crate) fn open(disk: Disk) -> (Self, Stored) {
         const DAMAGED: &str = "a disk returns what was synced";
         let mut stored = Stored::default();
@@ -80,7 +80,7 @@ impl Keeper {
         (Self { disk, base: stored.base.index, ends }, stored)
     }
 
-    /// Writes what comes until nobody sends any more.
+    /// Writes and syncs the incoming batches and reports each sync to the actor, until the actor is gone.
     pub(crate) fn run(mut self, batches: &Receiver<Batch>, events: &Sender<Event>) {
         while let Ok(first) = batches.recv() {
             let mut ticket = 0;
@@ -120,7 +120,7 @@ impl Keeper {
         }
     }
 
-    /// Where the first so many records end.
+    /// Returns the length in bytes of the first `records` records of the log file.
     fn end_of(&self, records: usize) -> usize {
         records.checked_sub(1).map_or(0, |last| self.ends[last])
     }

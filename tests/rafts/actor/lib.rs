@@ -1,5 +1,4 @@
-//! Raft as an actor: no lock, one thread that owns the state, and a channel of
-//! everything that happens to it.
+//! A Raft implementation as an actor: one thread owns the state, without a lock, and takes all events from a channel.
 //!
 //! | file | has |
 //! |---|---|
@@ -9,8 +8,7 @@
 //! | `callers.rs` | threads that wait for answers |
 //! | `message.rs`, `view.rs` | the types of the public interface |
 //!
-//! It publishes nothing: it is judged by its messages, its disk and what it
-//! applies.
+//! It publishes no views of its state, so the tests judge it by its messages, its disk and what it applies.
 //!
 //! Boundary: the public interface. It asks the actor, and waits for the answer.
 
@@ -43,16 +41,16 @@ use self::actor::{Actor, Event, Outlets};
 use self::callers::Callers;
 use self::disk::Keeper;
 
-/// What a server waits before it stands for election.
+/// The range of times that a server waits for a leader before it starts an election.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(250)..Duration::from_millis(500);
 
-/// What a leader waits between two heartbeats.
+/// The time between two heartbeats of a leader.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Why a command was not taken.
+/// The reason why `Raft::start` refused a command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StartError {
-    /// Another server leads, or none.
+    /// This server is not the leader.
     NotLeader,
     /// This server was killed.
     Killed,
@@ -69,16 +67,16 @@ impl fmt::Display for StartError {
 
 impl std::error::Error for StartError {}
 
-/// Why a read has to go through the log.
+/// The reason why `Raft::read_index` failed, so that a read has to go through the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadError {
     /// This server does not lead.
     NotLeader,
-    /// It cannot be told what is committed.
+    /// The server cannot tell which entries are committed.
     NothingCommitted,
-    /// No majority has answered in time.
+    /// No majority has confirmed the leader before the deadline.
     TimedOut,
-    /// It was killed.
+    /// This server was killed.
     Killed,
 }
 
@@ -90,7 +88,7 @@ impl fmt::Display for ReadError {
 
 impl std::error::Error for ReadError {}
 
-/// What may be chosen.
+/// The tunable settings of a Raft server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
     /// The most entries in one AppendEntries, at least 1.
@@ -103,31 +101,31 @@ impl Default for Settings {
     }
 }
 
-/// What the service is told.
+/// A committed command or a snapshot, which Raft delivers to the service.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApplyMsg {
     /// A command was committed.
     Command {
-        /// Where.
+        /// The log index of the command.
         index: Index,
-        /// The term of its entry.
+        /// The term of the command's log entry.
         term: Term,
-        /// What to execute.
+        /// The command for the service to execute.
         command: Bytes,
     },
-    /// The service is to forget its state, and take this one over.
+    /// The service must replace its state with this snapshot.
     Snapshot {
-        /// The last index that it stands for.
+        /// The index of the last entry that the snapshot covers.
         index: Index,
-        /// The term of that entry.
+        /// The term of the last entry that the snapshot covers.
         term: Term,
-        /// What a service wrote.
+        /// The service's serialized state.
         data: Bytes,
     },
 }
 
 impl ApplyMsg {
-    /// Up to where the service is when it has done that.
+    /// Returns the log index that the service has reached once it has applied this message.
     pub fn index(&self) -> Index {
         match self {
             Self::Command { index, .. } | Self::Snapshot { index, .. } => *index,
@@ -135,7 +133,7 @@ impl ApplyMsg {
     }
 }
 
-/// A server, as others see it.
+/// The public handle of a Raft server, which passes each call to the actor thread.
 #[derive(Debug)]
 pub struct Raft {
     events: Sender<Event>,
@@ -169,7 +167,7 @@ impl Raft {
         Arc::new(Self { events: events_tx })
     }
 
-    /// What other servers may call here.
+    /// Returns the handlers of the RPCs that other servers send to this one.
     pub fn service(self: &Arc<Self>) -> Service {
         let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
         Service::new()
@@ -178,32 +176,30 @@ impl Raft {
             .method("InstallSnapshot", move |args| snapshots.answer(|reply_to| Event::InstallSnapshot(args, reply_to)))
     }
 
-    /// Its term, and whether it believes that it leads it. (0, false) if it was
-    /// killed.
+    /// Returns the current term and whether this server believes it is the leader, or `(0, false)` if it was killed.
     pub fn status(&self) -> (Term, bool) {
         self.ask(Event::Status).unwrap_or_default()
     }
 
-    /// Takes a command if this server leads: where it will be if it is committed.
+    /// Appends a command to the leader's log, and returns the term and index that it will have if it is committed.
     ///
     /// # Errors
     ///
-    /// If it does not lead, or was killed.
+    /// If this server is not the leader, or was killed.
     pub fn start(&self, command: Bytes) -> Result<EntryId, StartError> {
         self.ask(|reply_to| Event::Start(command, reply_to)).unwrap_or(Err(StartError::Killed))
     }
 
-    /// The service has written itself down as of `index`, which it has applied.
-    /// Returns when that is on disk.
+    /// Replaces the log up to the applied `index` with the service's snapshot. Returns when that is on disk.
     ///
     /// # Panics
     ///
-    /// On the actor's thread, if the service was not told of `index`.
+    /// The actor's thread panics if `index` was not delivered to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         self.ask(|reply_to| Event::Snapshot(index, data, reply_to));
     }
 
-    /// Every read goes through the log.
+    /// Always fails, because this Raft serves reads only through the log.
     ///
     /// # Errors
     ///
@@ -217,14 +213,15 @@ impl Raft {
         let _ = self.events.send(Event::Kill);
     }
 
-    /// The actor's answer. None if it is gone.
+    /// Sends an event to the actor and waits for its reply. Returns `None` if the actor has stopped.
     fn ask<R>(&self, event: impl FnOnce(Sender<R>) -> Event) -> Option<R> {
         let (reply_to, reply) = channel::bounded(1);
         self.events.send(event(reply_to)).ok()?;
         reply.recv().ok()
     }
 
-    /// The same for another server: who was killed says nothing ever again.
+    /// Passes an RPC to the actor and returns its reply. Blocks for ever if the server was killed, so that no reply
+    /// leaves.
     fn answer<R>(&self, event: impl FnOnce(Sender<R>) -> Event) -> R {
         self.ask(event).unwrap_or_else(|| {
             let _ = channel::never::<Instant>().recv();
@@ -233,7 +230,7 @@ impl Raft {
     }
 }
 
-/// Tells the service what comes, in order, until the actor is gone.
+/// Forwards commands and snapshots from the actor to the service, in order, until the actor stops.
 fn tell(told: &Receiver<ApplyMsg>, is_over: &Receiver<()>, service: &Sender<ApplyMsg>) {
     for message in told {
         select! {

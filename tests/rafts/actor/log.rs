@@ -1,12 +1,12 @@
-//! The log in memory: what follows the snapshot, in a ring.
+//! The in-memory log, which keeps the entries after the snapshot in a ring buffer.
 //!
-//! What of them is on the disk is in `disk.rs`.
+//! The log on disk is in `disk.rs`.
 
 use std::collections::VecDeque;
 
 use crate::message::{Entry, EntryId, Index, Term};
 
-/// The entries after `base`, which is the last one in the snapshot.
+/// The log entries after `base`, which is the last entry that the snapshot covers.
 #[derive(Debug)]
 pub(crate) struct Log {
     base: EntryId,
@@ -35,12 +35,12 @@ impl Log {
         self.entries.get(self.slot(index)?)
     }
 
-    /// The term at `index`, the base included. None if it is before or beyond.
+    /// Returns the term of the entry at `index`, which may be the snapshot's last, or `None` if the log lacks it.
     pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index { Some(self.base.term) } else { self.get(index).map(|entry| entry.term) }
     }
 
-    /// At most so many entries from `first` on, which is after the base.
+    /// Returns up to `most` entries from index `first` on, which must be after the snapshot.
     pub(crate) fn from(&self, first: Index, most: usize) -> Vec<Entry> {
         let slot = self.slot(first).expect("what is in the snapshot is not sent as entries");
         self.entries.iter().skip(slot).take(most).cloned().collect()
@@ -56,8 +56,8 @@ impl Log {
         self.entries.truncate(slot);
     }
 
-    /// A snapshot stands for everything up to `base` now. What follows stays if
-    /// the log has that very entry; otherwise nothing does. True if it stays.
+    /// Drops the entries up to `base`, the end of a new snapshot. Keeps the later ones, and returns true, only if the
+    /// log has that very entry.
     pub(crate) fn rebase(&mut self, base: EntryId) -> bool {
         let keeps_rest = self.term_at(base.index) == Some(base.term);
         let dropped = if keeps_rest { (base.index - self.base.index) as usize } else { self.entries.len() };
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
     use bytes::Bytes;
 
-    /// Terms 1, 1, 2, 3 after a base at index 5 of term 1.
+    /// Builds a log with entries of terms 1, 1, 2 and 3, after a snapshot that ends at index 5 in term 1.
     fn log() -> Log {
         let entry = |term| Entry { term, command: Bytes::new() };
         Log::new(EntryId { term: 1, index: 5 }, [1, 1, 2, 3].map(entry))

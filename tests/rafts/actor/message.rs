@@ -1,6 +1,6 @@
-//! What crosses the network, and what its parts are called.
+//! Defines Raft's RPC messages and the basic types that they contain.
 //!
-//! Who says what when is in `actor.rs` and `office.rs`.
+//! `actor.rs` and `office.rs` decide when each message is sent.
 
 use std::fmt;
 
@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 /// The number of a term. 0 is before the first election.
 pub type Term = u64;
 
-/// A place in the log, from 1 on. 0 is the empty beginning of every log.
+/// The position of an entry in the log, from 1 on. Index 0 is the empty beginning of every log.
 pub type Index = u64;
 
-/// A server, by its number.
+/// The number that identifies a server in its cluster.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct ServerId(pub u32);
 
@@ -23,87 +23,86 @@ impl fmt::Display for ServerId {
     }
 }
 
-/// An entry, by its term and place. The greater of two ends the log that is more
-/// up to date (§5.4.1).
+/// The term and index of a log entry. Of two logs, the one with the greater last `EntryId` is more up to date (§5.4.1).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct EntryId {
-    /// The term of the leader that took it.
+    /// The term in which a leader created the entry.
     pub term: Term,
-    /// Its place.
+    /// The entry's position in the log.
     pub index: Index,
 }
 
 /// An entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
-    /// The term of the leader that took it.
+    /// The term in which a leader created the entry.
     pub term: Term,
-    /// What the service is to execute.
+    /// The command for the service to execute.
     pub command: Bytes,
 }
 
-/// A candidate asks for a vote.
+/// The RequestVote request, with which a candidate asks for a vote.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RequestVoteArgs {
-    /// The term that it stands in.
+    /// The candidate's term.
     pub term: Term,
-    /// Who.
+    /// The candidate that asks for the vote.
     pub candidate: ServerId,
-    /// Its last entry.
+    /// The term and index of the candidate's last log entry.
     pub last: EntryId,
 }
 
-/// The answer.
+/// The reply to a RequestVote request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RequestVoteReply {
-    /// The term of whoever answers.
+    /// The current term of the server that replies.
     pub term: Term,
-    /// The vote is given.
+    /// True if the candidate has received the vote.
     pub granted: bool,
 }
 
-/// A leader sends entries, or none.
+/// The AppendEntries request, with which a leader sends log entries or a heartbeat.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AppendEntriesArgs {
-    /// The term that it leads.
+    /// The leader's term.
     pub term: Term,
-    /// Who.
+    /// The leader that sends the request.
     pub leader: ServerId,
-    /// The entry before these.
+    /// The term and index of the log entry just before `entries`.
     pub prev: EntryId,
-    /// The entries.
+    /// The log entries to store, or none for a heartbeat.
     pub entries: Vec<Entry>,
-    /// Up to where its log is committed.
+    /// The leader's commit index.
     pub leader_commit: Index,
 }
 
-/// The answer.
+/// The reply to an AppendEntries request.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct AppendEntriesReply {
-    /// The term of whoever answers.
+    /// The current term of the server that replies.
     pub term: Term,
-    /// The log has all that was sent, and agrees up to there.
+    /// True if the follower's log now matches the leader's up to the last entry of the request.
     pub success: bool,
-    /// Otherwise: from where on the leader should try next.
+    /// After a refusal, the index from which the leader should send entries next.
     pub retry_at: Index,
 }
 
-/// A leader sends its snapshot.
+/// The InstallSnapshot request, with which a leader sends its snapshot to a follower.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
-    /// The term that it leads.
+    /// The leader's term.
     pub term: Term,
-    /// Who.
+    /// The leader that sends the snapshot.
     pub leader: ServerId,
-    /// The last entry that the snapshot stands for.
+    /// The last entry that the snapshot covers.
     pub last_included: EntryId,
-    /// All of it.
+    /// The whole snapshot, in one piece.
     pub data: Bytes,
 }
 
-/// The answer.
+/// The reply to an InstallSnapshot request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
-    /// The term of whoever answers.
+    /// The current term of the server that replies.
     pub term: Term,
 }

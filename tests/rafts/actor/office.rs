@@ -1,10 +1,9 @@
-//! What a leader knows of its peers, and what it sends them (§5.3).
+//! Tracks a leader's progress with each follower, and decides what to send to it (§5.3).
 //!
-//! A peer is either *streamed* to or *probed*. In a stream entries leave as they
-//! come, a few messages ahead of the answers. A refusal or a loss ends it: then
-//! one message at a time finds out how far the logs agree, and the first success
-//! begins the stream anew. Each such turn is an *epoch* of the peer. A success
-//! counts whenever it comes; what else is said of an older epoch is history.
+//! A peer is either *streamed* to or *probed*. In a stream entries leave as they come, a few messages ahead of the
+//! replies. A refusal or a loss ends it: then one message at a time finds out how far the logs agree, and the first
+//! success begins the stream anew. Each probe begins a new *epoch* of the peer. A success counts whenever it comes, but
+//! a refusal or loss from an older epoch is ignored.
 //!
 //! Heartbeats are empty and never wait. They find the peer that was away, and push
 //! the commit index when nothing else does.
@@ -18,25 +17,24 @@ use crate::log::Log;
 use crate::message::{AppendEntriesArgs, EntryId, Index, InstallSnapshotArgs, ServerId, Term};
 use crate::{Bytes, ELECTION_TIMEOUT};
 
-/// Messages with entries that may be on their way to a peer.
+/// The most AppendEntries requests with entries that may be in flight to one peer.
 const WINDOW: usize = 4;
-/// A snapshot that was not answered is not sent again before.
+/// How long a leader waits for the reply to a snapshot before it may send the snapshot again.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_millis(200);
-/// A leader that has not heard of a majority for so long is none: two election
-/// timeouts.
+/// A leader steps down if it has not heard from a majority for this long, which is two election timeouts.
 const SILENCE_MAX: Duration = Duration::from_millis(2 * ELECTION_TIMEOUT.end.as_millis() as u64);
 
-/// What a leader remembers of a message.
+/// What a leader remembers of a request that it has sent, in order to handle the reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Sent {
     pub(crate) term: Term,
     epoch: u64,
-    /// The entry before; and the last one that the peer has if it says yes.
+    /// The index just before the request's entries. `end` is the last index that the peer has if it accepts them.
     prev: Index,
     end: Index,
 }
 
-/// What a leader needs of its server to say something.
+/// The parts of a server's state that a leader borrows to build and send requests.
 pub(crate) struct Desk<'a> {
     pub(crate) term: Term,
     pub(crate) me: ServerId,
@@ -48,7 +46,7 @@ pub(crate) struct Desk<'a> {
 }
 
 impl Desk<'_> {
-    /// Sends up to `most` entries from `next` on. Where they end.
+    /// Sends `peer` up to `most` entries from index `next` on, and returns the index at which they end.
     fn append(&mut self, peer: &Peer, next: Index, most: usize) -> Index {
         let index = next - 1;
         let term = self.log.term_at(index).expect("who lacks more is sent the snapshot");
@@ -72,19 +70,19 @@ impl Desk<'_> {
 #[derive(Debug)]
 struct Peer {
     id: ServerId,
-    /// What it is sent next, and what it is known to have on its disk.
+    /// The index of the next entry to send to the peer (`nextIndex`).
     next: Index,
     matched: Index,
     epoch: u64,
     is_stream: bool,
-    /// Where the messages of this stream end that are not answered.
+    /// The last index of each pipelined request that the peer has not acknowledged yet.
     on_the_way: Vec<Index>,
     snapshot_sent: Option<Instant>,
     heard: Instant,
 }
 
 impl Peer {
-    /// Entries that are new to it, as far as the window goes.
+    /// Pipelines new entries to the peer, until `WINDOW` requests are in flight.
     fn stream(&mut self, desk: &mut Desk<'_>) {
         while self.is_stream && self.next <= desk.log.last().index && self.on_the_way.len() < WINDOW {
             if self.next <= desk.log.base().index {
@@ -96,7 +94,8 @@ impl Peer {
         }
     }
 
-    /// One message, in a new epoch: from `next` on, if that is still in the log.
+    /// Stops pipelining, and sends the peer one request: the entries from `next` on, or the snapshot if they are
+    /// compacted.
     fn probe(&mut self, desk: &mut Desk<'_>) {
         self.is_stream = false;
         self.on_the_way.clear();
@@ -110,7 +109,7 @@ impl Peer {
         }
     }
 
-    /// It has everything up to where a message ended.
+    /// Records that the peer has accepted the request `sent`, and so has the log up to its end.
     fn accepts(&mut self, sent: Sent) {
         self.matched = self.matched.max(sent.end);
         self.next = self.next.max(self.matched + 1);
@@ -118,7 +117,7 @@ impl Peer {
         self.is_stream |= sent.epoch == self.epoch;
     }
 
-    /// It lacks the entry before a message, and says where to try.
+    /// Handles the peer's refusal of `sent` by moving `next` back to `retry_at` and trying again.
     fn refuses(&mut self, sent: Sent, retry_at: Index, desk: &mut Desk<'_>) {
         if sent.epoch == self.epoch && sent.prev > self.matched {
             self.next = retry_at.clamp(self.matched + 1, sent.prev);
@@ -126,8 +125,7 @@ impl Peer {
         }
     }
 
-    /// A message is lost, or its answer. It is tried again once; after that a
-    /// heartbeat has to find out whether the peer is there at all.
+    /// Handles a lost request or reply by resending the entries once. After that, a heartbeat must find the peer again.
     fn misses(&mut self, sent: Sent, desk: &mut Desk<'_>) {
         if sent.epoch == self.epoch && self.is_stream && sent.end > self.matched && sent.end > sent.prev {
             self.next = self.matched + 1;
@@ -136,17 +134,17 @@ impl Peer {
     }
 }
 
-/// A leader's office in one term.
+/// The state that a leader keeps during its term: each peer's progress, and the time of the next heartbeat.
 #[derive(Debug)]
 pub(crate) struct Office {
     peers: Vec<Peer>,
-    /// What the leader has on its own disk.
+    /// The last log index that is on the leader's own disk.
     own: Index,
     pub(crate) next_beat: Instant,
 }
 
 impl Office {
-    /// Of a server that has just been elected, and has all of its log on disk.
+    /// Creates the state of a newly elected leader, whose log ends at `last` and is all on disk.
     pub(crate) fn new(peers: impl Iterator<Item = ServerId>, last: Index) -> Self {
         let now = Instant::now();
         let peer = |id| Peer {
@@ -166,7 +164,7 @@ impl Office {
         self.peers.iter_mut().find(|peer| peer.id == id).expect("only peers answer")
     }
 
-    /// A heartbeat to everybody, with the commit index.
+    /// Sends every peer a heartbeat with the commit index.
     pub(crate) fn beat(&mut self, desk: &mut Desk<'_>) {
         for peer in &self.peers {
             // Nothing is known to lie before the base: it is refused there.
@@ -174,12 +172,12 @@ impl Office {
         }
     }
 
-    /// What is new, to those who are streamed to.
+    /// Sends new entries to each peer that is in pipelining mode.
     pub(crate) fn stream(&mut self, desk: &mut Desk<'_>) {
         self.peers.iter_mut().for_each(|peer| peer.stream(desk));
     }
 
-    /// A peer has answered in this term, to whatever.
+    /// Notes that a peer has just replied to a request of this term, whether it accepted it or not.
     pub(crate) fn hears(&mut self, from: ServerId) {
         self.peer(from).heard = Instant::now();
     }
@@ -196,24 +194,24 @@ impl Office {
         self.peer(from).misses(sent, desk);
     }
 
-    /// A snapshot was lost: the next one need not wait.
+    /// Notes that the InstallSnapshot call to a peer has ended, so that the next one need not wait.
     pub(crate) fn misses_snapshot(&mut self, from: ServerId) {
         self.peer(from).snapshot_sent = None;
     }
 
-    /// The leader's own disk has everything up to there.
+    /// Notes that the leader's own disk has the log up to index `end`.
     pub(crate) fn stores(&mut self, end: Index) {
         self.own = self.own.max(end);
     }
 
-    /// The last entry that a majority has on disk, the leader or not.
+    /// Returns the highest index that a majority has on disk. That majority need not include the leader.
     pub(crate) fn stored_by_majority(&self) -> Index {
         let mut stored: Vec<Index> = self.peers.iter().map(|peer| peer.matched).chain([self.own]).collect();
         stored.sort_unstable();
         stored[(stored.len() - 1) / 2]
     }
 
-    /// A majority, the leader included, was heard of not long ago.
+    /// Returns true if a majority, the leader included, has replied within `SILENCE_MAX`.
     pub(crate) fn has_quorum(&self) -> bool {
         let heard = self.peers.iter().filter(|peer| peer.heard.elapsed() <= SILENCE_MAX).count();
         heard + 1 > self.peers.len().div_ceil(2)

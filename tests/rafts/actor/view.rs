@@ -1,66 +1,66 @@
-//! What a server may show of itself. This one shows nothing: the types are part
-//! of the public interface, and nobody here makes a value of them.
+//! Defines the types with which a server can show its state to the tests. This Raft does not use them, but the public
+//! interface requires them.
 
 use labsim::time::Instant;
 
 use crate::message::{EntryId, Index, ServerId, Term};
 
-/// What a server is in its term.
+/// The role of a server in its current term.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RoleName {
-    /// It follows whoever leads.
+    /// The server follows the leader, if there is one.
     Follower,
-    /// It stands for election.
+    /// The server is asking for votes to become the leader.
     Candidate,
-    /// It leads.
+    /// The server is the leader of its term.
     Leader,
 }
 
-/// What a leader knows of a peer.
+/// A leader's replication progress with one peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PeerProgress {
-    /// Who.
+    /// The peer that this progress is about.
     pub server: ServerId,
-    /// Its nextIndex.
+    /// The index of the next entry to send to the peer (`nextIndex`).
     pub next: Index,
-    /// Its matchIndex.
+    /// The highest index that the peer is known to have replicated (`matchIndex`).
     pub matched: Index,
 }
 
-/// An entry as it is shown.
+/// A log entry as a `View` shows it: its term and a digest of its command.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Shown {
-    /// Its term.
+    /// The term of the entry.
     pub term: Term,
-    /// A digest of its command.
+    /// A digest of the entry's command.
     pub digest: u64,
 }
 
 /// The state of a server at one moment.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct View {
-    /// Whose.
+    /// The server whose state this is.
     pub server: ServerId,
-    /// Its term.
+    /// The server's current term.
     pub term: Term,
-    /// What it is in that term.
+    /// The server's role in its current term.
     pub role: RoleName,
-    /// Whom it voted for in that term.
+    /// The candidate that the server has voted for in its current term, if any.
     pub voted_for: Option<ServerId>,
-    /// Its last entry.
+    /// The term and index of the server's last log entry.
     pub last: EntryId,
-    /// The last entry that is in its snapshot.
+    /// The last entry that the server's snapshot covers.
     pub base: EntryId,
-    /// Up to where it knows the log to be committed.
+    /// The highest index that the server knows to be committed.
     pub commit_index: Index,
-    /// Up to where its service was told.
+    /// The highest index that the server has delivered to its service.
     pub last_applied: Index,
-    /// The first index that differs from the last view.
+    /// The first log index that has changed since the server's previous view.
     pub changed_from: Index,
-    /// The log from there on.
+    /// The log entries from `changed_from` on.
     pub changed: Vec<Shown>,
-    /// A leader's peers.
+    /// The leader's replication progress with each peer.
     pub progress: Vec<PeerProgress>,
-    /// When it stands for election.
+    /// When the server will start an election, if its timer is running.
     pub election_deadline: Option<Instant>,
 }

@@ -10,7 +10,7 @@ use crate::state::Role;
 use crate::types::{RequestVoteArgs, RequestVoteReply};
 
 impl Raft {
-    /// Candidates.1, its last part: asks all other servers for their votes.
+    /// Sends RequestVote to all other servers, each on its own thread (the last part of Candidates.1).
     pub(crate) fn ask_all(self: &Arc<Self>, args: &RequestVoteArgs, others: impl Iterator<Item = usize>) {
         for peer in others {
             let (raft, args) = (Arc::clone(self), args.clone());

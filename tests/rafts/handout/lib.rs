@@ -59,7 +59,7 @@ const APPLY_PATIENCE: Duration = Duration::from_millis(500);
 pub struct Raft {
     ends: Vec<ClientEnd>,
     state: Mutex<State>,
-    /// There may be something to send or to apply, or the server was killed.
+    /// Signalled when there may be something to send or to apply, or when the server is killed.
     changed: Condvar,
 }
 
@@ -123,7 +123,7 @@ impl Raft {
         Ok(state.log.last())
     }
 
-    /// The service has made a snapshot of its state as of `index`.
+    /// Replaces the log up to `index` with `data`, the service's snapshot of its state at that index.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         let mut state = self.state.lock();
         if !state.killed {
@@ -131,7 +131,7 @@ impl Raft {
         }
     }
 
-    /// Every read goes through the log.
+    /// Always fails, because this Raft serves reads only through the log.
     ///
     /// # Errors
     ///
@@ -164,7 +164,7 @@ impl Raft {
         }
     }
 
-    /// The applier's loop. It sends each committed entry to the service, in order.
+    /// Runs the applier thread, which sends each committed entry to the service, in order.
     fn apply(&self, service: &Sender<ApplyMsg>) {
         loop {
             let mut state = self.state.lock();

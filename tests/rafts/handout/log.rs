@@ -1,16 +1,15 @@
-//! The log: a vector of entries behind what the snapshot replaced.
+//! The Raft log, kept as a vector of the entries that follow the snapshot.
 
 use std::cell::Cell;
 
 use crate::types::{Entry, EntryId, Index, Term};
 
-/// Entries `base.index + 1` and on. The base counts as an entry whose command is
-/// gone.
+/// The log entries after `base`. The snapshot's last entry, `base`, counts as an entry whose command is gone.
 #[derive(Debug)]
 pub(crate) struct Log {
     base: EntryId,
     entries: Vec<Entry>,
-    /// The first index that has changed since the log was last published.
+    /// The first index that has changed since the log was last shown to the tests in a `View`.
     touched: Cell<Index>,
 }
 
@@ -61,8 +60,8 @@ impl Log {
         self.entries.truncate(kept);
     }
 
-    /// The snapshot now reaches up to `base`. The entries after it stay if the log has that
-    /// entry (InstallSnapshot.6). Otherwise no entry stays (InstallSnapshot.7).
+    /// Drops the entries up to `base`, the end of a new snapshot. The entries after it stay if the log has that entry
+    /// (InstallSnapshot.6). Otherwise no entry stays (InstallSnapshot.7).
     pub(crate) fn start_after(&mut self, base: EntryId) {
         if self.term(base.index) == Some(base.term) {
             self.entries.drain(..(base.index - self.base.index) as usize);
@@ -73,8 +72,8 @@ impl Log {
         self.base = base;
     }
 
-    /// The leader has the entry `prev`, and this log has another entry there. Returns the first
-    /// index above `floor` from which on this log's entries cannot be trusted to be the leader's.
+    /// Returns the first index above `floor` from which this log may differ from the leader's, after a conflict at
+    /// `prev`.
     pub(crate) fn first_in_doubt(&self, prev: EntryId, floor: Index) -> Index {
         let ours = self.term(prev.index);
         let mut first = prev.index;
@@ -84,8 +83,7 @@ impl Log {
         first
     }
 
-    /// The last index up to `from` whose term is at most `term`; the base if there
-    /// is none.
+    /// Returns the last index up to `from` whose term is at most `term`, or the snapshot's last index if there is none.
     pub(crate) fn last_up_to_term(&self, from: Index, term: Term) -> Index {
         let mut index = from.min(self.last().index);
         while index > self.base.index && self.term(index).is_some_and(|here| here > term) {
@@ -94,8 +92,7 @@ impl Log {
         index
     }
 
-    /// The first index that has changed since the log was last published. The change now counts
-    /// as published.
+    /// Returns the first index that has changed since the last call, so that a `View` can list only the changes.
     pub(crate) fn take_touched(&self) -> Index {
         self.touched.replace(Index::MAX).clamp(self.base.index + 1, self.last().index + 1)
     }

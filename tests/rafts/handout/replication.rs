@@ -16,14 +16,14 @@ use crate::types::{
 };
 use crate::{HEARTBEAT_INTERVAL, Raft};
 
-/// What a leader tells another server.
+/// A request from the leader to a follower: AppendEntries or InstallSnapshot.
 #[derive(Debug)]
 enum Message {
     Entries(AppendEntriesArgs),
     Snapshot(InstallSnapshotArgs),
 }
 
-/// A message, for whom, and the number of its call.
+/// A leader's request that is ready to be sent, with its receiver and its call number.
 #[derive(Debug)]
 struct Request {
     peer: usize,
@@ -47,7 +47,7 @@ impl State {
         peers.into_iter().map(|peer| self.request(peer, now)).collect()
     }
 
-    /// The next request to `peer`, about to be sent.
+    /// Builds the next request to `peer`, and records it as sent.
     fn request(&mut self, peer: usize, now: Instant) -> Request {
         let (base, next) = (self.log.base(), self.peers[peer].next);
         let message = if next <= base.index {
@@ -69,7 +69,7 @@ impl State {
         Request { peer, number: self.calls, message }
     }
 
-    /// Leaders.3, after a success: the follower has stored the log up to `index`.
+    /// Records that `peer` has stored the log up to `index`, and advances the commit index (Leaders.3).
     fn matched(&mut self, peer: usize, index: Index) -> bool {
         let peer = &mut self.peers[peer];
         peer.matched = peer.matched.max(index);
@@ -78,8 +78,8 @@ impl State {
         true
     }
 
-    /// Leaders.3, after a refusal: the follower lacks `prev`. Moves its next index back over all terms
-    /// that the two logs cannot share (§5.3, at its end). Returns whether the index has moved.
+    /// Handles a refusal of `prev` (Leaders.3) by moving the follower's next index back over all terms that the two
+    /// logs cannot share (end of §5.3). Returns whether the index has moved.
     fn refused(&mut self, peer: usize, prev: EntryId, reply: &AppendEntriesReply) -> bool {
         if self.peers[peer].next != prev.index + 1 {
             return false; // The reply is stale: the next index has moved since the request.
@@ -97,8 +97,8 @@ impl State {
 }
 
 impl Raft {
-    /// The sender's loop. Only a thread of this node may start the threads of the
-    /// calls; `start` runs on anybody's.
+    /// Runs the sender thread, which starts a thread for each request that is due. `start` cannot do that itself,
+    /// because its caller may not be a thread of this node.
     pub(crate) fn send(self: &Arc<Self>) {
         loop {
             let mut state = self.state.lock();
@@ -141,7 +141,7 @@ impl Raft {
         }
     }
 
-    /// Runs `learn` only if this server still leads the term of the request (StaleReply).
+    /// Handles the term of a reply, and runs `learn` only if this server still leads the request's term (StaleReply).
     fn answered(
         &self,
         peer: usize,
@@ -217,8 +217,7 @@ impl Raft {
 }
 
 impl State {
-    /// Stores the entries of a request. The error says where the leader should go on, and which
-    /// term is in conflict.
+    /// Stores the entries of a request. On a mismatch, returns the index to retry from and the conflicting term, or 0.
     fn take_entries(&mut self, args: &AppendEntriesArgs) -> Result<(), (Index, Term)> {
         let (prev, base) = (args.prev, self.log.base().index);
         // AppendEntries.2: the log must have the entry at `prev`. The entries in the snapshot are

@@ -1,5 +1,4 @@
-//! What the one lock guards: Figure 2's "State", and the rules that need nothing
-//! else.
+//! Holds the server's state (Figure 2, "State"), which one lock guards, and the rules that need only that state.
 
 use bytes::Bytes;
 use labrpc::{decode, encode};
@@ -13,8 +12,7 @@ use crate::types::{ApplyMsg, Entry, EntryId, Index, RequestVoteArgs, ServerId, S
 
 pub(crate) use crate::view::RoleName as Role;
 
-/// The part of the state that survives a crash, beside the snapshot: the term,
-/// the vote in it, the end of the snapshot, the entries after it.
+/// The persistent state beside the snapshot: the term, the vote, the snapshot's last entry, and the entries after it.
 type Saved = (Term, Option<ServerId>, EntryId, Vec<Entry>);
 
 /// What this server knows of each server of the cluster, itself included. Only a
@@ -43,7 +41,7 @@ pub(crate) struct State {
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
     pub(crate) snapshot: Bytes,
-    /// One of the fields above has changed since the last save.
+    /// True if the term, vote, log or snapshot has changed since the last save.
     unsaved: bool,
 
     // Volatile state.
@@ -52,13 +50,13 @@ pub(crate) struct State {
     pub(crate) last_applied: Index,
     pub(crate) election_deadline: Instant,
     pub(crate) peers: Vec<Peer>,
-    /// How many calls were made, to tell them apart.
+    /// The number of requests that this server has built as a leader, which gives each call a unique number.
     pub(crate) calls: u64,
     pub(crate) killed: bool,
 }
 
 impl State {
-    /// Every server starts as a follower, with the state that is on its disk.
+    /// Creates the state of a starting server, which is a follower with the persistent state from its disk.
     pub(crate) fn load(me: ServerId, servers: usize, disk: Disk, settings: Settings) -> Self {
         let (saved, snapshot) = disk.load();
         let saved: Saved = if saved.is_empty() {
@@ -99,7 +97,7 @@ impl State {
         }
     }
 
-    /// The log or the snapshot has changed.
+    /// Marks the log or the snapshot as changed, so that the next `save` writes it.
     pub(crate) fn touch(&mut self) {
         self.unsaved = true;
     }
@@ -176,7 +174,7 @@ impl State {
         self.count_myself();
     }
 
-    /// Counts the leader's own log, all of which is on disk.
+    /// Sets the leader's own match index to the end of its log, which is all on disk, and advances the commit index.
     pub(crate) fn count_myself(&mut self) {
         let me = self.my_place();
         self.peers[me].matched = self.log.last().index;
@@ -194,8 +192,8 @@ impl State {
         }
     }
 
-    /// AllServers.1: the next message for the service, which now counts as applied. If the service
-    /// is behind the snapshot, it gets the snapshot (InstallSnapshot.8).
+    /// Returns the next message for the service, and advances `last_applied` (AllServers.1). If the service is behind
+    /// the snapshot, it gets the snapshot (InstallSnapshot.8).
     pub(crate) fn next_to_apply(&mut self) -> Option<ApplyMsg> {
         let EntryId { term, index } = self.log.base();
         if self.last_applied < index {

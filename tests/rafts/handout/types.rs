@@ -1,5 +1,4 @@
-//! The types that others see: what crosses the network, what the service is
-//! handed, what a caller may be told.
+//! Defines Raft's public types: the RPC messages, the messages to the service, the errors and the settings.
 
 #![allow(missing_docs, reason = "the handout says what each field is")]
 
@@ -9,13 +8,13 @@ use std::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// An election period. 0 is before the first election.
+/// The number of a Raft term. Term 0 is before the first election.
 pub type Term = u64;
 
-/// A place in the log, from 1 on. 0 is the empty beginning of every log.
+/// The position of an entry in the log, from 1 on. Index 0 is the empty beginning of every log.
 pub type Index = u64;
 
-/// Which server.
+/// The number that identifies a server in its cluster.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct ServerId(pub u32);
 
@@ -25,8 +24,8 @@ impl fmt::Display for ServerId {
     }
 }
 
-/// What names an entry: no two entries share a term and an index. The order is
-/// that of §5.4.1: the later term is the more up-to-date, then the longer log.
+/// The term and index that identify a log entry. Ids compare by term, then by index, which is the "up-to-date" order of
+/// §5.4.1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct EntryId {
     pub term: Term,
@@ -40,7 +39,7 @@ pub struct Entry {
     pub command: Bytes,
 }
 
-/// A candidate asks for a vote.
+/// The RequestVote request, with which a candidate asks for a vote.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RequestVoteArgs {
     pub term: Term,
@@ -48,14 +47,14 @@ pub struct RequestVoteArgs {
     pub last: EntryId,
 }
 
-/// The answer to a candidate.
+/// The reply to a RequestVote request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RequestVoteReply {
     pub term: Term,
     pub granted: bool,
 }
 
-/// A leader sends entries, or none as a heartbeat.
+/// The AppendEntries request, with which a leader sends log entries or a heartbeat.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AppendEntriesArgs {
     pub term: Term,
@@ -65,17 +64,17 @@ pub struct AppendEntriesArgs {
     pub leader_commit: Index,
 }
 
-/// The answer to entries.
+/// The reply to an AppendEntries request.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct AppendEntriesReply {
     pub term: Term,
     pub success: bool,
     pub retry_at: Index,
-    /// After a refusal: the term of the entry at `prev.index`, 0 if there is none.
+    /// After a refusal, the term of the follower's entry at `prev.index`, or 0 if it has none.
     pub conflict: Term,
 }
 
-/// A leader sends its snapshot, in one piece.
+/// The InstallSnapshot request, with which a leader sends its snapshot in one piece.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
     pub term: Term,
@@ -84,13 +83,13 @@ pub struct InstallSnapshotArgs {
     pub data: Bytes,
 }
 
-/// The answer to a snapshot.
+/// The reply to an InstallSnapshot request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
     pub term: Term,
 }
 
-/// What the service is handed.
+/// A committed command or a snapshot, which Raft delivers to the service.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApplyMsg {
     Command { index: Index, term: Term, command: Bytes },
@@ -98,7 +97,7 @@ pub enum ApplyMsg {
 }
 
 impl ApplyMsg {
-    /// How far the service has come with this message.
+    /// Returns the log index that the service has reached once it has applied this message.
     pub fn index(&self) -> Index {
         match self {
             Self::Command { index, .. } | Self::Snapshot { index, .. } => *index,
@@ -106,7 +105,7 @@ impl ApplyMsg {
     }
 }
 
-/// Why a command was not taken.
+/// The reason why `Raft::start` refused a command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StartError {
     NotLeader,
@@ -124,16 +123,16 @@ impl fmt::Display for StartError {
 
 impl Error for StartError {}
 
-/// Why a read has to go through the log.
+/// The reason why `Raft::read_index` failed, so that a read has to go through the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadError {
     /// This server does not lead.
     NotLeader,
-    /// It cannot be told what is committed.
+    /// The server cannot tell which entries are committed.
     NothingCommitted,
-    /// No majority has answered in time.
+    /// No majority has confirmed the leader before the deadline.
     TimedOut,
-    /// It was killed.
+    /// This server was killed.
     Killed,
 }
 
@@ -145,7 +144,7 @@ impl fmt::Display for ReadError {
 
 impl Error for ReadError {}
 
-/// What can be chosen about a server.
+/// The tunable settings of a Raft server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
     pub batch_entries: usize,

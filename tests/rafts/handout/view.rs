@@ -1,4 +1,4 @@
-//! What a server shows of itself each time its lock opens.
+//! Publishes a server's state to the tests, as a `View`, each time its lock is released.
 
 #![allow(missing_docs, reason = "the handout says what each field is")]
 
@@ -8,7 +8,7 @@ use labsim::watch::Watch;
 use crate::state::{Role, State};
 use crate::types::{EntryId, Index, ServerId, Term};
 
-/// What a server is.
+/// The role of a server in its current term.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RoleName {
     Follower,
@@ -16,7 +16,7 @@ pub enum RoleName {
     Leader,
 }
 
-/// How far a leader is with another server.
+/// A leader's replication progress with one peer: its next index and its match index.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PeerProgress {
     pub server: ServerId,
@@ -24,7 +24,7 @@ pub struct PeerProgress {
     pub matched: Index,
 }
 
-/// An entry in short.
+/// A log entry as a `View` shows it: its term and a digest of its command.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Shown {
     pub term: Term,
@@ -48,7 +48,7 @@ pub struct View {
     pub election_deadline: Option<Instant>,
 }
 
-/// The observer of the lock.
+/// Publishes a `View` of the state to the tests. The state's mutex calls this whenever it is released.
 pub(crate) fn show(state: &State, watch: &Watch) {
     watch.publish(|| view(state));
 }
@@ -78,7 +78,7 @@ fn view(state: &State) -> View {
     }
 }
 
-/// FNV-1a.
+/// Returns the 64-bit FNV-1a hash of `bytes`.
 fn fnv(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
 }

@@ -1,5 +1,5 @@
-//! The types and functions of earlier releases, as thin views of [`run`] and [`report`]. Programs reach them through the
-//! crate `tests`. Nothing else in this crate uses them.
+//! Keeps the API of earlier releases, as thin wrappers of [`run`] and [`report`]. Programs reach it through the crate
+//! `tests`. Nothing else in this crate uses it.
 //!
 //! In a function that takes no strictness, no warning ends a run: the warnings are sentences in [`RunResult::warnings`].
 
@@ -34,7 +34,7 @@ use crate::run::{
 };
 use crate::worker;
 
-/// A test and a seed. A single scenario is a test of its own here, which [`LabTest::only`] makes.
+/// A test and a seed, in the API of earlier releases. A single scenario is a test of its own, from [`LabTest::only`].
 #[derive(Clone, Copy, Debug)]
 pub struct Job {
     pub test: &'static LabTest,
@@ -53,7 +53,7 @@ impl From<run::Job> for Job {
     }
 }
 
-/// A view of [`run::Jobs`].
+/// A list of jobs in the API of earlier releases, which wraps [`run::Jobs`].
 #[derive(Clone, Debug, Default)]
 pub struct Jobs(run::Jobs);
 
@@ -87,13 +87,13 @@ impl FromIterator<Job> for Jobs {
     }
 }
 
-/// A view of [`ProcessState::Died`].
+/// The data of [`ProcessState::Died`] (the run's process died), in the API of earlier releases.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Died {
     pub runs_before: u64,
 }
 
-/// A [`Report`] as one flat struct.
+/// The result of a run in the API of earlier releases: a [`Report`] as one flat struct.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RunResult {
     #[serde(skip)]
@@ -281,7 +281,8 @@ impl From<Run> for RunResult {
     }
 }
 
-/// The finding of such a run has no facts but its rule, its kind, its message and its place.
+/// Wraps a `RunResult`. The finding is rebuilt from its violation, so it has only a rule, a kind, a message and a
+/// place.
 impl From<RunResult> for Run {
     fn from(result: RunResult) -> Self {
         let mut finding = result.broken.as_ref().map(Finding::from);
@@ -413,7 +414,8 @@ pub fn sweep(
     pool.sweep(&jobs.0, &mut FailFast::default(), begins, |report| each(flat(report))).expect("no process is started");
 }
 
-/// A view of [`run::Pool`]. If the setting has no workers, runs are made in this process.
+/// A worker pool in the API of earlier releases, which wraps [`run::Pool`]. Without workers, runs execute in this
+/// process.
 pub struct Pool<'a>(run::Pool, PhantomData<&'a Setting>);
 
 impl<'a> Pool<'a> {
@@ -447,7 +449,7 @@ impl Saved {
     }
 }
 
-/// A view of [`ShrinkResult`].
+/// The result of shrinking a failed run: a [`ShrinkResult`] in the API of earlier releases.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ShrunkRun {
@@ -464,7 +466,7 @@ impl From<ShrinkResult> for ShrunkRun {
     }
 }
 
-/// A view of [`ShrinkResult`] without findings.
+/// The result of shrinking a failed run, without its findings: a [`ShrinkResult`] in the API of earlier releases.
 #[derive(Debug)]
 pub struct Smaller {
     pub result: RunResult,
@@ -597,7 +599,7 @@ pub fn way_to_fail(run: &RunResult) -> Option<String> {
     run.report().run.failure_signature().map(|signature| format!("{signature:?}"))
 }
 
-/// True if two runs break the same rule; for a panic or a blocked thread, at the same place.
+/// Returns true if two runs break the same rule. A panic or a blocked thread must also be at the same source line.
 #[deprecated(note = "compare `way_to_fail` of both, which is stricter")]
 pub fn are_alike(one: &RunResult, other: &RunResult) -> bool {
     let how = |run: &RunResult| {

@@ -1,4 +1,4 @@
-//! Times and sizes as reports and JSON show them.
+//! Formats times and sizes for reports and JSON.
 
 use std::time::Duration;
 

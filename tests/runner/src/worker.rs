@@ -1,4 +1,4 @@
-//! A worker: carries out the requests of a pool, in a process of its own or in the pool's process.
+//! Implements the worker side of a pool, which runs the requested tests in its own process or in the pool's.
 //!
 //! A worker process shares its process with code that may do anything, so it depends on as little as it can. It sends
 //! replies through a duplicate of its standard output, because the code under test may close the original or hold std's
@@ -20,11 +20,11 @@ use crate::report::store_page;
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
 use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, once, trace_diff};
 
-/// How long standard output may stay locked after a run. After this time, a thread of that run has ended with the lock,
-/// or sleeps with it.
+/// How long a worker waits for the lock of standard output after a run. If it is still held then, a thread of that run
+/// has died or sleeps with it.
 const PRINT_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Serves the pool at the other end of standard input and output.
+/// Runs the main loop of a worker process, which reads requests from standard input and replies on standard output.
 ///
 /// It does not return while the pool's process lives. When that process dies, this process ends too, even during a run.
 pub fn serve(registry: &Registry) -> ExitCode {
@@ -50,12 +50,12 @@ pub fn serve(registry: &Registry) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Makes a pool of worker processes; or, if the setting has no workers, a pool that makes its runs in this process.
+/// Creates a pool of worker processes, or a pool that runs tests in this process if `setting.workers` is 0.
 pub fn pool(setting: &Setting) -> Pool {
     if setting.workers == 0 { Pool::in_process(setting, execute) } else { Pool::new(setting) }
 }
 
-/// Carries out a request in this process.
+/// Runs a job in this process, in the way that `task` asks for.
 pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
     let with_page = |(report, record): (Report, Record)| Report { page: store_page(&report, &record), ..report };
     match task {
@@ -84,8 +84,8 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
     }
 }
 
-/// Reads standard input on another thread. That thread ends the process at the end of the input, so that a run without
-/// end dies with its pool.
+/// Reads the lines of standard input on another thread. At the end of the input that thread exits the process, so that
+/// an endless run dies with its pool.
 fn read_requests() -> mpsc::Receiver<String> {
     let (sender, lines) = mpsc::channel();
     std::thread::spawn(move || {

@@ -1,4 +1,4 @@
-//! A client of the service.
+//! Implements the clerk, which is the client of the key-value service.
 
 use labrpc::ClientEnd;
 use labsim::time::Duration;
@@ -7,7 +7,7 @@ use labsim::{rand, thread};
 use crate::interface::ClerkError;
 use crate::store::{Command, Operation};
 
-/// How long a clerk waits when no server has had an answer: an election may be under way.
+/// How long a clerk waits after it has tried all servers without success, since an election may be under way.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// One client of the service. It makes one call at a time.
@@ -18,13 +18,13 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// A clerk of the service on these servers, which are in any order.
+    /// Creates a clerk for the given servers, which may be in any order.
     pub fn new(servers: Vec<ClientEnd>) -> Self {
         let servers = Servers { ends: servers, leader: 0 };
         Self { servers, id: rand::next_u64(), calls: 0 }
     }
 
-    /// The same clerk. It asks until it has an answer, whatever the patience is.
+    /// Returns the clerk unchanged. This clerk ignores the time limit, and retries until it gets a reply.
     #[must_use]
     pub fn with_patience(self, _patience: Duration) -> Self {
         self
@@ -52,7 +52,7 @@ impl Clerk {
     }
 }
 
-/// The servers, and which of them answered last.
+/// The connections to all servers, and the index of the server that replied last.
 #[derive(Clone)]
 struct Servers {
     ends: Vec<ClientEnd>,
@@ -60,7 +60,7 @@ struct Servers {
 }
 
 impl Servers {
-    /// Asks one server after the other until a server has the answer.
+    /// Sends a command to one server after another until one of them returns a result.
     fn ask(&mut self, command: &Command) -> String {
         loop {
             for _ in 0..self.ends.len() {

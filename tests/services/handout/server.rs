@@ -16,7 +16,8 @@ use raft::{ApplyMsg, Index, Raft, ServerId, Term};
 use crate::interface::Settings;
 use crate::store::{Command, Store};
 
-/// How long a call waits for its command. A leader that is cut off never learns that the command is lost.
+/// How long an RPC handler waits for its command to be applied. A partitioned leader never learns that the command is
+/// lost.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// One server of the key-value service.
@@ -29,11 +30,11 @@ pub struct KvServer {
 #[derive(Default)]
 struct State {
     store: Store,
-    /// The last index that is in the store.
+    /// The index of the last log entry that has been applied to the store.
     applied: Index,
-    /// The bytes of the commands since the last snapshot.
+    /// The total size of the commands applied since the last snapshot, in bytes.
     log_bytes: usize,
-    /// The calls that wait, by the place of their command.
+    /// The reply channels of the waiting RPC handlers, by the index and the term of their command's log entry.
     waiting: BTreeMap<(Index, Term), Sender<String>>,
 }
 
@@ -48,23 +49,23 @@ impl KvServer {
         server
     }
 
-    /// The RPC for clerks, and Raft's own for the other servers.
+    /// Returns the RPC handlers of this server: `Execute` for clerks, and Raft's RPCs for the other servers.
     pub fn service(self: &Arc<Self>) -> Service {
         let server = Arc::clone(self);
         self.raft.service().method("Execute", move |command| server.execute(&command))
     }
 
-    /// The Raft below this server.
+    /// Returns the Raft peer that this server runs on.
     pub fn raft(&self) -> &Arc<Raft> {
         &self.raft
     }
 
-    /// Kills Raft. Its channel closes then, which ends this server's thread.
+    /// Kills the Raft peer. That closes the apply channel, which ends this server's thread.
     pub fn kill(&self) {
         self.raft.kill();
     }
 
-    /// Answers a clerk. None says that this server does not know: the clerk asks another server.
+    /// Handles a clerk's request through the log. `None` means that the clerk should try another server.
     fn execute(&self, command: &Command) -> Option<String> {
         let place = self.raft.start(encode(command).into()).ok()?;
         let mut state = self.state.lock();
@@ -78,7 +79,7 @@ impl KvServer {
         answer_rx.recv_timeout(TIMEOUT).ok()
     }
 
-    /// Carries out what comes out of the log, until Raft is killed.
+    /// Applies the committed commands and the snapshots that Raft delivers, until Raft is killed.
     fn apply(&self, log: &Receiver<ApplyMsg>) {
         for message in log {
             let mut state = self.state.lock();
@@ -94,7 +95,7 @@ impl KvServer {
         }
     }
 
-    /// The encoded store and its index, if the log has grown enough.
+    /// Returns the last applied index and the encoded store, if the log has grown enough for a snapshot.
     fn snapshot_if_due(&self, state: &mut State) -> Option<(Index, Vec<u8>)> {
         let size = state.log_bytes;
         if size < self.max_raft_state? {
@@ -106,7 +107,8 @@ impl KvServer {
 }
 
 impl State {
-    /// Takes a message into the store. Returns the call that waits for this command, with its answer.
+    /// Applies a command or a snapshot to the store. Returns the channel of the handler that waits for it, with the
+    /// result.
     fn take(&mut self, message: ApplyMsg) -> Option<(Sender<String>, String)> {
         self.applied = message.index();
         // The other calls up to this index end without an answer, since their channels are dropped.

@@ -1,4 +1,4 @@
-//! The commands, and the store that carries them out.
+//! Defines the commands of the key-value service, and the state machine that executes them.
 //!
 //! The same commands in the same order give the same store.
 
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// What a call does with its key.
+/// The operation that a client's request performs on its key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Operation {
     Get,
@@ -14,26 +14,26 @@ pub(crate) enum Operation {
     Append(String),
 }
 
-/// A call, as it crosses the network and as it stands in the log.
+/// A client's request, in the form that is sent over the network and stored in the log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Command {
     pub(crate) clerk: u64,
-    /// Counts the clerk's calls from 1. All tries of a call have the same number.
+    /// The sequence number of the request, counted per clerk from 1. Retries of a request keep its number.
     pub(crate) number: u64,
     pub(crate) key: String,
     pub(crate) operation: Operation,
 }
 
-/// Everything that decides what a command does. A snapshot is this, encoded.
+/// The replicated state machine: the values, and the table that detects duplicates. A snapshot is its encoding.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Store {
     values: BTreeMap<String, String>,
-    /// For each clerk, the number of its last call that was carried out.
+    /// The sequence number of each clerk's last executed request.
     numbers: BTreeMap<u64, u64>,
 }
 
 impl Store {
-    /// Carries out a command, unless an earlier copy of the command was carried out.
+    /// Executes a command, unless it is a duplicate of one that was already executed.
     pub(crate) fn execute(&mut self, command: &Command) {
         if self.has_executed(command) {
             return;
@@ -50,7 +50,8 @@ impl Store {
         self.numbers.get(&command.clerk).is_some_and(|last| command.number <= *last)
     }
 
-    /// The answer to a command that was carried out. A get may see later commands too, since its clerk still waits.
+    /// Returns the result of an executed command. A get may also see later writes, which is safe while its clerk still
+    /// waits.
     pub(crate) fn answer(&self, command: &Command) -> String {
         match command.operation {
             Operation::Get => self.values.get(&command.key).cloned().unwrap_or_default(),

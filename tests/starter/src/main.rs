@@ -13,9 +13,9 @@ use clap::{Parser, Subcommand};
 use flate2::read::GzDecoder;
 use starter::{Files, Sources, StarterArguments, workspace_around};
 
-/// The files that workspaces are made from.
+/// The embedded archive of the files from which students' workspaces are generated.
 const COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.tar.gz"));
-/// The exit code for a call that was not understood, as in all commands of the labs.
+/// The exit code for a usage error, as in all commands of the labs.
 const USAGE: u8 = 2;
 
 /// The labs of MIT 6.824 in Rust: make a workspace, and run its tests.
@@ -62,7 +62,7 @@ fn main() -> ExitCode {
     })
 }
 
-/// The files that this program carries.
+/// Unpacks the course files that are embedded in this program.
 fn carried() -> Result<Sources, String> {
     let mut files = Files::new();
     let damaged = |error: std::io::Error| format!("this program is damaged; install it again: {error}");
@@ -76,7 +76,7 @@ fn carried() -> Result<Sources, String> {
     Ok(Sources { files, untracked: None })
 }
 
-/// Has cargo build the program of this workspace, and runs it.
+/// Builds and runs the workspace's own `lab` through cargo, with `words` as its arguments.
 fn start(workspace: &Path, words: Vec<OsString>) -> Result<ExitCode, String> {
     let mut cargo = Command::new("cargo");
     cargo.arg("run").arg("--manifest-path").arg(workspace.join("Cargo.toml"));

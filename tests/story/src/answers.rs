@@ -1,10 +1,10 @@
-//! Replies that come too late.
+//! Explains failures in which a server has acted on a stale reply from an earlier term.
 
 use super::failed::fact;
 use super::{FailedRun, Field, Story, step};
 use crate::events::Message;
 
-/// A reply to a request of an earlier term is counted in a later term.
+/// Builds the explanation of a failure in which a server counted a reply to a request from an earlier term.
 pub(super) fn stale(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let now = failed.now(server)?.term;

@@ -1,10 +1,10 @@
-//! What a service has received from Raft: in a wrong order, or another command than on another server.
+//! Explains failures in what Raft delivered to a service: a wrong order, or another command than on another server.
 
 use super::failed::{Event, entry_fact};
 use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Applied, Apply, Boot, Commit, Crash, Installed, Restart};
 
-/// The two commands at one index, or else the last things that the service received.
+/// Explains a wrong apply by the two different commands at one index, or else by what the service received last.
 pub(super) fn received(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let command =
@@ -28,7 +28,8 @@ pub(super) fn received(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// The entry, the commit index, the last applied index, and what the service has received, since the server's start.
+/// Explains a mismatch of applied and committed entries. It shows the entry, and the server's last commit and apply
+/// events since it started.
 pub(super) fn not_as_committed(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let index = failed.finding.index.unwrap_or(failed.now(server)?.applied);

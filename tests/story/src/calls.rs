@@ -1,5 +1,4 @@
-//! How the servers handled a client's call: which of them appended it, as which entry, what
-//! happened to that entry, and the answer.
+//! Explains how the servers handled a client's call: who appended it, what became of its log entry, and the reply.
 //!
 //! A service is the student's own, so only its messages and its log are known. An entry belongs to
 //! a request if that request has caused it.
@@ -16,71 +15,71 @@ use crate::events::format::short;
 use crate::events::{Body, Message, TypedEvent};
 use grading::check::{Code, Rule};
 
-/// How many calls of clients are reported.
+/// The most client calls that the explanation of a failure shows.
 const CALLS_SHOWN: usize = 2;
-/// How many tries of a call are reported: the first ones, and the last.
+/// How many attempts of a client's call are shown: the first ones and the last one.
 const TRIES_SHOWN: usize = 3;
-/// The longest answer that is shown whole.
+/// The number of characters after which the text of a server's reply is truncated.
 const ANSWER_CHARS_MAX: usize = 40;
-/// The longest call that is shown whole.
+/// The number of characters after which the text of a client's call is truncated.
 const CALL_CHARS_MAX: usize = 50;
 
-/// A client's call, as far as a record shows it.
+/// A client's call and how the servers handled it, reconstructed from the recorded events.
 #[derive(Debug)]
 struct Served<'a> {
     invoke: Event<'a>,
     client: u64,
     what: String,
-    /// The event with which the client has its result.
+    /// The event at which the call returned to the client, if it did.
     result: Option<Event<'a>>,
     tries: Vec<Try<'a>>,
-    /// The client has its answer: the number of the reply.
+    /// The event number of the reply that the client accepted, if any.
     accepted: Option<u64>,
     /// The snapshots that servers have installed, or have started from, since the call began.
     restored: Vec<Restored<'a>>,
-    /// The entries that requests of the client's earlier calls have caused since this call began.
+    /// The log entries that delayed requests of the client's earlier calls have created since this call began.
     late_copies: Vec<(Event<'a>, Index)>,
 }
 
-/// A request that has reached a server. A clerk without an answer sends another one, and a network
-/// may duplicate them.
+/// One request of a client's call that has reached a server. Retries and duplicates give a call several of these.
 #[derive(Debug)]
 struct Try<'a> {
     arrival: Event<'a>,
     server: ServerId,
-    /// The server has appended it to its log.
+    /// The event in which the server appended the request to its log, and the id of the new entry.
     entry: Option<(Event<'a>, EntryId)>,
-    /// Another entry has replaced it: the event, and the term of the new entry.
+    /// The event in which the request's log entry was overwritten, and the term of the new entry.
     replaced: Option<(Event<'a>, Term)>,
-    /// The server has stopped leading, or has crashed, before it answered.
+    /// The event in which the server stopped leading before it replied, if it did.
     deposed: Option<Event<'a>>,
     crashed: Option<Event<'a>>,
     /// The reply, and the last applied index of its server at that time.
     answer: Option<(Event<'a>, Index)>,
 }
 
-/// The event with which a server takes over a snapshot, and the snapshot's last index.
+/// The event in which a server installs a snapshot or restarts from one, and the snapshot's last index.
 type Restored<'a> = (Event<'a>, Index);
 
-/// The server whose answer is wrong, and the event with which it gave that answer.
+/// The server that sent a client the wrong reply, and the event in which it sent it.
 type Reader<'a> = Option<(ServerId, Event<'a>)>;
 
-/// The visible mistake in a call: the same bug gives the same verdict.
+/// The kind of mistake that the recorded events show in the handling of a call. The same bug gives the same kind.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Verdict {
-    /// The entry of the call had been replaced before it was answered.
+    /// The server replied to the call although the call's log entry had been overwritten.
     Replaced,
-    /// The log has the call twice, with an earlier call of the same client between the two.
+    /// The log has the call twice, with a delayed duplicate of an earlier call of the same client between the two.
     TwiceAroundLateCopy,
-    /// The log has the call twice, and the reader has its state from a snapshot that ends between the two.
+    /// The log has the call twice, and the server with the wrong reply loaded a snapshot that ends between the two.
     TwiceBesideSnapshot,
-    /// The log has the call twice.
+    /// The log has two entries for the same client call.
     Twice,
     /// The call was answered, but the log has no entry for it.
     NotInLog,
 }
 
-/// How much a step tells. If there are too many steps, those of the first weight are left out first.
+/// The importance of a step in an explanation, from low to high. If there are too many steps, the least important go
+/// first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Weight {
     PlainAnswer,
@@ -90,7 +89,8 @@ enum Weight {
     Call,
 }
 
-/// How the servers handled the client calls that are evidence, and the mistake. None if there are no such calls.
+/// Explains a failure by how the servers handled the client calls that the finding cites. Returns `None` if it cites
+/// none.
 pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     let finding = failed.finding;
     let invokes = failed.before.iter().filter(|event| finding.moments.contains(&event.at));
@@ -148,7 +148,7 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     Some(story)
 }
 
-/// How the servers handled the call that took longest.
+/// Explains a failure by how the servers handled the client call that took longest.
 pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
     let took = |result: Event<'_>| {
         let RaftEvent::Result { invoke } = result.what else { return None };
@@ -163,7 +163,8 @@ pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(call.describe(failed, None, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
 }
 
-/// The steps of the calls in one list that is short enough. The first step of each call and the very last one stay.
+/// Merges the steps of all calls in time order, and drops the least important beyond `STEPS_MAX`. Each call's first
+/// step and the very last step stay.
 fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<(Weight, Step)>) -> Vec<Step> {
     let of_call = |(call, served)| describe(served).into_iter().map(move |(weight, step)| (call, weight, step));
     let mut all: Vec<(usize, Weight, Step)> = calls.iter().enumerate().flat_map(of_call).collect();
@@ -186,7 +187,7 @@ fn takes_over((event, to): Restored<'_>) -> Option<Step> {
     Some(step(event, format!("{} takes over a snapshot that ends with entry {to}", event.node?)))
 }
 
-/// A read that began after a write had its answer, and was answered by a server that had not applied that write.
+/// Rewrites `story` as a stale read, if `read` began after `write` returned and its server had not applied that write.
 fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Option<()> {
     let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
     let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
@@ -205,7 +206,7 @@ fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Optio
 }
 
 impl<'a> Served<'a> {
-    /// The call that an event begins, if it is an `invoke`.
+    /// Reconstructs the client call that begins with the event `invoke`. Returns `None` for any other kind of event.
     fn find(failed: &FailedRun<'a>, invoke: Event<'a>) -> Option<Self> {
         let Invoke { client, what } = invoke.what else { return None };
         let (earlier, later) =
@@ -254,7 +255,8 @@ impl<'a> Served<'a> {
         })
     }
 
-    /// The try whose answer the client has accepted, with the reply, and what its server had applied then.
+    /// Returns the attempt whose reply the client accepted, that reply, and the server's last applied index at that
+    /// time.
     fn answered(&self) -> Option<(&Try<'a>, Event<'a>, Index)> {
         self.tries.iter().find_map(|one| {
             let (reply, applied) = one.answer.filter(|(reply, _)| Some(reply.number) == self.accepted)?;
@@ -268,29 +270,29 @@ impl<'a> Served<'a> {
         self.tries.last().is_some_and(|last| last.answer.is_none() && is_left(last))
     }
 
-    /// The call's entries that were not replaced.
+    /// Returns the log entries of the call that were not overwritten.
     fn kept(&self) -> impl Iterator<Item = (Event<'a>, EntryId)> {
         self.tries.iter().filter(|one| one.replaced.is_none()).filter_map(|one| one.entry)
     }
 
-    /// True if the call has an entry up to this index, and another entry after it.
+    /// True if the call has one log entry at or before `index`, and another one after it.
     fn is_parted_at(&self, index: Index) -> bool {
         self.kept().any(|(_, entry)| entry.index <= index) && self.kept().any(|(_, entry)| entry.index > index)
     }
 
-    /// The snapshot from which the reader had its state when it answered.
+    /// Returns the last snapshot that the server in `reader` had loaded before it sent its reply.
     fn restored_by(&self, reader: Reader<'_>) -> Option<Restored<'a>> {
         let (server, reply) = reader?;
         let last = self.restored.iter().rfind(|(event, _)| event.node == Some(server) && event.number < reply.number);
         last.copied().filter(|(_, to)| *to > 0)
     }
 
-    /// A late copy of an earlier call whose entry lies between two entries of this call.
+    /// Returns a delayed duplicate of an earlier call whose log entry lies between two entries of this call.
     fn late_copy(&self) -> Option<(Event<'a>, Index)> {
         self.late_copies.iter().copied().find(|(_, index)| self.is_parted_at(*index))
     }
 
-    /// The visible mistake in the call, if there is one.
+    /// Returns the kind of mistake that the recorded events show in the handling of this call, if any.
     fn verdict(&self, reader: Reader<'_>) -> Option<Verdict> {
         let (answered, reply, _) = self.answered()?;
         if answered.replaced.is_some_and(|(event, _)| event.number < reply.number) {
@@ -307,7 +309,8 @@ impl<'a> Served<'a> {
         }
     }
 
-    /// What the client knows of its call, and what became of it in the log.
+    /// Returns the two facts that contradict each other: what the client saw of its call, and what became of it in the
+    /// log.
     fn facts(&self, verdict: Verdict) -> Option<Vec<Fact>> {
         let ((answered, reply, _), mut kept) = (self.answered()?, self.kept());
         let both = match verdict {
@@ -326,7 +329,8 @@ impl<'a> Served<'a> {
         Some(both.map(|(event, text)| fact(event, Field::Message, text)).into())
     }
 
-    /// A step for the call, and one for each event that matters to the mistake.
+    /// Describes the call as weighted steps: one for the call itself, and one for each event that matters to the
+    /// mistake.
     fn describe(&self, failed: &FailedRun<'_>, reader: Reader<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
         let (mut steps, mut silent) = (Vec::new(), Vec::new());
         let answered = self.answered().map(|(one, ..)| one.arrival.number);
@@ -399,8 +403,8 @@ impl<'a> Served<'a> {
 }
 
 impl<'a> Try<'a> {
-    /// What became of the request that has come with `arrival`, and has caused `append`. A call may have thousands of
-    /// tries, so each reads only its own part of the record.
+    /// Reconstructs what became of the request that arrived in `arrival` and caused `append`. It reads only nearby
+    /// events, since a call may have thousands of attempts.
     fn find(failed: &FailedRun<'a>, arrival: Event<'a>, append: Option<Event<'a>>) -> Option<Self> {
         let server = arrival.arrived()?.to;
         let after = |since: Event<'_>| {
@@ -428,7 +432,7 @@ impl<'a> Try<'a> {
     }
 }
 
-/// The last applied index that the server of an event had shown before it.
+/// Returns the last applied index that the server of `event` had before that event.
 fn applied_before(failed: &FailedRun<'_>, event: Event<'_>) -> Option<Index> {
     let earlier = &failed.before[..failed.before.partition_point(|other| other.number < event.number)];
     earlier.iter().rev().filter(|other| other.node == event.node).find_map(|other| match &other.what {

@@ -1,14 +1,14 @@
-//! Any other failure: its evidence, and back along the causes.
+//! Explains a failure that has no specific explanation, by following the chain of causes back from its evidence.
 
 use super::failed::Event;
 use super::{FailedRun, STEPS_MAX, Step, Story};
 use crate::events::why::{chain, is_evidence};
 use crate::events::{Body, RaftEvent};
 
-/// How many steps may be evidence.
+/// The most events of a finding's evidence that become steps of the explanation.
 const EVIDENCE_SHOWN: usize = 3;
 
-/// The evidence and what caused it, as far as it changed a server.
+/// Builds a generic explanation from the finding's evidence and the notable events that caused it.
 pub(super) fn along_causes(failed: &FailedRun<'_>) -> Story {
     let FailedRun { trace, before, finding, end, .. } = *failed;
     let evidence: Vec<Event<'_>> = before.iter().filter(|event| is_evidence(event.raw, finding)).collect();
@@ -36,7 +36,7 @@ pub(super) fn along_causes(failed: &FailedRun<'_>) -> Story {
     failed.story(steps.into_iter().map(Some))
 }
 
-/// False for the events of which every chain of causes is full.
+/// True if an event is worth showing in a chain of causes. Replies, heartbeats, non-Raft messages and applies are not.
 fn is_notable(event: Event<'_>) -> bool {
     match event.sent().or(event.arrived()) {
         Some(message) => {

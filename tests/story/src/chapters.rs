@@ -1,4 +1,4 @@
-//! What there is to see in a run that passed: leaders, split votes, repaired logs, crashes, and partitions.
+//! Lists the highlights (chapters) of a run that passed: leaders, split votes, repaired logs, crashes and partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,10 @@ use super::{Step, step};
 use crate::events::format::{names, span};
 use crate::events::{ClusterState, RaftEvent, Trace, TypedEvent};
 
-/// The most chapters.
+/// The most highlights (chapters) that are listed for a run that passed.
 const CHAPTERS_MAX: usize = 40;
 
-/// The sorts of chapters. If there are too many, the first sort is left out first.
+/// The kind of a run's highlight, from least to most important. If there are too many, the least important go first.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Topic {
     Partition,

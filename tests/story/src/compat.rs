@@ -1,5 +1,5 @@
-//! What only programs of earlier releases need: stories of a [`Violation`], and the state of every server after any event
-//! in plain numbers, which is a view of `events/state.rs`.
+//! Keeps the API that only programs of earlier releases use: stories built from a [`Violation`], and the server states
+//! of `events/state.rs` as plain numbers.
 
 use labsim::record::{Event, Record};
 use raft_interface::{EntryId, PeerProgress, ServerId};
@@ -14,7 +14,7 @@ use grading::model::{Log, item_after};
 
 #[doc(hidden)]
 impl Story {
-    /// The story of a failed run.
+    /// Builds the explanation of a failed run, and also fills in the deprecated fields.
     #[deprecated(note = "use `Story::of`")]
     #[allow(deprecated, reason = "its callers read those fields")]
     pub fn tell(record: &Record, servers: usize, violation: &Violation) -> Self {
@@ -27,50 +27,50 @@ impl Story {
         }
     }
 
-    /// The story of a recorded run up to a violation, or its chapters if it has passed.
+    /// Builds the explanation of a recorded run up to a violation, or lists its highlights if it passed.
     pub fn of(record: &Record, servers: usize, violation: Option<&Violation>) -> Self {
         Self::of_finding(record, servers, violation.map(|violation| finding_of(record, violation)).as_ref())
     }
 }
 
-/// The servers after the events so far.
+/// The state of a cluster, rebuilt by replaying recorded events one at a time.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Fold {
-    /// Each server's state; None before its first view.
+    /// The state of each server, or `None` until the server has first published it.
     pub servers: Vec<Option<Life>>,
-    /// Which ones are down.
+    /// Whether each server is down.
     pub down: Vec<bool>,
-    /// Which directed links are cut: from, to.
+    /// The network links that are cut, each in one direction, as `(from, to)`.
     pub cut: Vec<(u64, u64)>,
 }
 
 /// The state of a server since its last start.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Life {
-    /// Its term.
+    /// The server's current term.
     pub term: u64,
-    /// `follower`, `candidate` or `leader`.
+    /// The server's role: `follower`, `candidate` or `leader`.
     pub role: String,
-    /// The candidate that has its vote in that term.
+    /// The candidate that the server has voted for in its current term.
     pub vote: Option<u64>,
-    /// The last index and term in its snapshot.
+    /// The last index and term that the server's snapshot covers.
     pub base: (u64, u64),
-    /// The terms and digests of the entries after that.
+    /// The term and the hash of each log entry after the snapshot.
     pub entries: Vec<(u64, u64)>,
-    /// The highest index that it knows to be committed.
+    /// The highest index that the server knows to be committed.
     pub commit: u64,
-    /// The highest index that its service has received.
+    /// The highest index that the server has delivered to its service.
     pub applied: u64,
-    /// The last index of its log that may be on its disk.
+    /// The last log index that the server may have on its disk.
     pub saved: u64,
-    /// The term and vote that may be on its disk, if the record has them.
+    /// The term and the vote that the server may have on its disk, if they were recorded.
     pub disk: Option<(u64, Option<u64>)>,
-    /// For each peer of a leader: next and match index.
+    /// A leader's progress for each peer, as `(peer, next index, match index)`.
     pub progress: Vec<(u64, u64, u64)>,
 }
 
 impl Life {
-    /// The last index and its term.
+    /// Returns the index and the term of the last entry in the server's log.
     pub fn last(&self) -> (u64, u64) {
         let index = self.base.0 + self.entries.len() as u64;
         (index, self.entries.last().map_or(self.base.1, |(term, _)| *term))
@@ -115,7 +115,7 @@ impl Life {
 }
 
 impl Fold {
-    /// This number of servers, before any event.
+    /// Creates the state of a cluster with this number of servers, before any event.
     pub fn new(servers: usize) -> Self {
         Self { servers: vec![None; servers], down: vec![false; servers], cut: Vec::new() }
     }
@@ -125,17 +125,17 @@ impl Fold {
         usize::try_from(node_of(event)?).ok().filter(|server| *server < self.servers.len())
     }
 
-    /// The other servers that one reaches, in both directions.
+    /// Returns the other servers that `server` is connected to in both directions.
     pub fn joined_to(&self, server: u64) -> Vec<u64> {
         self.links().joined_to(server_id(server)).into_iter().map(number).collect()
     }
 
-    /// The servers in groups. Each is in the first group in which it reaches all others.
+    /// Splits the servers into connected groups. Each server joins the first group in which it reaches all others.
     pub fn groups(&self) -> Vec<Vec<u64>> {
         self.links().groups().into_iter().map(|group| group.into_iter().map(number).collect()).collect()
     }
 
-    /// Takes the next event.
+    /// Updates the cluster's state with the next recorded event.
     pub fn step(&mut self, event: &Event) {
         let (mut cluster, server) = (self.links(), self.server_of(event));
         if let Some(server) = server {
@@ -149,7 +149,7 @@ impl Fold {
         self.down = cluster.down;
     }
 
-    /// The cluster without the states of its servers.
+    /// Returns a `ClusterState` that has only the cut links and the crashed servers, and no Raft state.
     fn links(&self) -> ClusterState {
         let cut = self.cut.iter().map(|(from, to)| (server_id(*from), server_id(*to))).collect();
         ClusterState { down: self.down.clone(), cut, ..ClusterState::new(self.servers.len()) }
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
     use crate::events::testing::Written;
 
-    /// All states are recorded from time to time, including the last state of a server that has crashed.
+    /// A crashed server has no state until it restarts, although the periodic `state` events still include it.
     #[test]
     fn a_server_that_is_down_has_no_state() {
         let mut written = Written::default();

@@ -1,7 +1,7 @@
-//! Where two recorded runs part.
+//! Finds and describes the point at which two recorded runs diverge.
 //!
-//! Two runs mostly part by a microsecond long before that matters. So there are two answers: the first event that is not
-//! the same, and the first thing that a server or a client does in one run and not in the other.
+//! Two runs usually diverge by a microsecond long before that matters. So there are two answers: the first event that
+//! is not the same, and the first thing that a server or a client does in one run and not in the other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,15 +12,15 @@ use super::sentences;
 use crate::events::format::{exactly, node, seconds, source_line, thread, words};
 use crate::events::{TypedEvent, node_of};
 
-/// The changes that a record never drops.
+/// The kinds of events that a record always keeps, even when a long run makes it drop others.
 const LASTING: [&str; 7] = ["boot", "term", "role", "vote", "members", "result", "violation"];
-/// The other things that servers do.
+/// The kinds of events, besides those in `LASTING`, that are compared to see whether a server acts differently.
 const CHANGES: [&str; 7] = ["truncate", "append", "snapshot", "commit", "apply", "installed", "fail"];
 
-/// The events at which two runs part; None for a run that has no further one.
+/// The first differing event of each of two runs, or `None` for a run that has no further event.
 type Parting<'a> = [Option<&'a Event>; 2];
 
-/// Where two runs, A and B, part, in a few lines. None if they have the same events.
+/// Describes in a few lines where two runs, called A and B, diverge. Returns `None` if they have the same events.
 pub fn diff(runs: [&Record; 2]) -> Option<String> {
     let [one, other] = comparable(runs);
     let said =
@@ -52,7 +52,7 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     })
 }
 
-/// The first thing that happens only in a failed run, or only in one that passes, in a few words.
+/// Describes briefly the first action that happens in only one of two runs, of which one failed and one passed.
 pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
     let (run, record, event) = match first_change([failed, passed])? {
         [Some(own), other] if other.is_none_or(|other| own.at <= other.at) => ("with", failed, own),
@@ -62,7 +62,7 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
     Some(format!("the runs part at {}s: only {run} it, {what}", seconds(event.at)))
 }
 
-/// The events that both records would have: a long one lacks some of its first ones.
+/// Returns the events of each run that can be compared, allowing for the early events that a long record drops.
 fn comparable(runs: [&Record; 2]) -> [Vec<&Event>; 2] {
     let last_gap =
         |run: &Record| run.events.windows(2).rfind(|pair| pair[1].number > pair[0].number + 1).map(|pair| pair[1].at);
@@ -72,7 +72,8 @@ fn comparable(runs: [&Record; 2]) -> [Vec<&Event>; 2] {
     runs.map(|run| run.events.iter().filter(is_in_both).collect())
 }
 
-/// Compares what each node does, in its own order and without the times.
+/// Finds the first point at which a node acts differently in two runs. It compares each node's events in order, and
+/// ignores times.
 fn first_change(runs: [&Record; 2]) -> Option<Parting<'_>> {
     let mut lanes: BTreeMap<_, [Vec<&Event>; 2]> = BTreeMap::new();
     for (run, events) in comparable(runs).into_iter().enumerate() {
@@ -97,14 +98,14 @@ fn is_end(event: &Event) -> bool {
     matches!(event.kind, "violation" | "fail")
 }
 
-/// An event with its time and its place in the source.
+/// Formats an event as a line with its time, its description and its source location.
 fn line(record: &Record, event: &Event) -> String {
     let text = sentence(record, event);
     let place = event.text_of("place").map(source_line).filter(|place| !text.contains(place));
     format!("{} {text}{}", exactly(event.at), place.map_or(String::new(), |place| format!(" ({place})")))
 }
 
-/// An event with its subject.
+/// Describes an event as a sentence that names the node or the thread that acts.
 fn sentence(record: &Record, event: &Event) -> String {
     let node = node_of(event).map_or("the test".to_owned(), |_| node(record, event));
     let (thread, words) = (thread(record, event), words(record, event).replace('\n', " "));

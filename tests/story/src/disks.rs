@@ -1,4 +1,5 @@
-//! A promise that is not on disk, one that a restart has forgotten, and a disk whose files do not fit together.
+//! Explains persistence failures: state that a server relies on before saving it, state lost in a restart, and
+//! inconsistent files.
 //!
 //! A student's files have a format of their own. So the record shows when a file was written and synced, and not what
 //! is in it.
@@ -19,7 +20,7 @@ enum Part {
 }
 
 impl Part {
-    /// The part that a finding is about.
+    /// Returns the part of the persistent state that a finding with this code is about.
     fn of(code: Code) -> Option<Self> {
         use Code::*;
         match code {
@@ -50,7 +51,7 @@ impl Part {
     }
 }
 
-/// The change that a server promises, and what it did with its disk after that.
+/// Explains a failure to persist in time, by the server's change of state and what it did with its disk afterwards.
 pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, part) = (failed.server()?, Part::of(failed.finding.code)?);
     let appended = failed.finding.index.filter(|_| failed.finding.code != Code::SnapshotNotSaved);
@@ -75,7 +76,7 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline: format!("{server} promises what a restart would forget"), ..story })
 }
 
-/// A server starts with less than it had when it crashed.
+/// Explains a failure in which a server restarted without a term, vote or log entry that it had before its crash.
 pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let (boot, crash) = (failed.just(server, is!(Boot(_)))?, failed.last(server, is!(Crash))?);
@@ -100,7 +101,7 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// The last sync has left a disk from which the server cannot restart: the files that were written for it.
+/// Explains a failure in which a sync left a disk that the server cannot restart from, by the last writes before it.
 pub(super) fn synced_wrongly(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let sync = failed.last(server, is!(Sync { .. }))?;
@@ -110,7 +111,7 @@ pub(super) fn synced_wrongly(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline, ..failed.story(writes.chain([sync]).map(on_disk)) })
 }
 
-/// A write or a sync.
+/// Describes a disk write or a sync as a step of the explanation.
 pub(super) fn on_disk(event: Event<'_>) -> Option<Step> {
     Some(step(event, format!("{} {}", event.node?, disk_words(event)?)))
 }

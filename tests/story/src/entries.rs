@@ -1,11 +1,11 @@
-//! An entry that is committed without the right to.
+//! Explains failures in which a leader commits an entry that it may not commit yet.
 
 use super::failed::{about_entry, entry_fact, fact};
 use super::{FailedRun, Field, Story, step};
 use crate::events::RaftEvent::Commit;
 use grading::model::quorum::by_majority;
 
-/// A leader commits an entry of an older term by counting the servers that have it: Figure 8.
+/// Explains the failure of Figure 8, in which a leader commits an entry of an older term by counting its replicas.
 pub(super) fn committed_too_early(failed: &FailedRun<'_>) -> Option<Story> {
     let leader = failed.server()?;
     let (commit, state) = (failed.last(leader, is!(Commit { .. }))?, failed.now(leader)?);
@@ -43,7 +43,7 @@ pub(super) fn committed_too_early(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// How a leader came to the entry that it commits, and what made it commit.
+/// Explains a wrong commit by how the leader got the entry, and by what made it commit.
 pub(super) fn committed(failed: &FailedRun<'_>) -> Option<Story> {
     let leader = failed.server()?;
     let commit = failed.just(leader, is!(Commit { .. })).unwrap_or(failed.end);

@@ -1,4 +1,4 @@
-//! For each code, the functions that find the steps to its finding.
+//! Maps each finding code to the functions that explain such a failure from the recorded events.
 //!
 //! Each function knows one course of events, and returns None unless the record shows it.
 
@@ -10,7 +10,7 @@ use grading::check::Code;
 
 type Explainer = fn(&FailedRun<'_>) -> Option<Story>;
 
-/// The headline, facts and steps: of the first explainer that finds its events, or else along the causes.
+/// Explains a failure with the first explainer of its code that matches the record, or else by its chain of causes.
 pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     let finding = failed.finding;
     // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.

@@ -1,4 +1,4 @@
-//! A failed run, and the steps that the stories of many codes have in common.
+//! Provides the searches in a failed run's events, and the steps, that the explanations of many failures share.
 
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 
@@ -10,13 +10,13 @@ use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 use grading::check::Finding;
 use grading::topology::GroupLayout;
 
-/// The longest text that is shown as a fact.
+/// The most characters that a finding's fact may have to be shown in the explanation.
 const FACT_CHARS_MAX: usize = 100;
 
 /// An event of a failed run.
 pub(super) type Event<'a> = &'a TypedEvent<'a>;
 
-/// The run of one group up to a finding.
+/// The recorded events and the state of one server group, up to a finding.
 pub(super) struct FailedRun<'a> {
     pub(super) trace: &'a Trace<'a>,
     pub(super) group: &'a GroupLayout,
@@ -24,14 +24,14 @@ pub(super) struct FailedRun<'a> {
     pub(super) finding: &'a Finding,
     /// The events before the finding.
     pub(super) before: &'a [TypedEvent<'a>],
-    /// The event of the finding.
+    /// The event at which the finding was reported.
     pub(super) end: Event<'a>,
-    /// The servers at that moment.
+    /// The state of the servers at the time of the finding.
     pub(super) cluster: ClusterState,
 }
 
 impl<'a> FailedRun<'a> {
-    /// None if nothing was recorded.
+    /// Locates a finding in the trace, and replays the events before it. Returns `None` if nothing was recorded.
     pub(super) fn new(trace: &'a Trace<'a>, group: &'a GroupLayout, finding: &'a Finding) -> Option<Self> {
         let (events, servers) = (&trace.events, group.servers as usize);
         let is_its_warning = |event: Event<'_>| {
@@ -44,8 +44,8 @@ impl<'a> FailedRun<'a> {
         Some(Self { trace, group, servers, finding, before, end, cluster: folded(servers, before) })
     }
 
-    /// The server at fault. If the finding names none, it is the server whose thread was running, unless that thread
-    /// has only noticed that something was not done.
+    /// Returns the server at fault: the one that the finding names, or else the one whose thread was running. The
+    /// running thread is not blamed for an omission.
     pub(super) fn server(&self) -> Option<ServerId> {
         let running = self.end.node.filter(|_| !self.finding.is_omission);
         self.finding.node.map(ServerId).or(running).filter(|node| self.cluster.is_server(*node))
@@ -86,7 +86,7 @@ impl<'a> FailedRun<'a> {
         self.last(server, |event| event.arrived().is_some_and(&is_it))
     }
 
-    /// The event with which the request of a call left.
+    /// Returns the event in which the request that belongs to `reply` was sent.
     pub(super) fn request_of(&self, reply: Message<'_>) -> Option<Event<'a>> {
         self.last(reply.to, |event| event.sent().is_some_and(|sent| sent.is_request && sent.call == reply.call))
     }
@@ -97,7 +97,7 @@ impl<'a> FailedRun<'a> {
         later.iter().filter_map(TypedEvent::sent).find(|reply| reply.delivery == Some(arrival.number))
     }
 
-    /// The servers after the events for which `is_before` holds, which are the first ones.
+    /// Returns the state of the cluster after the leading events for which `is_before` holds.
     pub(super) fn cluster_after(&self, is_before: impl Fn(&TypedEvent<'_>) -> bool) -> ClusterState {
         folded(self.servers, &self.before[..self.before.partition_point(is_before)])
     }
@@ -123,7 +123,8 @@ impl<'a> FailedRun<'a> {
         self.cluster.server(server)
     }
 
-    /// When a leader or candidate lost its office after an event: it crashed or gave up.
+    /// Returns a step for when a leader or candidate lost that role after `since`. It says `gives_up` unless the server
+    /// crashed.
     pub(super) fn end_of_office(&self, server: ServerId, since: Event<'_>, gives_up: &str) -> Option<Step> {
         let mut later = self.events_of(server).filter(|event| event.number > since.number);
         let end = later
@@ -131,22 +132,22 @@ impl<'a> FailedRun<'a> {
         Some(step(end, format!("{server} {}", if matches!(end.what, Crash) { "crashes" } else { gives_up })))
     }
 
-    /// A step for a change of state, or for a message.
+    /// Describes a change of state or a message as a step of the explanation.
     pub(super) fn said(&self, event: Event<'_>) -> Option<Step> {
         Some(step(event, sentence(self.trace.record, event)?))
     }
 
-    /// A step for the last event of a server for which `is_it` holds.
+    /// Describes the last event of a server for which `is_it` holds, as a step of the explanation.
     pub(super) fn said_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
         self.said(self.last(server, is_it)?)
     }
 
-    /// The step that breaks the rule.
+    /// Creates the final step of the explanation, with this text, at the event of the finding.
     pub(super) fn last_step(&self, text: String) -> Step {
         Step { place: None, ..step(self.end, text) }
     }
 
-    /// How a server came to the role and term that it had before the moment of `until`.
+    /// Returns a step that says how a server got the role and the term that it had just before `until`.
     pub(super) fn role(&self, server: ServerId, until: Event<'_>) -> Option<Step> {
         let event = self
             .last(server, |event| matches!(event.what, Role { .. } | Term { .. } | Boot(_)) && event.at < until.at)?;
@@ -161,14 +162,14 @@ impl<'a> FailedRun<'a> {
         Some(step(event, format!("{server} {does} term {term}")))
     }
 
-    /// When a server stored the entry that it had at this index before an event.
+    /// Returns a step for the last time that a server appended an entry at `index` before the event `before`.
     pub(super) fn stored(&self, server: ServerId, index: Index, before: Event<'_>) -> Option<Step> {
         let append = self.last_before(server, before, |event| event.appended(index).is_some())?;
         let id = EntryId { index, term: append.appended(index)?.term };
         Some(step(append, format!("{server} adds {} to its log", entry(id))))
     }
 
-    /// The message, timer or client that led to an event.
+    /// Returns a step for the message, timer or client command that triggered an event.
     pub(super) fn occasion(&self, event: Event<'_>) -> Option<Step> {
         let cause = self.trace.origin(event)?;
         match cause.what {
@@ -182,7 +183,7 @@ impl<'a> FailedRun<'a> {
         }
     }
 
-    /// The steps that the record shows, then the finding, with its two facts.
+    /// Builds a story from `steps`, a final step for the finding, and the finding's two contradictory facts.
     pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
         let gives_up = |since| {
             format!("The test gives up, having waited for {:.1} s", self.end.at.saturating_sub(since).as_secs_f64())
@@ -193,7 +194,7 @@ impl<'a> FailedRun<'a> {
         )
     }
 
-    /// The steps that the record shows, then `last`, with the two facts of the finding.
+    /// Builds a story from `steps`, the final step `last`, and the finding's two contradictory facts.
     pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
         let texts =
             self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));
@@ -201,7 +202,7 @@ impl<'a> FailedRun<'a> {
         Story { steps: at_most(steps.into_iter().flatten().chain([last]).collect()), facts, ..Story::default() }
     }
 
-    /// Two facts about the server at fault, at the moment of the finding.
+    /// Turns two texts into facts about the server at fault, at the time of the finding.
     pub(super) fn facts(&self, field: Field, texts: [String; 2]) -> Vec<Fact> {
         let server = self.server().map_or(0, |server| server.0.into());
         texts.map(|text| Fact { event: self.end.number, server, field, index: None, text }).into()
@@ -214,7 +215,7 @@ fn folded(servers: usize, events: &[TypedEvent<'_>]) -> ClusterState {
     cluster
 }
 
-/// A fact that an event shows of its server.
+/// Creates a fact about one field of the server at which `event` happened.
 pub(super) fn fact(event: Event<'_>, field: Field, text: String) -> Fact {
     Fact { event: event.number, server: event.node.map_or(0, |node| node.0.into()), field, index: None, text }
 }
@@ -224,7 +225,7 @@ pub(super) fn entry_fact(event: Event<'_>, server: ServerId, index: Index, text:
     Fact { event: event.number, server: server.0.into(), field: Field::Entry, index: Some(index), text }
 }
 
-/// Lets a page mark the entry at an index, for the second of a story's facts.
+/// Ties the last fact of a story to the log entry at `index`, so that the HTML page can highlight that entry.
 pub(super) fn about_entry(mut story: Story, index: Option<Index>) -> Story {
     if let (Some(fact), Some(_)) = (story.facts.last_mut(), index) {
         (fact.field, fact.index) = (Field::Entry, index);

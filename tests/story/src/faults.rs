@@ -1,4 +1,4 @@
-//! Faults of machines and links, in a few lines.
+//! Summarizes the crashes, partitions and repairs of a run in a few lines of text.
 //!
 //! A cut changes many links at once. The important result is which servers can still reach each
 //! other.
@@ -16,10 +16,10 @@ use crate::events::complete::{LinkChange, link_changes};
 use crate::events::format::{machine, names, seconds, words};
 use crate::events::{ClusterState, GroupRecord, Trace, TypedEvent};
 
-/// How many faults are reported.
+/// How many of the latest faults the explanation of a failure lists.
 const FAULTS_SHOWN: usize = 4;
 
-/// The last faults among these events, one per line.
+/// Formats the last crashes, restarts, pauses and partitions among `events`, one per line.
 pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &GroupRecord<'_>) -> Vec<String> {
     let servers = group.servers();
     let of_machine = |event: &TypedEvent<'_>| {
@@ -36,7 +36,7 @@ pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
     last.iter().map(|(_, at, what)| format!("{} {}", seconds(*at), group.named(what))).collect()
 }
 
-/// What a list of the faults of a run does not say: the repairs, the leaders, and the steps of its story.
+/// Returns timed lines that supplement a run's list of faults: the repairs, the new leaders, and the steps of `story`.
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
     let trace = Trace::new(record);
     let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);
@@ -50,12 +50,12 @@ pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Du
     repairs(record, servers).into_iter().chain(leaders).chain(steps.map(|step| (step.at, step.text.clone()))).collect()
 }
 
-/// The ends of faults: restarts, and links that carry messages again.
+/// Returns a timed line for each repair of a fault: a restart, or links that carry messages again.
 pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
     of_all_groups(record, servers, repairs_in_group)
 }
 
-/// The lines that `lines_of` makes of each group's record and size, in the order of their times.
+/// Calls `lines_of` with the record and the size of each server group, and merges the lines in time order.
 fn of_all_groups(
     record: &Record,
     servers: usize,
@@ -96,7 +96,7 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
     lines
 }
 
-/// Which servers have links to each other: as `S1 S3 S4 | S0 | S2`. Some of them may be down.
+/// Formats the partition of a cluster, such as `S1 S3 S4 | S0 | S2`. It includes servers that are down.
 fn groups(cluster: &ClusterState) -> String {
     let (groups, cut) = (cluster.groups(), cluster.cut_links());
     if cut.is_empty() {

@@ -1,5 +1,4 @@
-//! How a term or an index changed, reply by reply. And impossible states of servers, which are shown beside a panic,
-//! whose message rarely has the reason.
+//! Explains failures by how a term or an index changed, and explains panics by the server's inconsistent state.
 
 use raft_interface::{Index, PeerProgress, ServerId};
 
@@ -11,7 +10,7 @@ use crate::events::format::{seconds, span};
 use crate::events::{Body, ServerState};
 use grading::check::{Code, Kind};
 
-/// How a leader's match index for a peer came about: by replies, or in an earlier term.
+/// Explains a leader's wrong match index for a peer, by the replies that changed it or by its value in an earlier term.
 pub(super) fn match_index(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, peer) = (failed.server()?, failed.peer()?);
     let mut steps = changes(failed, server, peer, "match index", |progress| progress.matched);
@@ -31,7 +30,7 @@ pub(super) fn match_index(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps.into_iter().map(Some)))
 }
 
-/// A term or an index of a server is lower than it was.
+/// Explains a failure in which a server's term, or one of its indexes, has decreased.
 pub(super) fn gone_back(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, finding) = (failed.server()?, failed.finding);
     let (name, was, is) = (finding.figure.as_ref()?, finding.expected?, finding.actual?);
@@ -60,7 +59,7 @@ pub(super) fn gone_back(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts, ..failed.story([Some(step(rise, before)), occasion]) })
 }
 
-/// The state of a server that has panicked, where it is odd, and the changes that led there.
+/// Explains a panic by what is inconsistent in the server's state, and by the changes that led there.
 pub(super) fn impossible(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server().filter(|_| failed.finding.kind == Kind::Panic)?;
     let Some(state) = failed.now(server) else {
@@ -123,7 +122,7 @@ fn changes(
     steps
 }
 
-/// The reply that caused an event, and its request.
+/// Describes the reply that caused an event, and its request, as a clause that begins with `, by its`.
 fn reply(failed: &FailedRun<'_>, event: Event<'_>) -> Option<String> {
     let reply = failed.trace.origin(event)?.arrived().filter(|message| !message.is_request)?;
     let asked = failed.request_of(reply)?;

@@ -1,4 +1,4 @@
-//! The words in a page's picture, and the servers that it shows as cut off.
+//! Annotates recorded events for the diagram of an HTML page, with text labels and with the isolated servers.
 //!
 //! | to | field | says |
 //! |---|---|---|
@@ -24,24 +24,25 @@ use crate::events::complete::add_fields;
 use crate::events::{Body, ClusterState, GroupRecord, Trace};
 use grading::check::Finding;
 
-/// A leader that receives many commands within this time has one mark for them.
+/// The time within which the commands that a leader receives share one mark in the diagram.
 const AT_ONCE: Duration = Duration::from_millis(20);
 
-/// Some changes of one server, and its role and term after them.
+/// One mark in the diagram: the changes of a server in one critical section, and its role and term after them.
 struct Mark<'a> {
     changes: Vec<Event<'a>>,
     role: RoleName,
     term: raft_interface::Term,
 }
 
-/// A copy of the record of a run whose setup has this number of servers, with the fields that a page needs.
+/// Returns a copy of a record with the labels that the HTML page needs. `servers` is the number of servers in the
+/// test's setup.
 pub fn labelled(record: &Record, servers: usize) -> Record {
     let mut copy = record.clone();
     add_fields(&mut copy, GroupRecord::all(record, servers).iter().flat_map(labels).collect());
     copy
 }
 
-/// The fields for the events of one group, each with the number of its event.
+/// Computes the label fields for the events of one server group, each with the number of its event.
 fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     let (trace, mut cluster) = (Trace::new(&group.record), ClusterState::new(group.servers()));
     let (mut fields, mut isolated): (Vec<(u64, Field)>, _) = (Vec::new(), Vec::new());
@@ -93,7 +94,8 @@ fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     fields
 }
 
-/// A warning stands in the column of its server. If it has none, its words say so.
+/// Returns the fields that draw a warning in its server's column. A warning without a server is labelled as one for the
+/// run.
 fn warning(event: Event<'_>, group: &GroupRecord<'_>) -> Vec<Field> {
     let Some(finding) = event.structure::<Finding>("finding") else { return Vec::new() };
     if finding.group.is_some() && finding.group != group.layout.name {
@@ -132,14 +134,15 @@ impl Mark<'_> {
         self.role == RoleName::Leader && self.changes.iter().all(is!(Append { .. }))
     }
 
-    /// All changes, then fewer and fewer of them, then ever shorter forms of the first.
+    /// Returns the alternative labels of a mark from longest to shortest: all changes, then fewer, then abbreviations
+    /// of the first.
     fn labels(&self) -> Vec<String> {
         let parts: Vec<Vec<String>> = self.election().into_iter().chain(self.others()).collect();
         let joined = |count: usize| parts[..count].iter().map(|forms| &*forms[0]).collect::<Vec<_>>().join(", ");
         (2..=parts.len()).rev().map(joined).chain(parts.first().into_iter().flatten().cloned()).collect()
     }
 
-    /// The forms of a change of role, term and vote.
+    /// Returns the labels for the mark's change of role, term or vote, from longest to shortest.
     fn election(&self) -> Option<Vec<String>> {
         let (term, owned) = (self.term, str::to_owned);
         let (has_role, has_term) =
@@ -166,7 +169,7 @@ impl Mark<'_> {
         })
     }
 
-    /// The forms of each other change.
+    /// Returns the labels, from longest to shortest, for each change that is not of role, term or vote.
     fn others(&self) -> Vec<Vec<String>> {
         let end = |event: &Event<'_>| {
             if let Append { from, entries } = &event.what { Some(from + entries.len() as Index) } else { None }

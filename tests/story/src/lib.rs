@@ -1,5 +1,5 @@
-//! What happened in a run, for a reader: the steps to a failure, two facts that contradict each other, and the servers
-//! at that moment. A report prints it, and a page shows it.
+//! Explains a recorded run as a story: the steps to its failure, two contradictory facts, and the servers' states.
+//! Reports print the story, and HTML pages show it.
 //!
 //! | file | has |
 //! |---|---|
@@ -36,7 +36,7 @@
 //!
 //! Boundary: chooses events, and says what they are. Judges nothing, and reads no sentence.
 
-/// A predicate that holds for the events that match a pattern of [`RaftEvent`](crate::events::RaftEvent).
+/// Makes a closure that tests whether an event matches a pattern of [`RaftEvent`](crate::events::RaftEvent).
 macro_rules! is {
     ($pattern:pat $(if $guard:expr)?) => {
         |event| matches!(event.what, $pattern $(if $guard)?)
@@ -88,47 +88,47 @@ use crate::events::format::source_line;
 use crate::events::{GroupRecord, Trace, TypedEvent};
 use grading::check::{Code, Finding, Kind, says};
 
-/// The most steps to a failure.
+/// The largest number of steps in the explanation of a failure.
 const STEPS_MAX: usize = 5;
-/// How much of a panic's message is a headline.
+/// The most characters of a panic's message that a headline shows.
 const PANIC_CHARS_MAX: usize = 200;
 
-/// What happened, in short.
+/// A short explanation of a run: the steps that led to its failure, or its highlights if it passed.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Story {
-    /// One sentence, without times.
+    /// A summary of the run in one sentence, without times.
     pub headline: String,
-    /// The sentence of the violated rule.
+    /// The wording of the rule that was violated.
     pub rule: Option<String>,
-    /// What this failure says of the program, if the record shows it.
+    /// A hint at the likely bug, if the recorded events support one.
     pub hint: Option<String>,
-    /// Two facts that must not both be true; or none.
+    /// Two facts that contradict each other, or an empty list.
     pub facts: Vec<Fact>,
     /// How the two facts contradict each other.
     pub relation: Relation,
     /// The steps in order. The last step violates the rule.
     pub steps: Vec<Step>,
-    /// When a failure that lasts began, in microseconds.
+    /// The time at which a lasting failure, such as a wait for a leader, began, in microseconds.
     pub since_us: Option<u64>,
     /// Further facts about the server that has panicked, one per line.
     pub beside: Vec<String>,
     /// The state of the servers at the failure: a heading, and a line for each.
     pub servers: Vec<String>,
-    /// The last faults of machines and links, one per line; only if something did not happen in time.
+    /// The last crashes and link faults, one per line. They are listed only if something did not happen in time.
     pub faults: Vec<String>,
-    /// The mistake of a service, if it is visible: the same bug gives the same text.
+    /// The name of the service's mistake, if the events show one. The same bug gives the same name.
     pub mistake: Option<String>,
-    /// The threads of a deadlock; a page draws them in place of the facts.
+    /// The lock order of each thread in a deadlock. The HTML page draws these in place of the facts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_orders: Vec<LockOrder>,
     /// The decision without which the run passes, if the run was shrunk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Step>,
-    /// The headline. Only `tell` fills this field and the next two.
+    /// A deprecated copy of the headline. Only `tell` fills it in, as it does `events` and `count`.
     #[deprecated(note = "use `headline`")]
     #[serde(skip)]
     pub heading: String,
-    /// The steps, one per line.
+    /// A deprecated copy of the steps, as one line of text each.
     #[deprecated(note = "use `steps`")]
     #[serde(skip)]
     pub events: Vec<String>,
@@ -143,16 +143,16 @@ pub struct Story {
 pub struct LockOrder {
     /// The name of the thread.
     pub thread: String,
-    /// The lock that it holds, and the one that it takes then.
+    /// The lock that the thread holds, and the lock that it then tries to take.
     pub locks: [NamedLock; 2],
 }
 
-/// A lock in a story.
+/// A lock in the explanation of a deadlock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct NamedLock {
-    /// `lock A`, `lock B`, and so on.
+    /// The label of the lock: `lock A`, `lock B`, and so on.
     pub name: String,
-    /// The source line that takes it.
+    /// The source line at which the thread takes the lock.
     pub place: String,
 }
 
@@ -167,16 +167,16 @@ pub enum Relation {
     Same,
 }
 
-/// One side of a contradiction.
+/// One of the two contradictory facts that the explanation of a failure shows.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Fact {
     /// The event that shows the fact.
     pub event: u64,
-    /// The node of the server whose state shows the fact.
+    /// The node number of the server whose state shows the fact.
     pub server: u64,
-    /// The part of the server's state.
+    /// The part of the server's state that the fact is about.
     pub field: Field,
-    /// The index of the entry.
+    /// The log index, if the fact is about a log entry.
     pub index: Option<u64>,
     /// The fact in words.
     pub text: String,
@@ -192,11 +192,11 @@ pub enum Field {
     Vote,
     /// An entry of the server's log.
     Entry,
-    /// No single field.
+    /// The fact is about a message, or about no single part of the server's state.
     Message,
 }
 
-/// An event, and what it means.
+/// One step in the explanation of a run: a recorded event with its description.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
     /// The number of the event in the record.
@@ -205,18 +205,18 @@ pub struct Step {
     pub at: Duration,
     /// The event in words.
     pub text: String,
-    /// The source line, if the record has it; of a change of state, where its critical section began.
+    /// The source line of the event, if it was recorded. For a change of state, it is where the critical section began.
     pub place: Option<String>,
 }
 
-/// A step at an event.
+/// Creates a step of a story from an event and its description.
 pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
     Step { event: event.number, at: event.at, text: text.into(), place: event.text_of("place").map(source_line) }
 }
 
 impl Story {
-    /// The story of a recorded run whose setup has this number of servers, up to a finding or one of its warnings. It is
-    /// told of the group that the finding is about. Without a finding, it has the chapters of all groups.
+    /// Explains a recorded run up to `finding`, a failure or a warning, for the server group that it is about. Without
+    /// a finding, it lists the highlights of all groups. `servers` is the number in the test's setup.
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         let Some(finding) = finding else {
             let of_group = |group: &GroupRecord<'_>| {
@@ -238,7 +238,7 @@ impl Story {
         story
     }
 
-    /// Turns a story of one group's record into a story of the whole record.
+    /// Adds the group's name to the lines of a story, and converts its server numbers to those of the whole record.
     fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
         self.steps.iter_mut().for_each(|step| step.text = group.named(&step.text));
         self.beside.iter_mut().for_each(|line| *line = group.named(line));
@@ -278,7 +278,7 @@ fn micros(moment: Duration) -> Option<u64> {
     moment.as_micros().try_into().ok()
 }
 
-/// The headline of a finding, as a sentence of its own.
+/// Returns the headline of a finding with a capital first letter. For a panic, it is the shortened message.
 fn headline(finding: &Finding) -> String {
     let text =
         if finding.code == Code::Panic { shortened(&finding.sentence(), PANIC_CHARS_MAX) } else { finding.headline() };
@@ -287,7 +287,7 @@ fn headline(finding: &Finding) -> String {
     first + chars.as_str()
 }
 
-/// The beginning of a text, if it is longer than this.
+/// Truncates a text to `chars_max` characters, and ends it with `..` if it was cut.
 fn shortened(text: &str, chars_max: usize) -> String {
     if text.chars().count() <= chars_max {
         return text.to_owned();

@@ -1,4 +1,4 @@
-//! A log that changes without a reason, differs from another one, or lacks what is committed.
+//! Explains failures in which a log changes without a reason, differs from another, or lacks a committed entry.
 
 use raft_interface::{EntryId, Index, ServerId};
 
@@ -9,7 +9,7 @@ use crate::events::RaftEvent::{Append, Apply, Call, Commit, Snapshot, Truncate};
 use crate::events::{Body, ServerState};
 use grading::check::Code;
 
-/// The critical section that ends the run has changed a log.
+/// Explains a failure in which a server changed its log wrongly, in the run's last critical section.
 pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let (snapshot, removal) = (failed.just(server, is!(Snapshot(_))), failed.just(server, is!(Truncate(_))));
@@ -40,7 +40,7 @@ pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts, ..failed.story(steps) })
 }
 
-/// Two servers have committed different entries at an index.
+/// Explains a failure in which two servers have committed different entries at one index.
 pub(super) fn differ(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, peer, index) = (failed.server()?, failed.peer()?, failed.finding.index?);
     let (mut steps, mut facts) = (vec![failed.occasion(failed.end)], Vec::new());
@@ -62,7 +62,7 @@ pub(super) fn differ(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts, ..failed.story(steps) })
 }
 
-/// Two requests carry different entries with one index and term.
+/// Explains a failure in which two requests carry different entries with the same index and term.
 pub(super) fn sent_twice(failed: &FailedRun<'_>) -> Option<Story> {
     let (term, index) = (failed.finding.term?, failed.finding.index?);
     let carries = |event: &Event<'_>| {
@@ -74,7 +74,7 @@ pub(super) fn sent_twice(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps.concat()))
 }
 
-/// A new leader lacks a committed entry, or a server that lacks it could be elected.
+/// Explains a failure in which a new leader lacks a committed entry, or a server that lacks it could be elected.
 pub(super) fn incomplete(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, peer, index) = (failed.server()?, failed.peer()?, failed.finding.index?);
     let (by, lacking) =
@@ -93,7 +93,7 @@ pub(super) fn incomplete(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts, ..failed.story(steps) })
 }
 
-/// What the last leader did with the last command that it appended.
+/// Explains a failure by what the last leader did with the last command that it appended.
 pub(super) fn offered(failed: &FailedRun<'_>) -> Option<Story> {
     let won = failed.before.iter().rfind(|event| event.won_term().is_some())?;
     let append = failed.last(won.node?, is!(Append { .. })).filter(|append| append.number > won.number)?;
@@ -108,7 +108,7 @@ fn first_commit<'a>(failed: &FailedRun<'a>, server: ServerId, wanted: Index) -> 
     failed.events_of(server).find(is!(Commit { index, before } if before < wanted && wanted <= index))
 }
 
-/// The entry that a server has at an index after its snapshot, in words.
+/// Describes the entry that a server has at `index`, or returns `None` if it is compacted or missing.
 fn entry_at(state: &ServerState, index: Index) -> Option<String> {
     state.log.at(index).map(|own| entry(EntryId { index, term: own.term }))
 }

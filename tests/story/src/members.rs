@@ -1,4 +1,4 @@
-//! A rule of §6 is broken: the configurations that the server had, and what it did then.
+//! Explains violations of the membership rules (§6) by the configurations that the server had, and what it did then.
 
 use super::{FailedRun, Story, step};
 use crate::events::RaftEvent::{Boot, Deliver, Members, Snapshot, Term};
@@ -28,7 +28,7 @@ pub(super) fn acted(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps))
 }
 
-/// The steps to a majority that was miscounted, in a run whose members have changed.
+/// Explains a miscounted majority by the server's configurations, if the cluster's membership has changed in the run.
 pub(super) fn counted(failed: &FailedRun<'_>) -> Option<Story> {
     failed.before.iter().any(is!(Members { .. })).then(|| acted(failed))?
 }

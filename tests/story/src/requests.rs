@@ -1,4 +1,4 @@
-//! A request of another server that was answered wrongly: what it asked, and what the receiver had.
+//! Explains a wrong reply to another server's request, by the request and by the receiver's state.
 
 use raft_interface::RoleName;
 
@@ -8,7 +8,8 @@ use crate::events::Body;
 use crate::events::RaftEvent::{Role, Send, Snapshot, Term};
 use grading::check::Code;
 
-/// From the receiver's own state to its wrong reply. None if no request led to it.
+/// Explains a wrong reply by the request and by how the receiver got its state. Returns `None` if no request led to the
+/// failure.
 pub(super) fn answered(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let is_request =

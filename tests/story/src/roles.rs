@@ -1,4 +1,4 @@
-//! A role that a server takes, keeps or claims without a reason.
+//! Explains failures in which a server takes, keeps or claims a role without a reason.
 
 use raft_interface::RoleName;
 
@@ -7,14 +7,14 @@ use super::{FailedRun, Field, Relation, Story, step};
 use crate::events::Body;
 use crate::events::RaftEvent::{Role, Send, Term};
 
-/// The last change of a server's role or term: what it was before, and what led to the change.
+/// Explains a failure by the last change of a server's role or term: what it was before, and what triggered the change.
 pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let change = failed.last(server, is!(Role { .. } | Term { .. }))?;
     Some(failed.story([failed.role(server, change), failed.occasion(change), failed.role(server, failed.end)]))
 }
 
-/// A leader takes a higher term on, and does not step down.
+/// Explains a failure in which a leader adopts a higher term and does not step down.
 pub(super) fn kept(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let change = failed.last(server, is!(Role { .. } | Term { .. })).filter(is!(Term { .. }))?;
@@ -31,7 +31,7 @@ pub(super) fn kept(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts: vec![leads(winner)?, leads(change)?], relation: Relation::Same, ..story })
 }
 
-/// A message that does not fit the role, the term or the log of its sender.
+/// Explains a failure in which a message does not fit the role, the term or the log of its sender.
 pub(super) fn wrong_request(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let sent = failed.just(server, is!(Send(_)))?;

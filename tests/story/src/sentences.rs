@@ -1,4 +1,4 @@
-//! Events as sentences of a story.
+//! Turns recorded events into the sentences that explain a run.
 
 use labsim::record::Record;
 use raft_interface::{EntryId, Index, RoleName, ServerId};
@@ -6,7 +6,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId};
 use crate::events::format::{machine, span};
 use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::role_name};
 
-/// An event that matters to a reader, in words.
+/// Describes an event as a sentence, or returns `None` for the kinds of events that explanations leave out.
 pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
     if let Some(message) = event.sent().or(event.arrived()) {
         return Some(contents(record, message));
@@ -42,7 +42,7 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
     })
 }
 
-/// A message that leaves or arrives, with what its receiver has to compare.
+/// Describes a message as a sentence, with the terms and indexes that its receiver has to check.
 fn contents(record: &Record, message: Message<'_>) -> String {
     let (from, to, term) = (machine(record, message.from), machine(record, message.to), message.term);
     match message.body {
@@ -70,7 +70,7 @@ fn contents(record: &Record, message: Message<'_>) -> String {
     }
 }
 
-/// A message that arrives, where only its sender and its term matter.
+/// Describes the arrival of a message as a sentence that gives its sender and its term, but no log details.
 pub(super) fn heard(message: Message<'_>) -> String {
     let Message { from, to, term, method, .. } = message;
     match message.body {
@@ -82,22 +82,22 @@ pub(super) fn heard(message: Message<'_>) -> String {
     }
 }
 
-/// The candidate for which a server votes.
+/// Names the candidate that `server` votes for, or returns `itself` for a vote for itself.
 pub(super) fn whom(server: ServerId, candidate: ServerId) -> String {
     if candidate == server { "itself".to_owned() } else { candidate.to_string() }
 }
 
-/// The role and the term of a server.
+/// Describes the role and the term of a server, as in `S0 is a leader in term 2`.
 pub(super) fn standing(server: ServerId, state: &ServerState) -> String {
     format!("{server} is a {} in term {}", role_name(state.role), state.term)
 }
 
-/// An entry by its index and term; index 0 is none.
+/// Describes a log entry by its index and term, or as `no entry` for index 0.
 pub(super) fn entry(EntryId { index, term }: EntryId) -> String {
     if index == 0 { "no entry".to_owned() } else { format!("entry {index} of term {term}") }
 }
 
-/// A log by its last entry.
+/// Describes a log by its last entry, or as `an empty log`.
 pub(super) fn log(last: EntryId) -> String {
     if last.index == 0 { "an empty log".to_owned() } else { format!("a log that ends with {}", entry(last)) }
 }

@@ -1,4 +1,4 @@
-//! The state of the servers when a run failed: a row for each.
+//! Formats the state of the servers at a failure as a table, with a row for each server.
 
 use std::ops::Range;
 
@@ -14,18 +14,20 @@ use crate::events::typed::role_name;
 use crate::events::{Body, ClusterState, ServerState};
 use grading::model::Log;
 
-/// How many terms at the end of a log are shown, if they differ.
+/// How many of a log's last entries have their terms listed in the table, if those terms differ.
 const TERMS_SHOWN: usize = 4;
 
-/// The headings of the columns. The last column has its name in each row.
+/// The column headings of the table of servers. A last column, about links, has no heading: its cells explain
+/// themselves.
 const HEADING: [&str; 11] =
     ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "heard a leader", "refused"];
-/// The columns about the log: left out while all logs are empty.
+/// The table columns that are about the log. They are hidden if all logs are empty.
 const OF_LOGS: Range<usize> = 4..8;
-/// The columns that explain why something does not happen: left out if something wrong has happened.
+/// The table columns about timers and refusals. They are shown only if something did not happen in time.
 const OF_TIME: Range<usize> = 8..11;
 
-/// The servers at the failure: their Raft, and the values that a watcher of the test's own has seen.
+/// Formats the table of the servers at a failure: their Raft state, and the values that a test's custom watcher has
+/// seen.
 pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let (cluster, is_raft) = (&failed.cluster, failed.group.is_raft);
     let line = |server| {
@@ -45,7 +47,7 @@ fn no_state(cluster: &ClusterState, server: ServerId) -> String {
     if cluster.is_down(server) { "down" } else { "shows nothing" }.to_owned()
 }
 
-/// A heading, and a line for each server. Nothing if no server has ever published a view.
+/// Formats the servers' Raft state as a heading and a row for each. It is empty if no server has published its state.
 fn raft_table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let cluster = &failed.cluster;
     if cluster.ids().all(|server| cluster.server(server).is_none() && !cluster.is_down(server)) {
@@ -73,7 +75,7 @@ fn raft_table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     lines
 }
 
-/// The progress of the other servers, as the leader of the highest term knows it.
+/// Formats the match index and the next index of each peer, as the leader with the highest term has them.
 fn progress(cluster: &ClusterState) -> Option<String> {
     let leaders = cluster.states().filter(|(_, state)| !state.progress.is_empty());
     let (leader, state) = leaders.max_by_key(|(_, state)| state.term)?;
@@ -118,7 +120,7 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
     cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).chain(links).collect()
 }
 
-/// The first and last index of a log, and the term at its end, or the last few if they differ.
+/// Summarizes a log by its first and last index, and by its last term, or the last few terms if they differ.
 fn log_in_short(log: &Log) -> String {
     let (first, last, term) = (log.base.index + 1, log.last().index, log.last().term);
     if last == 0 {
@@ -136,7 +138,8 @@ fn log_in_short(log: &Log) -> String {
     format!("{first}-{last}, terms {more}{}", terms.join(" "))
 }
 
-/// The election timer of a server, by its settings since its start, of which the last comes first.
+/// Describes a server's election timer for the table. `settings` are the events that set it since the server started,
+/// newest first.
 fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Option<String> {
     let Some(last) = settings.first().filter(|_| settings.iter().any(|setting| due(setting).is_some())) else {
         return Some("not shown".to_owned());
@@ -152,7 +155,7 @@ fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Opti
     }
 }
 
-/// The other servers that it reaches, if it does not reach all.
+/// Describes which other servers `server` reaches, or returns `None` if it reaches all of them.
 fn links(cluster: &ClusterState, server: ServerId) -> Option<String> {
     let joined = cluster.joined_to(server);
     if joined.is_empty() {

@@ -1,10 +1,10 @@
-//! A message that a server should have followed: of a higher term, or of the leader of its own term.
+//! Explains failures in which a server ignores a message with a higher term, or one from the leader of its own term.
 
 use super::sentences::heard;
 use super::{FailedRun, Story, step};
 use grading::check::Code;
 
-/// The server goes on as if that message had not come. None if the record does not have it.
+/// Explains a failure by the message whose term or leader the server ignored. Returns `None` if it was not recorded.
 pub(super) fn ignored(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, finding) = (failed.server()?, failed.finding);
     let of_leader = finding.code == Code::CandidateIgnoresLeader;

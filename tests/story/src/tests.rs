@@ -1,4 +1,4 @@
-//! Stories of runs that are written by hand.
+//! Tests the explanations of failures on hand-written records of events.
 
 mod of_calls;
 mod of_servers;
@@ -17,7 +17,7 @@ use grading::check::figures;
 const S1: ServerId = ServerId(1);
 const S2: ServerId = ServerId(2);
 
-/// Three servers, before any term.
+/// Starts a record in which three servers boot in term 0.
 fn begun() -> Written {
     let mut written = Written::default();
     for server in 0..3 {
@@ -31,7 +31,7 @@ fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) ->
     written.add(server, "role", 0, &[("role", role.into()), ("term", term.into())])
 }
 
-/// The story if a finding ends the run here.
+/// Ends the record with a violation on `node`, and returns the story of `finding`.
 fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
     written.add(node, "violation", cause, &[]);
     let story = Story::of_finding(&written.record(), 3, Some(finding));
@@ -47,7 +47,7 @@ fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> [(&'stat
     fields.map(|(name, number)| (name, number.into()))
 }
 
-/// The steps before the last one, which is the finding.
+/// Returns the texts of a story's steps, without the last step, which is the finding.
 fn lead_up(story: &Story) -> Vec<&str> {
     texts(story)[..story.steps.len() - 1].to_vec()
 }
@@ -209,7 +209,7 @@ fn too_many_messages_are_summed_up_2b() {
     );
 }
 
-/// S0 waits for the answer of S1, and sends S2 no heartbeat.
+/// The story of a missing heartbeat to S2 names the RPC to S1 whose reply the leader still waits for.
 #[test]
 fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
     let mut written = begun();
@@ -292,7 +292,7 @@ fn a_story_has_its_deprecated_fields() {
     assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
 }
 
-/// Records a finding or a warning as a run does, and reads the record back from its file.
+/// A finding and a warning survive being written to a file and read back, and each gets its own story.
 #[test]
 fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
     use crate::events::{self, Header, read_ndjson, write_ndjson};
@@ -338,7 +338,7 @@ fn a_mark_has_the_changes_of_one_critical_section_in_several_lengths() {
     assert_eq!(all[3..], [["receives 1\u{2013}3", "1\u{2013}3"]]);
 }
 
-/// The finding after a change of its fields.
+/// Returns `finding` after `change` has modified its fields.
 fn with(mut finding: Finding, change: impl FnOnce(&mut Finding)) -> Finding {
     change(&mut finding);
     finding

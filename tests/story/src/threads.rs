@@ -1,4 +1,4 @@
-//! Locks that are taken in a circle or held too long, threads that wait in vain, and threads that never wait.
+//! Explains threading failures: deadlocks, locks that are held too long, threads that wait forever, and busy loops.
 //!
 //! The threads and their locks are those of the `fail` event.
 
@@ -14,7 +14,7 @@ use crate::events::format::{machine, source_line, thread};
 use crate::events::typed::from_micros;
 use grading::check::{Code, Rule};
 
-/// How many waiting threads have a step.
+/// The most waiting threads that the explanation of a failure lists.
 const WAITING_SHOWN: usize = 3;
 
 /// A thread, as [`labsim::record`] describes it.
@@ -48,7 +48,7 @@ struct Held {
     place: String,
 }
 
-/// Each thread holds a lock, and takes the one that the next thread holds.
+/// Explains a deadlock or a lock-order cycle, in which each thread holds a lock and takes the one that the next holds.
 pub(super) fn lock_cycle(failed: &FailedRun<'_>) -> Option<Story> {
     let mut cycle = listed(failed, "cycle");
     let (verb, all) = (if cycle.is_empty() { "waits for" } else { "takes" }, listed(failed, "threads"));
@@ -77,7 +77,8 @@ pub(super) fn lock_cycle(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { steps: at_most(story.steps), ..story })
 }
 
-/// The threads of a circle that goes through `first`, each with the lock that it holds and the one that it waits for.
+/// Returns the cycle of waiting threads that includes `first`, each with the lock that it holds and the one that it
+/// waits for.
 fn waits_in_a_circle(all: &[Thread], first: &Thread) -> Option<Vec<Thread>> {
     let (mut circle, mut waiter) = (Vec::new(), first);
     while circle.len() < all.len() {
@@ -92,8 +93,8 @@ fn waits_in_a_circle(all: &[Thread], first: &Thread) -> Option<Vec<Thread>> {
     None
 }
 
-/// Since when the thread that is stuck has waited; in a deadlock, the threads of the servers. None if the thread that
-/// fails is running.
+/// Explains a stuck thread or a deadlock by when the threads began to wait. Returns `None` if the failing thread is
+/// running.
 pub(super) fn waiting(failed: &FailedRun<'_>) -> Option<Story> {
     let all = listed(failed, "threads");
     let is_stuck = failed.finding.code == Code::ThreadStuck;
@@ -107,7 +108,7 @@ pub(super) fn waiting(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { since_us: micros(since), ..failed.story(steps.into_iter().map(Some)) })
 }
 
-/// A commit that no apply follows, and what has become of the thread that applied the last entry.
+/// Explains a committed entry that is not applied, by what became of the thread that applied the previous one.
 pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, all) = (failed.server()?, listed(failed, "threads"));
     let applied = failed.last(server, is!(Applied { .. }));
@@ -123,20 +124,21 @@ pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { since_us: failed.finding.since.and_then(micros), ..failed.story(steps) })
 }
 
-/// A thread that began to wait, and the `kill` that has not ended it.
+/// Explains a thread that survives `kill`, by when it began to wait and when `kill` was called.
 pub(super) fn left_after_kill(failed: &FailedRun<'_>) -> Option<Story> {
     let mut story = failed.story([blamed_wait(failed), failed.said_last(failed.server()?, is!(Kill))]);
     story.steps.last_mut()?.place = failed.finding.place.as_deref().map(source_line);
     Some(story)
 }
 
-/// The step with which the thread that the finding names began to wait.
+/// Returns a step that says when the thread named by the finding began to wait.
 pub(super) fn blamed_wait(failed: &FailedRun<'_>) -> Option<Step> {
     let all = listed(failed, "threads");
     all.iter().find(|thread| thread.is_blamed(failed))?.wait(failed, &all)
 }
 
-/// The thread that fails: what set it going, the lock that it holds, and a thread that waits for that lock.
+/// Explains the failure of a running thread: what woke it, the lock that it holds, and a thread that waits for that
+/// lock.
 pub(super) fn running(failed: &FailedRun<'_>) -> Option<Story> {
     let (record, end, rule) = (failed.trace.record, failed.end, failed.finding.rule);
     let (all, name) = (listed(failed, "threads"), thread(record, end.raw));
@@ -175,7 +177,7 @@ pub(super) fn running(failed: &FailedRun<'_>) -> Option<Story> {
     Some(story)
 }
 
-/// The threads in a field of the `fail` event. An older file has none.
+/// Returns the threads that are listed in `field` of the `fail` event. Files of older releases list none.
 fn listed(failed: &FailedRun<'_>, field: &str) -> Vec<Thread> {
     failed.end.structure(field).unwrap_or_default()
 }
@@ -207,7 +209,8 @@ impl Thread {
         all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
     }
 
-    /// Taking a lock and beginning to wait are no events. So their step is at the last event of the node before it.
+    /// Creates a step for what the thread `does`. Locking and waiting are not recorded, so the step refers to the
+    /// node's last event before that.
     fn step(&self, failed: &FailedRun<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || failed.before.iter().chain([failed.end]).rev().filter(|event| event.at <= self.at());
         let event = until()

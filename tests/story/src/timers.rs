@@ -1,4 +1,5 @@
-//! An election timer that rings too early, too late or never: the reasons to wait, and each time that it was set.
+//! Explains an election timer that fires too early, too late or never, by when it was reset and when it should have
+//! been.
 
 use std::time::Duration;
 
@@ -12,10 +13,10 @@ use crate::events::format::seconds;
 use crate::events::{Body, Message};
 use grading::check::Code;
 
-/// How many of the last settings have a step.
+/// How many of the latest resets of an election timer the explanation shows.
 const SETTINGS_SHOWN: usize = 3;
 
-/// The server's last reason to wait, and how it has set its timer, if it shows that.
+/// Explains an election timer bug by the server's last reason to reset its timer, and by the resets that were recorded.
 pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, code) = (failed.server()?, failed.finding.code);
     let started = failed.last(server, is!(Boot(_)))?;
@@ -79,7 +80,8 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     Some(story)
 }
 
-/// True for a request of the server's leader, a vote that it grants, and its own candidacy.
+/// True if an event should reset the election timer: a request of the current leader, a granted vote, or a new
+/// candidacy.
 fn is_reason_to_wait(failed: &FailedRun<'_>, event: Event<'_>) -> bool {
     let is_heeded = |request: Message<'_>| {
         let reply = request.is_request.then(|| failed.reply_to(event)).flatten();
@@ -95,7 +97,7 @@ fn is_refused_vote(failed: &FailedRun<'_>, arrival: Event<'_>) -> bool {
     is_asked && failed.reply_to(arrival).is_some_and(|reply| reply.is_refusal())
 }
 
-/// When the timer rings, as of an event that sets it.
+/// Returns the deadline to which an event sets the election timer, if it sets one.
 pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
     match &setting.what {
         Deadline(due) => *due,
@@ -104,7 +106,7 @@ pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
     }
 }
 
-/// A message that has arrived, and whether it was a vote request that is refused.
+/// Describes the arrival of a message, and adds a remark if it is a vote request that the server refuses.
 fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
     Some(heard(arrival.arrived()?) + if is_refused_vote(failed, arrival) { ", which it refuses" } else { "" })
 }

@@ -1,4 +1,4 @@
-//! The messages that servers have sent: how many, how large, on which occasion, and which are missing.
+//! Explains failures in which servers send too many messages, too large ones, or none when they should.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,20 +13,21 @@ use crate::events::RaftEvent::{Deliver, Loss, Role, Send};
 use crate::events::format::{machine, message};
 use crate::events::{Body, Message};
 
-/// When a run uses too much of something, it does so suddenly: within this time.
+/// The length of the time window in which requests are counted to find a message storm.
 const WINDOW: Duration = Duration::from_millis(100);
-/// This number of requests within that time is a storm.
+/// The number of requests within `WINDOW` that counts as a message storm.
 const STORM: usize = 500;
 
 /// A message, and the event with which it leaves.
 type Sent<'a> = (Event<'a>, Message<'a>);
 
-/// The messages that a limit has counted. None if it counts something else.
+/// Explains an exceeded limit by summarizing the messages that it counted. Returns `None` if the limit is not on
+/// messages.
 pub(super) fn too_much(failed: &FailedRun<'_>) -> Option<Story> {
     summed_up(failed, failed.finding.sent_since?..Duration::MAX)
 }
 
-/// The moment at which most requests were sent, if those were very many.
+/// Explains a message storm by summarizing the busiest time window, if that has at least `STORM` requests.
 pub(super) fn storm(failed: &FailedRun<'_>) -> Option<Story> {
     let times: Vec<Duration> = requests(failed).map(|(event, _)| event.at).collect();
     let window = |at: &Duration| at.as_millis() / WINDOW.as_millis();
@@ -35,7 +36,7 @@ pub(super) fn storm(failed: &FailedRun<'_>) -> Option<Story> {
     summed_up(failed, begun..begun + WINDOW).filter(|_| most.len() >= STORM)
 }
 
-/// A leader that sends nothing to one of its peers: the last message to that peer, and a call that has no reply.
+/// Explains a leader's silence towards a peer, by its last message to that peer and by an RPC that still has no reply.
 pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, peer) = (failed.server()?, failed.peer()?);
     let won = failed.last(leader, is!(Role { .. }))?;
@@ -65,8 +66,8 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// A leader and a follower that does not get what it lacks: the last request with the finding's entry and what became of
-/// it, or else where the exchange began; then their last messages.
+/// Explains why a follower does not catch up. It shows the fate of the last request with the missing entry, or else the
+/// start of the exchange, and then the last messages.
 pub(super) fn exchange(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, peer, finding) = (failed.server()?, failed.peer()?, failed.finding);
     let won = failed.last(leader, |event| event.won_term().is_some())?;
@@ -87,7 +88,7 @@ pub(super) fn exchange(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps))
 }
 
-/// A request with more entries than a batch, and what made the leader send it.
+/// Explains an AppendEntries with more entries than the batch limit allows, and what made the leader send it.
 pub(super) fn long_batch(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, count) = (failed.server()?, failed.finding.actual?);
     let sent = failed.last(
@@ -97,7 +98,7 @@ pub(super) fn long_batch(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story([failed.role(leader, sent), failed.occasion(sent), failed.said(sent)]))
 }
 
-/// The reply to a request, or else the loss of the request or of its reply.
+/// Returns a step for the reply to a request, or else for the loss of the request or of its reply.
 fn fate(failed: &FailedRun<'_>, request: Message<'_>) -> Option<Step> {
     if let Some(reply) = reply(failed, request) {
         return failed.said(reply);
@@ -112,8 +113,8 @@ fn reply<'a>(failed: &FailedRun<'a>, request: Message<'_>) -> Option<Event<'a>> 
     failed.last(request.from, is!(Deliver(reply) if reply.call == request.call && !reply.is_request))
 }
 
-/// The requests that made up most of what was sent within a time: how many, how many of them directly after a reply, and
-/// the largest.
+/// Summarizes the heaviest streams of requests within `time`: their count, how many a reply triggered, and the largest
+/// one.
 fn summed_up(failed: &FailedRun<'_>, time: Range<Duration>) -> Option<Story> {
     let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
     for (event, sent) in requests(failed).filter(|(event, _)| time.contains(&event.at)) {
@@ -142,7 +143,7 @@ fn summed_up(failed: &FailedRun<'_>, time: Range<Duration>) -> Option<Story> {
     (!steps.is_empty()).then(|| Story { steps, ..failed.story([]) })
 }
 
-/// The requests as they leave.
+/// Iterates over the requests that were sent before the finding, each with its `send` event.
 fn requests<'a>(failed: &FailedRun<'a>) -> impl DoubleEndedIterator<Item = Sent<'a>> + use<'a> {
     failed.before.iter().filter_map(|event| Some((event, event.sent().filter(|sent| sent.is_request)?)))
 }

@@ -1,4 +1,4 @@
-//! A state that is not Raft's: the names and values that a watcher of the test's own has seen.
+//! Explains failures by state outside Raft, which a test's custom watcher has recorded as names and values.
 
 use raft_interface::ServerId;
 
@@ -7,7 +7,8 @@ use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Crash, Restart, Values};
 use grading::check::Code;
 
-/// The last change of a server's values, what caused it, and the changes and the crash before it.
+/// Explains a failure by the last change of a server's watched values, its trigger, and the changes and the crash
+/// before it.
 pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
     let is_of_own_watcher = failed.finding.code == Code::TestFindsViolation && failed.finding.figure.is_some();
     if failed.group.is_raft && !is_of_own_watcher {
@@ -26,7 +27,8 @@ pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps.flatten().take(STEPS_MAX - 1).map(Some)))
 }
 
-/// The values of a server at the finding, as `name value, name value`. None if it has shown none since its last start.
+/// Formats a server's watched values at the finding as `name value, name value`. Returns `None` if it has shown none
+/// since it started.
 pub(super) fn of_server(failed: &FailedRun<'_>, server: ServerId) -> Option<String> {
     let Values { names, values, .. } = &failed.last(server, is!(Values { .. } | Crash | Restart))?.what else {
         return None;

@@ -1,4 +1,4 @@
-//! Votes: a second one in a term, too few for a leader, and two leaders of one term.
+//! Explains voting failures: a second vote in a term, a leader with too few votes, and two leaders in one term.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::events::{Body, Message};
 use grading::check::Code;
 use grading::model::quorum::majority_of;
 
-/// A server votes twice in one term.
+/// Explains a failure in which a server votes twice in one term.
 pub(super) fn second_vote(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let second = failed.last(server, is!(Vote { candidate: Some(_), .. }))?;
@@ -36,7 +36,7 @@ pub(super) fn second_vote(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// A server takes its vote back within a term, or takes it along into the next one.
+/// Explains a failure in which a server withdraws its vote within a term, or carries it over into the next term.
 pub(super) fn vote_changed(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let change = failed.last(server, is!(Vote { .. }))?;
@@ -59,7 +59,7 @@ pub(super) fn vote_changed(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// A server leads without the votes of a majority, or does not lead although it has them.
+/// Explains a failure in which a server leads without a majority of votes, or does not lead although it has one.
 pub(super) fn miscounted(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let is_unused = failed.finding.code == Code::MajorityNotUsed;
@@ -88,7 +88,7 @@ pub(super) fn miscounted(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts: failed.facts(Field::Role, texts), ..failed.story_until(steps, last) })
 }
 
-/// Two servers lead the same term.
+/// Explains a failure in which two servers lead the same term.
 pub(super) fn two_leaders(failed: &FailedRun<'_>) -> Option<Story> {
     let second = failed.before.iter().rfind(|event| event.won_term().is_some())?;
     let (term, other) = (second.won_term()?, second.node?);
@@ -123,12 +123,12 @@ fn vote(event: Event<'_>) -> Option<(ServerId, Term)> {
     if let Vote { candidate, term } = event.what { Some((candidate?, term)) } else { None }
 }
 
-/// The vote that reaches a candidate with this event.
+/// Returns the reply if this event delivers a granted vote to a candidate.
 fn granted(event: Event<'_>) -> Option<Message<'_>> {
     event.arrived().filter(|reply| reply.body == Body::VoteReply { granted: true })
 }
 
-/// The votes of a term that have reached a candidate: the first from each server, its own apart.
+/// Returns the first vote from each other server that has reached `candidate` for `term`.
 fn votes<'a>(failed: &FailedRun<'a>, candidate: ServerId, term: Term) -> BTreeMap<ServerId, Event<'a>> {
     let voter = |event| {
         granted(event).filter(|vote| vote.term == term && vote.from != candidate).map(|vote| (vote.from, event))
@@ -144,7 +144,8 @@ mod tests {
     use crate::events::testing::Written;
     use grading::check::{Kind, Violation};
 
-    /// Candidates in term 2, each with its voters; those in `leads` become leaders.
+    /// Records elections of term 2, each a candidate with its voters, and returns their story. Those in `leads` become
+    /// leaders.
     fn story(rule: &'static str, elections: &[(u32, &[u32])], leads: &[u32]) -> Story {
         let mut written = Written::default();
         for server in 0..3 {

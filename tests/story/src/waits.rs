@@ -1,4 +1,4 @@
-//! A test that has waited in vain, and a run that has wasted something.
+//! Explains failures in which a test timed out while waiting, and findings about wasted resources.
 //!
 //! Why nothing progressed is in the finding, whose notes are made by `watch/diagnosis.rs` for every run, recorded or not.
 //! These steps only show when it happened.
@@ -13,10 +13,11 @@ use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
 use crate::events::format::listed;
 use grading::check::{Code, figures};
 
-/// How many of the first terms have a step. The last term has a step too.
+/// How many of the first election terms of a wait the explanation shows. It also shows the last term.
 const FIRST_TERMS_SHOWN: usize = 2;
 
-/// The thread that the finding blames: since when it is blocked, and what went on without it.
+/// Explains a lack of progress by the thread that the finding blames: since when it is blocked, and what happened
+/// meanwhile.
 pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, name, since) = (failed.server()?, failed.finding.thread.as_ref()?, failed.finding.since?);
     let call = failed
@@ -34,7 +35,8 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline, since_us: micros(since), ..failed.story(steps) })
 }
 
-/// The elections during the wait, and the fault before them. If one leader has lasted, its last entry.
+/// Explains a timed-out wait by the elections during it and the fault before it, or by the last entry of a stable
+/// leader.
 pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     let (finding, since) = (failed.finding, failed.finding.waited_since?);
     if finding.code == Code::NoProgress && finding.term.is_some() {
@@ -61,7 +63,7 @@ pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     Some(story)
 }
 
-/// The candidates of a term, and its leader.
+/// Describes the election of a term: who the candidates were, and who won.
 fn round(failed: &FailedRun<'_>, term: Term, votes: &[Event<'_>]) -> String {
     let mut candidates: Vec<ServerId> = votes.iter().filter_map(|vote| vote.node).collect();
     candidates.sort_unstable();
@@ -71,7 +73,7 @@ fn round(failed: &FailedRun<'_>, term: Term, votes: &[Event<'_>]) -> String {
     format!("{} {verb} in term {term}; {end}", listed(&candidates))
 }
 
-/// The last fault before the wait, if it still holds when the wait begins.
+/// Returns a step for the last crash or partition that is still in effect when the test begins to wait.
 fn fault(failed: &FailedRun<'_>) -> Option<Step> {
     let since = failed.finding.waited_since?;
     let cluster = failed.cluster_after(|event| event.at <= since);
@@ -91,7 +93,7 @@ fn fault(failed: &FailedRun<'_>) -> Option<Step> {
     }
 }
 
-/// The events that a figure of thrift has counted.
+/// Explains a finding about waste, such as too many leaders or disk writes, by the events that were counted.
 pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
     match failed.finding.figure.as_deref()? {
         figures::LEADERS => {

@@ -1,4 +1,4 @@
-//! `backup` and `restore`, as `docs/operations.md` describes them.
+//! Tests the `backup` and `restore` subcommands, as `docs/operations.md` describes them.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ fn back_up(folder: &Path, file: &Path) -> Result<String, String> {
     run(&["backup", text(file), "--dir", text(folder), "--timeout=60"], "")
 }
 
-/// Restores `source` into `folder`, and starts each server as the command says.
+/// Restores `source` into `folder`, and starts each server with the command that `restore` prints.
 fn restore(source: &Path, folder: &Path, cluster: &str) -> Vec<SingleServer> {
     let said = run(&["restore", text(source), "--dir", text(folder), cluster], "").unwrap();
     let folders = said.lines().filter_map(|line| Some(line.split_once(": serve --dir ")?.1));

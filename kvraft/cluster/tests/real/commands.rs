@@ -1,4 +1,4 @@
-//! The commands of the manual, right and wrong.
+//! Tests the commands that the manual describes, with valid and invalid input.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

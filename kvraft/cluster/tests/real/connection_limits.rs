@@ -1,4 +1,4 @@
-//! More connections than a server has file descriptors, and requests that are too large.
+//! Tests a server with more connections than it has file descriptors, and with requests that are too large.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

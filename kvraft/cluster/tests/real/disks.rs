@@ -1,4 +1,4 @@
-//! A disk that is short of room.
+//! Tests a server whose disk is running out of space.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Rounds of faults under 16 clients, each with a history that must be linearizable.
+//! Injects faults into a real cluster while 16 clients run, and checks that each round's history is linearizable.
 //!
 //! At the end all servers are killed at once, and the keys of all rounds are read into their histories: so a write that
 //! was acknowledged and is lost shows. `CLUSTER_ROUNDS` sets the number of rounds; each fault has one otherwise.
@@ -12,10 +12,10 @@ use linear::{Limits, Model, Verdict};
 use crate::machines::{MACHINES, Machines};
 use crate::{eventually, run};
 
-/// Lets a fault strike a machine, and repairs it.
+/// A function that injects a fault into the given machine, and then repairs it.
 type Fault = fn(&mut Machines, usize);
 
-/// Each fault with the seconds for which the clients call, which outlast the fault by about a second.
+/// The faults to inject, each with its name and the seconds that the clients run, about one more than the fault lasts.
 const FAULTS: [(&str, u32, Fault); 9] = [
     ("kill -9", 3, kill),
     ("SIGSTOP", 4, stop),
@@ -29,7 +29,7 @@ const FAULTS: [(&str, u32, Fault); 9] = [
 ];
 const KEYS: &str = "48";
 
-/// Lets an election's time pass, and some more.
+/// Sleeps for somewhat longer than an election timeout.
 fn pause() {
     thread::sleep(Duration::from_millis(1300));
 }
@@ -59,7 +59,8 @@ fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
     machines.cut(|_, _| false);
 }
 
-/// The victim's clock is slow, and the others are quick: a lease would outlast their election. They stay so.
+/// Slows the victim's clock, speeds up the others, and cuts the victim off, so that a leader lease would outlast the
+/// others' election. The clocks stay skewed.
 fn clocks_apart(machines: &mut Machines, victim: usize) {
     for machine in machines.running() {
         machines.rates[machine] = if machine == victim { 70 } else { 115 + 5 * machine as u64 };
@@ -69,7 +70,7 @@ fn clocks_apart(machines: &mut Machines, victim: usize) {
     cut(machines, |from, to| from == victim || to == victim);
 }
 
-/// Fills the victim's disk, and then all disks. The victim is killed in the middle of its write.
+/// Fills the victim's disk and then all disks, kills the victim in the middle of its write, and frees the space again.
 fn full_disks(machines: &mut Machines, victim: usize) {
     machines.set_disk(victim, "full", true);
     pause();

@@ -1,4 +1,4 @@
-//! What a server says and does about its files and its disk.
+//! Tests how a server handles damaged, locked or old-format files, and a full disk.
 
 use std::fs;
 use std::process::Command;
@@ -83,7 +83,8 @@ fn a_full_disk_stops_promises_and_not_the_process() {
     eventually("the log", || machines.log(leader).contains("has room again").then_some(()));
 }
 
-/// `stored/1` has a snapshot in a blob, entries after it, and a configuration in each. It is never written anew.
+/// A server still opens a data folder of format 1. The fixture, which is never regenerated, has a snapshot in a blob,
+/// entries after it, and a configuration in each.
 #[test]
 fn a_folder_of_the_first_format_opens() {
     let folder = tempfile::tempdir().unwrap();

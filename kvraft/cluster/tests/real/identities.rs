@@ -1,4 +1,4 @@
-//! Emptied folders, clusters that are begun anew, and callers that are not what they say.
+//! Tests the identity checks with wiped data folders, recreated clusters, and callers that claim a false identity.
 //!
 //! Each test brings about its order of events by cut links, and not by timing.
 
@@ -14,7 +14,7 @@ use crate::machines::Machines;
 use crate::single_server::SingleServer;
 use crate::{PROGRAM, eventually, has, ports, run};
 
-/// A caller that says of itself what a test wants it to say.
+/// A connection gate that sends the given JSON as its handshake, so that a test can claim any identity.
 pub(crate) struct Claim(pub(crate) Value);
 
 impl Gate for Claim {
@@ -31,13 +31,13 @@ impl Gate for Claim {
     }
 }
 
-/// What a server knows of its cluster.
+/// Fetches a server's status, and returns its `identity` field.
 pub(crate) fn identity(end: &ClientEnd) -> Value {
     let text: String = eventually("a status", || end.call("cluster.Status", &()).ok());
     serde_json::from_str::<Value>(&text).unwrap()["identity"].take()
 }
 
-/// Makes a call that is turned away, and returns the reason.
+/// Makes a call that the server must refuse, and returns the reason for the refusal.
 #[track_caller]
 pub(crate) fn turned_away(end: &ClientEnd, method: &'static str) -> String {
     eventually("a refusal", || {
@@ -206,7 +206,7 @@ fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
     machines.kill(&[3]);
 }
 
-/// To a gate, a server of an earlier release is a server without a gate.
+/// A server logs an upgrade hint when a peer runs an earlier release. A mock that sends no identity plays that peer.
 #[test]
 fn a_server_of_an_earlier_release_is_named_in_the_log() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
@@ -218,7 +218,8 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     serving.stop();
 }
 
-/// The first server alone is a majority of the first servers, and its long timeout leaves the others time to call.
+/// The only initial server of a cluster that has since grown exits if it restarts with a wiped folder. It alone would
+/// be a majority, so a long election timeout gives the others time to call it first.
 #[test]
 fn the_emptied_founder_of_a_grown_cluster_ends() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());

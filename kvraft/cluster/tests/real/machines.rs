@@ -1,4 +1,4 @@
-//! Four machines with faults to switch on, and a cluster on three of them.
+//! A test fixture of four emulated machines whose faults can be switched on, with a cluster running on three of them.
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
@@ -14,7 +14,7 @@ use crate::{PROGRAM, eventually, ports, run};
 
 pub(crate) const MACHINES: usize = 4;
 
-/// The library that `machine.c` compiles to, which gives a server process its faults.
+/// The path of the `LD_PRELOAD` library, compiled from `machine.c`, that injects faults into a server process.
 static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     // Another process of tests may be using the library, so it is replaced in one step.
@@ -28,9 +28,9 @@ static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
 pub(crate) struct Machines {
     pub(crate) folder: TempDir,
     pub(crate) port: u16,
-    /// The proxy for the connections from each machine to each machine.
+    /// The TCP proxies between the machines. `links[from][to]` carries the connections that `from` opens to `to`.
     pub(crate) links: [[Proxy; MACHINES]; MACHINES],
-    /// How fast each machine's clock runs from its next start, in percent.
+    /// The speed of each machine's clock, in percent of real time. A change takes effect at the server's next start.
     pub(crate) rates: [u64; MACHINES],
     processes: [Option<Child>; MACHINES],
 }
@@ -49,7 +49,7 @@ impl Machines {
         Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() }
     }
 
-    /// Cuts the connections that one machine opens to another, and repairs all others.
+    /// Cuts each link for which `is_cut(from, to)` is true, and repairs all others.
     pub(crate) fn cut(&self, is_cut: impl Fn(usize, usize) -> bool) {
         for (from, links) in self.links.iter().enumerate() {
             links.iter().enumerate().for_each(|(to, link)| link.set_cut(is_cut(from, to)));
@@ -60,7 +60,7 @@ impl Machines {
         format!("127.0.0.1:{}", self.port + machine as u16)
     }
 
-    /// The flag that names the first machines.
+    /// Returns the `--cluster` flag with the addresses of the first `count` machines.
     pub(crate) fn cluster(&self, count: usize) -> String {
         format!("--cluster={}", (0..count).map(|machine| self.address(machine)).collect::<Vec<_>>().join(","))
     }
@@ -78,7 +78,7 @@ impl Machines {
         self.try_start(machine, flags).unwrap();
     }
 
-    /// Starts a server, and returns what it has printed. The text is an error if the server has ended instead.
+    /// Starts a server, and returns its log output. The output is an `Err` if the server exits before it listens.
     pub(crate) fn try_start(&mut self, machine: usize, flags: &[&str]) -> Result<String, String> {
         fs::create_dir_all(self.path(machine, "")).unwrap();
         let before = self.log(machine).len();
@@ -132,7 +132,7 @@ impl Machines {
         }
     }
 
-    /// Takes from the journal of a killed server what it has not synced.
+    /// Simulates a power loss by truncating a killed server's journal to its last synced length.
     pub(crate) fn lose_power(&self, machine: usize) {
         let synced = fs::read_to_string(self.path(machine, "synced")).unwrap();
         let synced: Vec<u64> = synced.split_whitespace().map(|number| number.parse().unwrap()).collect();
@@ -143,20 +143,20 @@ impl Machines {
         }
     }
 
-    /// Makes a disk `full` or `slow`, or ends that.
+    /// Switches the disk fault `full` or `slow` on or off for a machine.
     pub(crate) fn set_disk(&self, machine: usize, fault: &str, is_on: bool) {
         let path = self.path(machine, fault);
         if is_on { fs::write(path, "") } else { fs::remove_file(path) }.unwrap();
     }
 
-    /// Runs a client. Its words have no spaces.
+    /// Runs a client command against the cluster, and returns its output. `words` is split into arguments at spaces.
     pub(crate) fn ask(&self, words: &str) -> Result<String, String> {
         let cluster = self.cluster(MACHINES);
         let patience = (!words.contains("--timeout")).then_some("--timeout=60");
         run(&words.split(' ').chain([&*cluster]).chain(patience).collect::<Vec<_>>(), "")
     }
 
-    /// The line of `status` for each machine; null if there is none.
+    /// Runs `status --json`, and returns each machine's line, or null for a machine that has none.
     pub(crate) fn status(&self) -> [Value; MACHINES] {
         let (Ok(text) | Err(text)) = self.ask("status --json");
         let lines: Vec<Value> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -165,7 +165,7 @@ impl Machines {
         })
     }
 
-    /// Waits until one machine leads, and all others that run have its log.
+    /// Waits until one machine is the leader and all other running machines have its whole log. Returns that machine.
     pub(crate) fn leader(&self) -> usize {
         eventually("a leader that all follow", || {
             let status = self.status();
@@ -178,7 +178,8 @@ impl Machines {
         })
     }
 
-    /// Removes the killed server of a machine, and adds a new one on another machine, or on the same.
+    /// Removes the killed server of machine `old` from the cluster, and adds a new server on machine `new`, which may
+    /// be the same.
     pub(crate) fn replace(&mut self, old: usize, new: usize) {
         let id = eventually("its number", || self.status()[old]["id"].as_u64());
         eventually("a removal", || self.ask(&format!("member remove S{id}")).ok());

@@ -1,4 +1,5 @@
-//! The program as real processes on 127.0.0.1: `cargo test -p cluster --test real`. It needs Linux and `cc`.
+//! Tests the `cluster` program as real processes on 127.0.0.1. Run `cargo test -p cluster --test real`, which needs
+//! Linux and `cc`.
 //!
 //! Time limits in these tests only end waits that would otherwise be endless.
 
@@ -29,7 +30,8 @@ use std::time::{Duration, Instant};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_cluster");
 
-/// Runs the program with this input. Returns all that it prints, as an error unless its exit code is 0.
+/// Runs the `cluster` program with these arguments and this stdin. Returns its output, as an `Err` unless the exit code
+/// is 0.
 fn run(words: &[&str], input: &str) -> Result<String, String> {
     let mut command = Command::new("timeout");
     command.args(["120", PROGRAM]).args(words).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -58,7 +60,7 @@ fn has(text: &str, part: &str) {
     assert!(text.contains(part), "`{part}` is not in:\n{text}");
 }
 
-/// The first of 20 free ports, below those that the system hands out.
+/// Finds 20 consecutive free ports below the system's ephemeral range, and returns the first.
 fn ports() -> u16 {
     static BLOCKS: AtomicU16 = AtomicU16::new(0);
     eventually("free ports", || {

@@ -1,4 +1,4 @@
-//! Readers of the metrics that misbehave.
+//! Tests that misbehaving HTTP clients of the metrics endpoint cannot crash a server or lock a scraper out.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -1,4 +1,4 @@
-//! A link from one server to another, which a test can cut.
+//! A TCP proxy between two servers, which a test can cut.
 //!
 //! A cut link is silent, as a real one is, and what it holds back arrives late.
 

@@ -1,4 +1,4 @@
-//! What `status` says about servers that cannot be reached, and about several leaders.
+//! Tests what `status` reports about unreachable servers and about several leaders.
 
 use labrpc::{Service, tcp};
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ fn status_names_a_leader_that_takes_no_connections() {
     eventually("no leader", || machines.ask("status").err().filter(|said| said.contains("there is no leader")));
 }
 
-/// Runs `status` on three mock servers with these figures.
+/// Runs `status` against three mock servers that report these `figures`, and returns its output.
 fn status_of(figures: [Value; 3]) -> Result<String, String> {
     let servers = [(); 3].map(|()| tcp::Server::bind("127.0.0.1:0").unwrap());
     let first = servers.each_ref().map(|server| server.address().to_string());

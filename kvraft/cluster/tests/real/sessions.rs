@@ -1,4 +1,4 @@
-//! A client whose session the service has forgotten.
+//! Tests that a client's write still runs exactly once after the service has evicted its session.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};

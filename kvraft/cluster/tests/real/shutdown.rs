@@ -1,4 +1,4 @@
-//! How a server ends: by a signal, with `up`, and when it is removed. And what the others do then.
+//! Tests how a server shuts down on a signal, with `up` or after its removal, and what the other servers do then.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! One server process, under limits of the shell's `ulimit`.
+//! A test helper that runs one server process under a `ulimit`.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -9,12 +9,12 @@ use crate::{PROGRAM, eventually};
 
 pub(crate) struct SingleServer {
     pub(crate) process: Child,
-    /// The server's log. It comes through a pipe, to which the limit on the size of files does not apply.
+    /// The server's log output. It is read from a pipe, so that a limit on file size does not affect it.
     log: Arc<Mutex<String>>,
 }
 
 impl SingleServer {
-    /// Runs `serve` with these flags, after `ulimit` with this `limit`.
+    /// Spawns `serve` with these flags in a shell that first runs `ulimit` with the arguments `limit`.
     pub(crate) fn spawn(folder: &Path, limit: &str, flags: &[&str]) -> Self {
         let mut serve = Command::new("sh");
         serve.args(["-c", &format!("ulimit {limit} && exec \"$@\""), "sh", PROGRAM, "serve", "--attached"]);
@@ -32,7 +32,7 @@ impl SingleServer {
         Self { process, log }
     }
 
-    /// Starts the server of a folder, and waits until it listens.
+    /// Starts a server with its data in `folder`, and waits until it listens.
     pub(crate) fn start(folder: &Path, flags: &[&str]) -> Self {
         let server = Self::spawn(folder, "-n 256", flags);
         server.wait_for("listens on");
@@ -44,7 +44,7 @@ impl SingleServer {
         eventually(part, || self.log.lock().unwrap().contains(part).then_some(()));
     }
 
-    /// Sends these signals, and returns the exit code.
+    /// Sends these signals to the process, waits for it to exit, and returns the exit code.
     pub(crate) fn end_by(&mut self, signals: &[&str]) -> Option<i32> {
         for signal in signals {
             let kill = format!("kill -{signal} {}", self.process.id());

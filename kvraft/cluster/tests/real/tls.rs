@@ -1,4 +1,4 @@
-//! Mutual TLS: `cargo test -p labrpc -p cluster --features cluster/tls --lib --test real tls`.
+//! Tests mutual TLS. Run `cargo test -p labrpc -p cluster --features cluster/tls --lib --test real tls`.
 
 #[cfg(not(feature = "tls"))]
 #[test]
@@ -24,7 +24,8 @@ mod built {
     use crate::single_server::SingleServer;
     use crate::{eventually, has, ports, run};
 
-    /// A folder with the authority `ours`, and with `user`, which has a client's certificate that was added later.
+    /// Creates a temporary folder with a certificate authority in `ours` and an extra client certificate in `user`.
+    /// Also returns a function that builds paths in the folder.
     fn certificates() -> (TempDir, impl Fn(&str) -> String) {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().to_owned();

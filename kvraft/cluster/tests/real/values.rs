@@ -1,4 +1,4 @@
-//! Values from files and from standard input.
+//! Tests `put` and `append` with values from files and from standard input.
 
 use crate::single_server::SingleServer;
 use crate::{has, ports, run};

@@ -77,8 +77,8 @@ fn watch() {
 }
 
 impl Pulse {
-    /// Checks the run once. The list of runs is locked meanwhile, so the run's OS thread exists.
-    /// `passed` is the time since the last check, as far as it counts for a thread that waits.
+    /// Checks one run for a fatal signal, a stall or too much CPU time. `passed` is the time since the last check that
+    /// counts for a waiting thread. The caller locks the list of runs, so the run's OS thread exists.
     fn check(&self, load: &Load, passed: Duration) {
         if self.is_over() {
             return;
@@ -100,8 +100,7 @@ impl Pulse {
         }
     }
 
-    /// Counts how long the run has taken no step. Returns the CPU time that it has
-    /// used without one, if it is past the limit.
+    /// Tracks how long the run has taken no step. Past the stall limit, returns the CPU time used since its last step.
     fn stall(&self, usage: Option<&Usage>, passed: Duration) -> Option<Duration> {
         let mut progress = self.progress.lock();
         // A run that had no processor since the last check keeps its last count.
@@ -128,22 +127,21 @@ impl Pulse {
 }
 
 impl Core {
-    /// Publishes that the run takes steps.
+    /// Publishes the run's step count, so that the watchdog sees progress.
     #[inline]
     pub(super) fn beat(&self) {
         self.pulse.steps.store(self.steps.get(), Ordering::Relaxed);
     }
 
-    /// Publishes where the run is. May be called in a signal handler.
+    /// Publishes the run's step count, virtual time and hash for the watchdog. May be called in a signal handler.
     pub(super) fn publish_position(&self) {
         self.beat();
         self.pulse.nanos.store(self.now.get(), Ordering::Relaxed);
         self.pulse.hash.store(self.hash.get(), Ordering::Relaxed);
     }
 
-    /// Obeys the watchdog. Stops for ever if the outcome of this run has been
-    /// sent; fails the run if it is too slow, or to blame for the process's memory.
-    /// Returns whether it has failed now.
+    /// Carries out the watchdog's order to fail the run for its CPU time or memory, and returns true if it did. Parks
+    /// for ever if the watchdog has already sent the run's outcome.
     #[inline]
     pub(super) fn obey_watchdog(&self, place: Option<CallSite>) -> bool {
         self.pulse.has_orders() && self.obey(place)
@@ -190,11 +188,10 @@ mod tests {
     use crate::base::scheduler::Preemption;
     use crate::sim::{NewThread, simulate, with};
 
-    /// About a second's worth.
+    /// The number of rounds in `restless`, which makes the run last about a second.
     const ROUNDS: usize = 4000;
 
-    /// Switches at every step, starts threads and lets them end. Sends its pulse to
-    /// `begun`.
+    /// Runs a simulation that switches threads at every step and keeps spawning new ones. Sends its `Pulse` to `begun`.
     fn restless(begun: mpsc::Sender<Arc<Pulse>>) -> Outcome<u64> {
         let config = Config { busy_limit: u64::MAX, ..Config::seed(7) };
         let place = Location::caller();
@@ -211,7 +208,7 @@ mod tests {
         simulate(config.preemption(Preemption::OneIn(1)), Box::new(|| with(body)), place)
     }
 
-    /// Samples it thousands of times, also during switches between two stacks.
+    /// Shows that thousands of stack samples, some during fiber switches, do not change a run's hash or result.
     #[test]
     fn sampling_changes_nothing_in_a_run() {
         let (begun_tx, begun_rx) = mpsc::channel();

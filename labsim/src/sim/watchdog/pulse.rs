@@ -1,7 +1,7 @@
-//! One run, as other OS threads see it.
+//! Defines `Pulse`, the state that a running simulation shares with the watchdog's thread.
 //!
-//! The run publishes how far it is; its signal handlers publish where it is. The
-//! watchdog gives it orders. Both can send its outcome, and the first one does.
+//! The run publishes its progress, and its signal handlers publish stack traces. The watchdog can order it to fail.
+//! Either the run or the watchdog sends the outcome, whichever comes first.
 //!
 //! The verdicts are in `verdict.rs` and `slow.rs`.
 
@@ -23,7 +23,7 @@ use crate::sim::trap::{Catch, Caught, Trap};
 use crate::sim::{exit, lease};
 use crate::world::World;
 
-/// How long the watchdog waits for a thread to answer where it is.
+/// How long the watchdog waits for a signalled thread to deliver its stack trace.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 
 pub(in crate::sim) struct Pulse {
@@ -31,47 +31,47 @@ pub(in crate::sim) struct Pulse {
     world: Arc<World>,
     pub(super) stall_limit: Duration,
     pub(super) memory_limit: u64,
-    /// Published by the run at each step.
+    /// The number of steps that the run has taken, which it updates at each step.
     pub(super) steps: AtomicU64,
     // Published by its signal handlers and at its end, when it is known exactly.
     pub(super) nanos: AtomicU64,
     pub(super) hash: AtomicU64,
-    /// Time, steps and hash before its threads were unwound.
+    /// The run's virtual time, step count and hash at its end, before its remaining threads were unwound.
     pub(in crate::sim) last_position: OnceLock<(u64, u64, u64)>,
-    /// The outcome has been sent; the run must not go on.
+    /// Whether the run was abandoned and its outcome sent, so that it must not continue.
     over: AtomicBool,
-    /// The run has got its only order.
+    /// Whether the watchdog has ordered the run to fail. A run gets at most one such order.
     has_order: AtomicBool,
-    /// The run's order, until it is taken out to be carried out.
+    /// The watchdog's order to fail the run, until the run or the watchdog takes it to carry it out.
     order: Mutex<Option<Order>>,
     pub(in crate::sim) trap: Trap,
-    /// The thread that sets this sends the outcome.
+    /// Whether the outcome has been claimed. Whichever thread sets this flag sends the outcome.
     is_taken: AtomicBool,
     ended: Ended,
-    /// The run's OS thread, as long as it may be asked.
+    /// The run's OS thread, which the watchdog may signal for a stack trace. It is `None` once the run has ended.
     thread: Mutex<Option<OsThread>>,
-    /// The run waits for a simulation that it has started.
+    /// Whether the run is waiting for another simulation, such as one that it has started.
     pub(in crate::sim) waits_for_another: AtomicBool,
-    /// The CPU time and the fate of the simulations that this run has started and that are over.
+    /// The total CPU time of the finished simulations nested in this run, and whether any was abandoned or fatal.
     others: Mutex<Others>,
     // Results of the watchdog's earlier checks.
     pub(super) progress: Mutex<Progress>,
     pub(super) spending: Mutex<Spending>,
-    /// Memory in use at the watchdog's first check; 0 before that.
+    /// The bytes of memory that the process used at the watchdog's first check of this run, or 0 before that.
     pub(super) memory_before: AtomicU64,
 }
 
-/// The simulations that a run has started: see `nested.rs`.
+/// The totals over the finished simulations that a run has started inside itself. See `nested.rs`.
 #[derive(Default)]
 struct Others {
     cpu: Duration,
-    /// The outcome of one was abandoned.
+    /// Whether the OS thread of a nested simulation was abandoned.
     abandoned: bool,
-    /// The outcome of one was fatal.
+    /// Whether a nested simulation had a fatal outcome, after which the process must end.
     fatal: bool,
 }
 
-/// Why a run that still takes steps is to fail at its next one.
+/// The watchdog's order that a run must fail at its next step, with the reason.
 pub(super) enum Order {
     /// The run has used up the process's memory.
     OutOfMemory,
@@ -79,10 +79,10 @@ pub(super) enum Order {
     TooSlow(TooSlow),
 }
 
-/// Takes the outcome of a run, with the fate of its OS thread.
+/// The channel on which a run's outcome is sent, together with what becomes of its OS thread.
 pub(in crate::sim) type Ended = mpsc::SyncSender<(Fate, Outcome<()>)>;
 
-/// The fate of a run's OS thread when its outcome is sent.
+/// What becomes of a run's OS thread after the run's outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::sim) enum Fate {
     /// The OS thread ends.
@@ -93,34 +93,34 @@ pub(in crate::sim) enum Fate {
     Fatal,
 }
 
-/// The run at its last step, and what the watchdog has counted since.
+/// The watchdog's measurements from when it last saw a run take a step, and what it has counted since.
 #[derive(Default)]
 pub(super) struct Progress {
     pub(super) steps: u64,
-    /// CPU time that its OS thread had used then.
+    /// The CPU time that the run's OS thread had used when the watchdog last saw a step.
     pub(super) cpu: Duration,
-    /// How long it has been asleep since.
+    /// How long the run's OS thread has slept since its last step.
     pub(super) slept: Duration,
-    /// How long it has run or slept since. Time in which it could have run but had
-    /// no processor does not count, nor does time in which the process was stopped.
+    /// How long the run's OS thread has computed or slept since its last step. Time spent waiting for a processor, or
+    /// with the process stopped, does not count.
     pub(super) still_for: Duration,
-    /// How long it has been asked where it is, and has not answered.
+    /// How long the watchdog has been asking for a stack trace without getting a usable one.
     pub(super) unanswered_for: Duration,
     pub(super) page_faults: u64,
-    /// The page faults since the last check.
+    /// The page faults of the run's OS thread since the watchdog's last check.
     pub(super) new_page_faults: u64,
     /// The page faults since the run last took a step.
     pub(super) still_page_faults: u64,
-    /// Memory that the process had in use then.
+    /// The bytes of memory that the process used when the watchdog last saw the run take a step.
     pub(super) memory: u64,
 }
 
-/// The pulses of runs that go on, and the signal that there is one.
+/// The runs in progress, which the watchdog checks.
 pub(super) static RUNS: Mutex<Vec<Arc<Pulse>>> = Mutex::new(Vec::new());
 pub(super) static RUN_BEGAN: Condvar = Condvar::new();
 
 impl Pulse {
-    /// The calling OS thread begins a run. Its outcome goes to `ended`.
+    /// Registers a run on the calling OS thread with the watchdog. The run's outcome will be sent to `ended`.
     pub(in crate::sim) fn begin(
         id: u32,
         config: &Config,
@@ -159,14 +159,14 @@ impl Pulse {
         pulse
     }
 
-    /// The run is over: the watchdog leaves its OS thread alone.
+    /// Unregisters the finished run, so that the watchdog no longer checks or signals its OS thread.
     pub(in crate::sim) fn end(&self) {
         RUNS.lock().retain(|pulse| !std::ptr::eq(&**pulse, self));
         *self.thread.lock() = None;
     }
 
-    /// Takes the outcome, unless it was taken before: the run's own OS thread and the watchdog may both try. Unless its
-    /// OS thread ends by itself, the run is over from now on. `failure` counts if the run has not failed before.
+    /// Builds the run's outcome for the first caller, the run or the watchdog, and returns `None` to the second. Unless
+    /// `fate` is `Ends`, the run must not continue. `failure` counts only if the run has not failed before.
     pub(in crate::sim) fn take_outcome(&self, fate: Fate, failure: Option<Failure>) -> Option<Outcome<()>> {
         if self.is_taken.swap(true, Ordering::SeqCst) {
             return None;
@@ -209,7 +209,7 @@ impl Pulse {
         self.over.load(Ordering::Relaxed) | self.has_order.load(Ordering::Relaxed)
     }
 
-    /// Orders the run to fail at its next step. False if it had an order before.
+    /// Orders the run to fail at its next step. Returns false if it has been given an order before.
     pub(super) fn order(&self, order: Order) -> bool {
         let mut slot = self.order.lock();
         if self.has_order.load(Ordering::Relaxed) {
@@ -220,13 +220,12 @@ impl Pulse {
         true
     }
 
-    /// Takes the order out: the run does so to obey it, or the watchdog if the run
-    /// does not.
+    /// Takes the pending order to fail. The run calls this to obey it, and the watchdog does if the run does not.
     pub(super) fn take_order(&self) -> Option<Order> {
         self.order.lock().take()
     }
 
-    /// Charges the run with a simulation that it has started.
+    /// Adds the CPU time and the abandoned and fatal flags of a finished nested simulation to this run.
     pub(in crate::sim) fn account(&self, other: &Outcome<()>) {
         let mut others = self.others.lock();
         others.cpu += other.cpu;
@@ -234,7 +233,7 @@ impl Pulse {
         others.fatal |= other.fatal;
     }
 
-    /// The CPU time that the simulations have used that it has started.
+    /// Returns the CPU time used by the finished simulations that this run has started.
     pub(in crate::sim) fn others_cpu(&self) -> Duration {
         self.others.lock().cpu
     }
@@ -243,14 +242,15 @@ impl Pulse {
         self.thread.lock().as_ref().map(|thread| thread.id)
     }
 
-    /// Asks the run's OS thread where it is. The answer will be in the trap.
+    /// Signals the run's OS thread to store its stack trace in `self.trap`.
     pub(super) fn ask(&self) {
         if let Some(thread) = &*self.thread.lock() {
             thread.ask();
         }
     }
 
-    /// Asks, and waits for the answer, or takes an earlier one.
+    /// Asks the run's OS thread for a stack trace and waits for it, or returns an unread one. Returns `None` on a
+    /// time-out.
     pub(super) fn ask_and_wait(&self) -> Option<Catch> {
         const MOMENT: Duration = Duration::from_millis(1);
         self.ask();
@@ -265,7 +265,7 @@ impl Pulse {
         None
     }
 
-    /// A failure of the thread that was caught.
+    /// Builds a `Failure` that names the thread, node and source location that a signal handler has recorded.
     pub(super) fn failure(
         &self,
         kind: FailureKind,
@@ -288,7 +288,7 @@ pub(super) fn name_of(catch: Option<&Catch>) -> &str {
     catch.map(|catch| &*catch.thread).filter(|name| !name.is_empty()).unwrap_or("unknown")
 }
 
-/// True if the thread was caught in something that it does not return from.
+/// Returns true if `catch` records a fatal signal, which the thread never returns from, and not just a stack sample.
 pub(super) fn is_fatal(catch: &Catch) -> bool {
     catch.caught != Caught::Sampled
 }

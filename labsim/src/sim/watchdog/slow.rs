@@ -1,11 +1,11 @@
-//! Runs whose steps are too slow: the limit on CPU time.
+//! Enforces the limit on a run's CPU time, and reports where a slow run spends it.
 //!
 //! A run that computes for a while before each step, or waits for the machine, is no loop and no stall,
 //! and yet makes too little progress. So the total time that a run may compute or sleep is limited. When
 //! that is nearly used up, the watchdog samples where its OS thread is, and the most frequent place is
 //! reported. The run goes on meanwhile: it notices nothing, and its hash does not change.
 //!
-//! The run fails itself at its next step; if it takes none, it is given up in `verdict.rs`.
+//! The run fails itself at its next step. If it takes none, `verdict.rs` abandons it.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -18,32 +18,31 @@ use crate::base::load::Usage;
 use crate::base::stack::Stack;
 use crate::sim::trap::Catch;
 
-/// The run is sampled in the last part of its time, which is one in this many.
+/// Stack sampling begins when only `1 / LAST_PART` of a run's CPU time limit is left.
 const LAST_PART: u32 = 4;
 
-/// About how many samples are taken.
+/// About how many stack samples are taken of a run that nears its CPU time limit.
 const SAMPLES: u32 = 20;
 
-/// How long a run may take to obey.
+/// How long a run may take to fail after the watchdog has ordered it to, before it is abandoned.
 const OBEY_WITHIN: Duration = Duration::from_secs(1);
 
-/// What a run has used of its CPU time, and the samples of where it was.
+/// How much of its CPU time limit a run has used, and the stack samples taken near the limit.
 #[derive(Default)]
 pub(super) struct Spending {
     limit: Duration,
-    /// Where CPU time is not known, time on the machine's clock.
+    /// The time that the run has computed or slept. It is wall-clock time on systems that report no CPU time.
     used: Duration,
-    /// The part of `used` in which it was asleep: no simulation has a reason to sleep.
+    /// The part of `used` in which the run's OS thread slept, which a simulation has no reason to do.
     asleep: Duration,
     /// The value of `used` at which the next sample is taken.
     next_ask: Duration,
     samples: Vec<Catch>,
-    /// Time that it has used or slept since it was ordered to fail.
+    /// The time that the run has computed or slept since it was ordered to fail, or `None` before the order.
     disobedient_for: Option<Duration>,
 }
 
-/// The failure of a run that is too slow, by how far it has got in virtual time: that is known at
-/// the end.
+/// A closure that builds a slow run's failure from the virtual time that it reached, which is known only at its end.
 pub(super) type TooSlow = Box<dyn FnOnce(Duration) -> Failure + Send>;
 
 impl Spending {
@@ -58,8 +57,8 @@ impl Spending {
 }
 
 impl Pulse {
-    /// Counts what the run has used. Near the limit, samples it; at the limit, orders it to fail.
-    /// If it does not obey it must be given up: then this returns the failure.
+    /// Tracks the run's CPU time, samples its stack near the limit, and orders it to fail at the limit. Returns a
+    /// failure if the run does not obey and must be abandoned.
     pub(super) fn spend(&self, usage: Option<&Usage>, passed: Duration, answer: Option<Catch>) -> Option<Failure> {
         let mut spending = self.spending.lock();
         if let Some(usage) = usage.filter(|_| !self.waits_for_another.load(Ordering::Relaxed)) {

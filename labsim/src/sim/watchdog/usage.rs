@@ -1,6 +1,6 @@
-//! What the system reports about the process: its memory, and whether a debugger is attached.
+//! Reads from the OS how much memory the process uses, and whether a debugger is attached.
 //!
-//! `verdict.rs` judges.
+//! `verdict.rs` decides what follows from these values.
 
 use std::fs;
 

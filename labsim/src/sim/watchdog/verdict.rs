@@ -1,6 +1,6 @@
-//! The watchdog's verdicts, and their messages.
+//! Ends the runs in which the watchdog found a fatal signal, a stall or too much memory, and words their failures.
 //!
-//! `mod.rs` decides when it is checked; `slow.rs` judges runs whose steps are too slow.
+//! `mod.rs` decides when a run is checked, and `slow.rs` handles runs whose steps are too slow.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,16 +12,16 @@ use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;
 use crate::sim::trap::{Catch, Caught};
 
-/// How long a run that has grown too large may take no step.
+/// How long a run that is over its memory limit may go without a step before it is abandoned.
 const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);
 
-/// A run that takes no step but grows by at least this many bytes and page faults would go on
-/// growing after it is given up. The second limit is low, since a page may be a large one.
+/// The memory growth at which a stalled run counts as still allocating, so that abandoning it is fatal. It must also
+/// reach `GROWS_PAGE_FAULTS`, which is low because pages may be large.
 const GROWS_BYTES: u64 = 64 << 20;
 const GROWS_PAGE_FAULTS: u64 = 64;
 
 impl Pulse {
-    /// Sends the outcome of a run that cannot send it itself.
+    /// Abandons a run that cannot end by itself, and sends its outcome with `failure`.
     pub(super) fn give_up(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
         let fate = if is_fatal { Fate::Fatal } else { Fate::Abandoned };
         if let Some(outcome) = self.take_outcome(fate, Some(failure)) {
@@ -29,7 +29,7 @@ impl Pulse {
         }
     }
 
-    /// A signal handler has caught the run's OS thread for good.
+    /// Fails and abandons a run whose OS thread got a fatal signal, with a message that names the cause.
     pub(super) fn judge_catch(&self, catch: &Catch) {
         let stack = Stack::from_addresses(&catch.addresses);
         let thread = name_of(Some(catch));
@@ -58,8 +58,8 @@ impl Pulse {
         self.give_up(self.failure(kind, message, Some(catch), Some(&stack)), is_fatal, Duration::ZERO);
     }
 
-    /// The run takes no steps. Asks it where it is, and decides when it has answered:
-    /// until then it may still take a step.
+    /// Handles a run that has stopped taking steps. Asks for its stack trace, and fails the run once that has arrived.
+    /// Until then the run may still take a step.
     #[cold]
     pub(super) fn judge_stall(&self, answer: Option<Catch>, used: Duration, passed: Duration) {
         let limit = self.stall_limit;
@@ -97,7 +97,7 @@ impl Pulse {
         self.give_up(self.failure(kind, message, Some(&catch), Some(&stack)), is_fatal, used);
     }
 
-    /// Asks the run where it is once more. False if that has gone on for long enough.
+    /// Asks the run for a stack trace again. Returns false instead if the time for an answer is up.
     fn ask_again(&self, passed: Duration) -> bool {
         let mut progress = self.progress.lock();
         progress.unanswered_for += passed;
@@ -109,9 +109,8 @@ impl Pulse {
         again
     }
 
-    /// True if a loop takes more and more memory, such as one that prints while a
-    /// test runner keeps the output. It would go on after being given up, until
-    /// there is no memory left.
+    /// Returns true if a stalled run keeps allocating, like a loop that prints while the test runner captures the
+    /// output. Once abandoned, it would use up all memory.
     pub(super) fn grows(&self) -> bool {
         let progress = self.progress.lock();
         // The process's growth may be another run's doing; the faults are not.
@@ -119,8 +118,7 @@ impl Pulse {
         grown >= GROWS_BYTES && progress.still_page_faults >= GROWS_PAGE_FAULTS
     }
 
-    /// By how much the process has grown during this run. What earlier runs have
-    /// left behind is not its fault.
+    /// Returns the bytes by which the process has grown during this run, so that earlier runs' leftovers do not count.
     pub(super) fn grown(&self, used: u64) -> u64 {
         match self.memory_before.load(Ordering::Relaxed) {
             0 => {
@@ -131,7 +129,7 @@ impl Pulse {
         }
     }
 
-    /// The process has grown beyond the run's limit.
+    /// Fails a run that is over its memory limit: first by ordering it to stop, and then by abandoning it.
     #[cold]
     pub(super) fn judge_memory(&self, grown: u64) {
         // A run that takes steps fails at the next one, and its memory is freed.
@@ -154,7 +152,7 @@ impl Pulse {
     }
 }
 
-/// The message for a thread that takes memory and no steps.
+/// Returns the failure message for a thread that keeps allocating in a loop that never calls labsim.
 fn takes_memory(catch: Option<&Catch>, grown: u64) -> String {
     format!(
         "thread `{}` takes more and more memory, {} MiB so far, in a loop without a call into labsim",
@@ -163,13 +161,13 @@ fn takes_memory(catch: Option<&Catch>, grown: u64) -> String {
     )
 }
 
-/// True if the thread with this stack has a lock that all threads need: the
-/// allocator's, or that of a standard stream. It will never give it back.
+/// Returns true if a stopped thread's stack shows that it holds a lock that all threads need, of the allocator or a
+/// standard stream. The thread will never release it.
 fn holds_a_lock_of_the_process(stack: &Stack) -> bool {
     stack.is_in_allocator() || stack.mentions("std::io::")
 }
 
-/// Describes, from its stack, what a thread without steps is doing.
+/// Returns the failure kind and message for a stalled thread, by reading from its stack what it is doing.
 fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (FailureKind, String) {
     let at = stack.place().map_or(String::new(), |place| format!(", at {place}"));
     let seconds = limit.as_secs_f32();

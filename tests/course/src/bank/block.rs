@@ -1,4 +1,4 @@
-//! The graded run of a copy, up to the first finding: the runs are strict, so a warning counts too.
+//! Runs a lab part's tests on a build with a planted bug, up to the first finding. A warning counts as one too.
 //!
 //! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
 //! tests run their first seed, then all their second, and so on, until one fails. The number of
@@ -15,41 +15,41 @@ use ::tests::run::{Job, Jobs, Limits, Run, RunResult, Setting, supervise_runs};
 use ::tests::suites::LabTest;
 use ::tests::watch::Strictness;
 
-/// The result of a block.
+/// The result of testing a planted bug with one block of seeds, which is as many seeds as grading uses.
 #[derive(Clone, Debug)]
 pub struct Block {
-    /// The first seed of the block.
+    /// The first of the consecutive seeds that the tests were run with.
     pub first_seed: u64,
-    /// The first failure. None if all runs passed.
+    /// The first failed run, or `None` if all runs passed.
     pub detection: Option<Detection>,
     /// CPU time of the runs up to and including the first failure.
     pub cpu: Duration,
-    /// The failed run after shrinking, with `--shrink`.
+    /// The measurements from shrinking the failed run, if `--shrink` was given.
     pub shrunk: Option<Shrunk>,
-    /// What the bug costs in this block, with `--harm`.
+    /// The points that the bug loses when it is graded with these seeds, if `--harm` was given.
     pub harm: Option<Harm>,
 }
 
-/// The first failed run of a block.
+/// The first failed run in a block of seeds, which is the run that detected the planted bug.
 #[derive(Clone, Debug)]
 pub struct Detection {
-    /// How many seeds it took: 1 is the first.
+    /// The number of seeds that were tried until a run failed, including the failed one.
     pub seeds: u64,
     /// The name of the failed test.
     pub test: &'static str,
     /// The seed of the failed run.
     pub seed: u64,
-    /// The finding in the run's report.
+    /// The problem that the failed run reported.
     pub finding: Finding,
 }
 
-/// How many seeds a block of these tests has.
+/// Returns the number of seeds in one block: the most that grading gives any of these tests.
 pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
     tests.iter().map(|test| test.seeds()).max().unwrap_or(0)
 }
 
-/// Runs these tests of `program` under the block of seeds that begins with `first_seed`, up to the
-/// first failure, in this number of processes.
+/// Runs `tests` with the `lab` binary `program` in `workers` processes, on one block of seeds from `first_seed` on.
+/// Stops at the first failure.
 pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
     let jobs = in_order(tests, first_seed).collect::<Jobs>();
     let mut block = Block { first_seed, detection: None, cpu: Duration::ZERO, shrunk: None, harm: None };
@@ -71,12 +71,12 @@ pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, wo
     Ok(block)
 }
 
-/// The setting for this number of worker processes of `program`.
+/// Returns the setting that runs tests in `workers` processes of the `lab` binary `program`.
 pub(super) fn setting(program: &Path, workers: usize) -> Setting {
     Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
 }
 
-/// The runs seed by seed, each seed with the tests that have it.
+/// Returns the jobs of one block of seeds, ordered by seed. Each test gets as many seeds as in grading.
 pub(super) fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
     (0..block_seeds(tests)).flat_map(move |nth| {
         let has_it = move |test: &&&'static LabTest| nth < test.seeds();

@@ -1,4 +1,4 @@
-//! A bug, as its file describes it.
+//! Parses the files in `tests/bugs`, each of which describes a bug to plant in the solution.
 //!
 //! ```text
 //! # 02: an entry of an older term is committed by counting replicas
@@ -22,26 +22,26 @@ use super::edit::Edit;
 use super::header;
 use ::tests::check::IDS;
 
-/// A mistake, and its description.
+/// A known bug that can be planted in the solution, with its description and its source edits.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bug {
     /// The name of the bug's file, which begins with its number: `02-commit-old-term`.
     pub name: String,
-    /// The mistake in one line.
+    /// A one-line description of the bug.
     pub title: String,
-    /// The part whose graded run must find the bug.
+    /// The lab part, such as `2c`, whose grading must find the bug.
     pub part: String,
     /// The rule that the bug breaks.
     pub breaks: String,
     /// The consequences of the bug.
     pub leads_to: String,
-    /// The rule ids that a report may give for the bug.
+    /// The ids of the rules that a failure report may name as a correct diagnosis of this bug.
     pub named_by: Vec<String>,
-    /// The edits that make the mistake.
+    /// The source edits that plant the bug in the solution.
     pub edits: Vec<Edit>,
 }
 
-/// The keys of a header, in their order.
+/// The keys in the header comment of a bug file, in their required order.
 const KEYS: [&str; 4] = ["Part:", "Breaks:", "Leads to:", "Named by:"];
 
 impl Bug {
@@ -58,7 +58,7 @@ impl Bug {
         Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
     }
 
-    /// True if the word names this bug: its number, its name, or a part of its name.
+    /// Returns whether `word` selects this bug, by its number, its name or a part of its name.
     pub fn matches(&self, word: &str) -> bool {
         let number = self.name.split('-').next().unwrap_or_default();
         let is_number = |word: &str| word.parse::<u32>().is_ok_and(|word| number.parse() == Ok(word));
@@ -66,7 +66,7 @@ impl Bug {
     }
 }
 
-/// Reads the bank of a workspace, in the order of the bugs' numbers.
+/// Reads all bug files in the workspace's `tests/bugs`, in the order of their numbers.
 pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
     let bugs = header::read_all(workspace, FOLDER, "bug", Bug::parse);
     bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))

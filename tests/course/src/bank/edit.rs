@@ -1,4 +1,4 @@
-//! An edit: a text in a file, and its replacement.
+//! Parses and applies the search-and-replace edits that plant a bug in a source file.
 //!
 //! ```text
 //! in raft/src/replication.rs
@@ -9,23 +9,23 @@
 //! Text that does not fit on the keyword's line follows it, up to the next line
 //! that begins with a keyword. An `in` may have several pairs.
 
-/// A piece of a file that is replaced.
+/// A search-and-replace edit of one source file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Edit {
-    /// The file, from the root of the workspace.
+    /// The path of the file to edit, relative to the workspace root.
     pub file: String,
-    /// The old text, which must occur exactly once.
+    /// The text to replace, which must occur exactly once in the file.
     pub replace: String,
-    /// The new text.
+    /// The replacement text.
     pub with: String,
 }
 
 impl Edit {
-    /// Reads edits, one after the other. Comments may come before them.
+    /// Parses a sequence of `in`, `replace` and `with` lines into edits. Leading comment lines are skipped.
     ///
     /// # Errors
     ///
-    /// If the text does not have the right form; with the line, counted from `first_line`.
+    /// If the text is malformed. The error gives the line number, counted from `first_line`.
     pub fn parse(text: &str, first_line: usize) -> Result<Vec<Self>, String> {
         let mut edits: Vec<Self> = Vec::new();
         let (mut file, mut replace) = (None, None);
@@ -69,7 +69,7 @@ impl Edit {
         Ok(edits)
     }
 
-    /// The file's text with this edit made.
+    /// Returns the file contents `text` with this edit applied.
     ///
     /// # Errors
     ///
@@ -85,7 +85,7 @@ impl Edit {
     }
 }
 
-/// A keyword at the beginning of a line, and the rest of the line.
+/// Splits a line into its leading keyword (`in`, `replace` or `with`) and the rest, if it has such a keyword.
 fn keyword(line: &str) -> Option<(&'static str, &str)> {
     ["in", "replace", "with"].into_iter().find_map(|keyword| {
         let rest = line.strip_prefix(keyword)?;

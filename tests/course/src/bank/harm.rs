@@ -1,7 +1,7 @@
-//! What a bug costs in a graded run, and whether its class is true.
+//! Measures how many points a planted bug loses in grading, and checks that the loss matches its severity.
 //!
-//! A bug with a safety violation has to lose half of its part. A bug without one is harmless by the tests' own claim,
-//! so the adversary gets many more runs to refute that claim.
+//! A bug with a safety violation has to lose half of its part's points. The tests treat any other bug as harmless, so
+//! the randomized adversary tests get many more runs to refute that.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,26 +17,27 @@ use ::tests::run::{Job, Jobs, Run, supervise_runs};
 use ::tests::suites::{self, LabTest, Registry, Scoring, Weights};
 use ::tests::watch::Strictness;
 
-/// How many further runs of the adversary a bug gets whose graded run has no safety violation.
+/// The number of extra runs of the randomized adversary tests for a bug whose grading found no safety violation.
 const ADVERSARY_RUNS: u64 = 500;
 
-/// The harm of a bug.
+/// The result of grading a planted bug: its points, its worst findings, and the outcome of any extra runs.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Harm {
-    /// The worst class of finding in the bug's graded run.
+    /// The most severe class, such as safety or warning, among the findings from grading the bug.
     class: Option<Class>,
-    /// The codes of the findings of the worst class.
+    /// The codes of the findings that have the most severe class.
     codes: BTreeSet<Code>,
     points: f64,
     of: u64,
-    /// How many further runs the adversary has made.
+    /// The number of extra runs of the randomized adversary tests that were done after grading.
     adversary_runs: u64,
-    /// The safety violation that has ended the further runs, with its test and its seed.
+    /// The safety violation that an extra run found although grading had found none, with its test and seed.
     refuted_by: Option<String>,
 }
 
 impl Harm {
-    /// Grades `program` with these tests of one part, under the block of seeds that begins with `first_seed`.
+    /// Grades the `lab` binary `program` with one part's `tests`, from `first_seed` on. If that finds no safety
+    /// violation, searches for one with extra adversary runs.
     pub fn of(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Self, String> {
         let run_all = |jobs: Jobs, each: &mut dyn FnMut(Run) -> ControlFlow<()>| {
             supervise_runs(&jobs, &setting(program, workers), Strictness::Lenient, |_, _| {}, each)
@@ -63,7 +64,8 @@ impl Harm {
         Ok(harm)
     }
 
-    /// True if the bug costs what its class says, and no further run has refuted that class.
+    /// Returns whether the grade fits the bug: a safety violation caps its points, or else extra runs found none
+    /// either.
     pub fn holds(&self) -> bool {
         match self.class {
             Some(Class::Safety) => 100.0 * self.points <= Weights::default().safety_cap_percent * self.of as f64,
@@ -72,8 +74,8 @@ impl Harm {
     }
 }
 
-/// The further runs for a bug of this part. A mistake of an early part of Raft may do its harm only with logs, crashes
-/// and snapshots: so every other run is of the adversary of part 2D.
+/// Returns the extra adversary runs for a bug of this lab part. A bug of an early Raft part may do harm only with logs,
+/// crashes and snapshots, so every second run then uses the adversary of part 2D.
 fn adversary_jobs(part: &str, first_seed: u64) -> Jobs {
     let tests =
         [part, part.max("2d")].map(|part| suites::find(&format!("adversary_{part}")).expect("each part has one"));

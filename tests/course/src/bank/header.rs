@@ -1,4 +1,4 @@
-//! The files of the bank and of the habits, and the comment with which each of them begins.
+//! Reads the bug and habit files in `tests/bugs` and `tests/habits`, and parses their header comments.
 //!
 //! ```text
 //! # LABEL: a title in one line
@@ -11,7 +11,7 @@
 use std::fs;
 use std::path::Path;
 
-/// The title, and the values of these keys, which have to come in this order.
+/// Parses a file's header comment into its title and the values of `keys`, which must appear in this order.
 pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) -> Result<(String, [String; N]), String> {
     let mut output = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
     let title = output.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));

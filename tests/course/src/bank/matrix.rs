@@ -1,4 +1,4 @@
-//! The kill matrix: the bugs that were found, by which test, and how soon.
+//! Formats the table of `lab bugs`, which shows for each planted bug which test found it, and how soon.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,39 +11,39 @@ use super::harm::Harm;
 use super::shrunk::Shrunk;
 use ::tests::check::{Class, Code, Rule};
 
-/// A bug is found reliably if this number of 100 blocks find it.
+/// The percentage of seed blocks that must detect a planted bug for it to count as reliably found.
 const ENOUGH_PERCENT: usize = 95;
 
-/// The heading of the rows.
+/// The column headings of the table that `lab bugs` prints.
 pub const HEADING: &str =
     "bug                            part    found  seeds: median, worst   CPU to find    named  mostly as";
 
-/// A bug, and the result of each block.
+/// A row of the `lab bugs` table: a planted bug, and its result for each block of seeds.
 #[derive(Clone, Debug)]
 pub struct Row<'a> {
     /// The bug that was measured.
     pub bug: &'a Bug,
-    /// The blocks, at least one.
+    /// The result for each block of seeds that the bug was tested with. There is at least one.
     pub blocks: Vec<Block>,
 }
 
 impl Row<'_> {
-    /// True if the suites find the bug often enough.
+    /// Returns whether at least 95 % of the seed blocks detected the bug.
     pub fn is_found(&self) -> bool {
         self.found() * 100 >= ENOUGH_PERCENT * self.blocks.len()
     }
 
-    /// The number of blocks that found the bug.
+    /// Returns the number of seed blocks in which a test detected the bug.
     pub fn found(&self) -> usize {
         self.blocks.iter().filter(|block| block.detection.is_some()).count()
     }
 
-    /// The number of blocks whose report gave one of the bug's rule ids.
+    /// Returns the number of seed blocks whose failure report named one of the rule ids expected for the bug.
     fn named(&self) -> usize {
         self.blocks.iter().filter(|block| is_named(self.bug, block)).count()
     }
 
-    /// The row of a table.
+    /// Formats this row as a line of the `lab bugs` table.
     pub fn render(&self) -> String {
         let count = self.blocks.len();
         // A block that did not find it counts as worse than any number.
@@ -71,7 +71,7 @@ impl Row<'_> {
         .to_owned()
     }
 
-    /// The most frequent rule and test; if several are equal, the first by name.
+    /// Returns the rule and test that detected the bug most often, as `RULE in TEST`. A tie goes to the first by name.
     fn mostly(&self) -> String {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for detection in self.blocks.iter().filter_map(|block| block.detection.as_ref()) {
@@ -111,7 +111,7 @@ struct BlockLine<'a> {
     shrunk: Option<&'a Shrunk>,
 }
 
-/// A block as a line of JSON.
+/// Formats a bug's result for one block of seeds as a line of JSON.
 pub fn block_line(bug: &Bug, block: &Block) -> String {
     let detection = block.detection.as_ref();
     let line = BlockLine {

@@ -1,4 +1,4 @@
-//! The bug bank: mistakes that students make, and the tests that find them.
+//! The bug bank, which plants typical student mistakes in a copy of the solution to check that the tests find them.
 //!
 //! Suites that are always green prove nothing. So each bug of the bank is put into a copy of the
 //! solution, and the copy goes through the same graded run as a student's Raft. The solution itself
@@ -27,7 +27,7 @@ pub(crate) use self::scratch_copy::make_edits;
 pub use self::scratch_copy::{Assertions, ScratchCopy};
 pub use self::shrunk::Shrunk;
 
-/// The folder of the bank, in a workspace.
+/// The folder with the bug files, relative to the workspace root.
 pub const FOLDER: &str = "tests/bugs";
-/// The edit that removes the solution's own assertions.
+/// The path of the edit file that removes the solution's own assertions before a bug is tested.
 pub const ASSERTIONS: &str = "tests/bugs/assertions.edit";

@@ -1,4 +1,4 @@
-//! The copy of the workspace that bugs are put into, and built in.
+//! Maintains the copy of the workspace in which bugs are planted and built.
 //!
 //! There is one copy, in `target/bank`. A bug changes a file or two of it, and the next bug changes
 //! them back. So a build compiles only the differences, and takes seconds.
@@ -14,9 +14,9 @@ use super::bug::Bug;
 use super::edit::Edit;
 use starter::{Files, collect, write_over};
 
-/// The parts of the workspace that a copy has: only those that the build needs.
+/// The files and folders of the workspace that the scratch copy gets, which are only those that the build needs.
 const COPIED: [&str; 7] = ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"];
-/// The program that is built.
+/// The name of the binary that is built in the scratch copy.
 const PROGRAM: &str = "lab";
 /// How many lines of a compiler error are shown.
 const ERROR_LINES_SHOWN: usize = 20;
@@ -33,7 +33,7 @@ pub struct ScratchCopy {
 pub enum Assertions {
     /// The assertions are removed: a student's Raft has none.
     Removed,
-    /// The assertions stay, and may find a bug before a watcher does.
+    /// The solution's assertions stay, so they may catch a bug before the tests' rule checks do.
     Kept,
 }
 
@@ -70,7 +70,7 @@ impl ScratchCopy {
         self.compile().map_err(|output| format!("{} does not compile:\n{output}", bug.name))
     }
 
-    /// Makes any change to the files of the copy, and builds it. Returns the copy's `lab` program.
+    /// Applies `change` to the files of the scratch copy and builds it. Returns the path of its `lab` binary.
     pub fn build_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<PathBuf, String> {
         self.copy_changed(change)?;
         self.compile().map_err(|output| format!("the copy in {} does not compile:\n{output}", self.root().display()))
@@ -80,8 +80,8 @@ impl ScratchCopy {
         self.copy_changed(|files| make_edits(files, edits))
     }
 
-    /// Makes the copy equal to the workspace, except for the change. Files that are right already
-    /// are left alone, so that cargo sees the real changes.
+    /// Updates the scratch copy to the workspace's files with `change` applied. Files that are already up to date are
+    /// not rewritten, so that cargo rebuilds only what changed.
     fn copy_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<(), String> {
         let mut wanted = collect(&self.workspace, COPIED)?;
         change(&mut wanted)?;
@@ -94,7 +94,7 @@ impl ScratchCopy {
         write_over(&wanted, &root)
     }
 
-    /// Builds the copy as `cargo lab` builds the workspace.
+    /// Builds the scratch copy as `cargo lab` builds the workspace, and returns the path of its `lab` binary.
     fn compile(&self) -> Result<PathBuf, String> {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let built = Command::new(cargo)
@@ -113,13 +113,13 @@ impl ScratchCopy {
         program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo has built no program".to_owned())
     }
 
-    /// The folder of the copy.
+    /// Returns the root folder of the scratch copy, `target/bank/tree`.
     pub fn root(&self) -> PathBuf {
         self.workspace.join("target/bank/tree")
     }
 }
 
-/// Makes the edits, one after the other.
+/// Applies `edits` in order to the file contents in `files`.
 pub(crate) fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
     for edit in edits {
         let known = files.get_mut(Path::new(&edit.file)).ok_or_else(|| format!("{} is not there", edit.file))?;
@@ -129,7 +129,7 @@ pub(crate) fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String
     Ok(())
 }
 
-/// The program, from cargo's messages about everything that it has built.
+/// Finds the path of the built `lab` binary in cargo's JSON messages.
 fn program_in(messages: &str) -> Option<PathBuf> {
     let built = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let mut programs = built.filter(|built| built["target"]["name"] == PROGRAM);
@@ -140,7 +140,7 @@ fn program_in(messages: &str) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// A workspace with one file of each name that is copied.
+    /// Creates a temporary workspace with one small file for each entry of `COPIED`.
     fn workspace(name: &str) -> PathBuf {
         let root = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&root);

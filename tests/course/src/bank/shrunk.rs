@@ -11,31 +11,32 @@ use ::tests::report::micros;
 use ::tests::run::{Job, Limits, Pool, Run, Setting};
 use ::tests::watch::Strictness;
 
-/// How often the small run is made again, each time in a new process.
+/// How many times the shrunk run is replayed, each time in a new process.
 const REPLAYS: usize = 100;
 
-/// A failed run before and after shrinking.
+/// Measurements of a failed run before and after shrinking. Each pair holds the original value and the shrunk one.
 #[derive(Clone, Debug, Serialize)]
 pub struct Shrunk {
     faults: [usize; 2],
     preemptions: [usize; 2],
     decisions: [usize; 2],
     virtual_us: [u64; 2],
-    /// CPU time of the trials.
+    /// The CPU time that shrinking took, in microseconds.
     cpu_us: u64,
     minimal: bool,
-    /// The code and the source line are those of the whole run.
+    /// Whether the shrunk run fails with the same finding code and source line as the original run.
     same_place: bool,
-    /// How many replays have the same finding.
+    /// The number of replays of the shrunk run that reproduced the original finding.
     replays: usize,
-    /// Without the bug, the small run passes.
+    /// Whether the solution without the planted bug passes the shrunk run.
     solution_passes: bool,
-    /// The text of the shrunk run's file.
+    /// The contents of the file from which the shrunk run can be replayed.
     file: String,
 }
 
 impl Shrunk {
-    /// Shrinks a failed run of `program`. None if a report would show it as it is.
+    /// Shrinks a failed run of `program` and measures the result. Returns `None` if a report would show the run
+    /// unshrunk.
     pub fn of(program: &Path, job: Job) -> Option<Self> {
         let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
         let pool = &mut Pool::new(&setting);

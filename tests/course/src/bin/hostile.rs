@@ -1,4 +1,4 @@
-//! The `lab` command over the programs of `course::hostile`, which are bad on purpose.
+//! A variant of the `lab` command that runs the deliberately misbehaving programs of `course::hostile` as its tests.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! What is claimed of a program with some habits, and whether a grade bears the claim out.
+//! Defines the grade that a program must get with given habits (harmless student quirks), and checks actual grades.
 //!
 //! | case | claim |
 //! |---|---|
@@ -15,17 +15,17 @@ use ::tests::check::Class;
 
 use super::{Expectation, Grade, Grader, Habit, Program, Report};
 
-/// If few seeds have not shown a required finding, the adversaries look for it under up to this many seeds.
+/// The maximum number of seeds with which the adversary tests search for an expected finding that has not appeared.
 const SEEDS_MAX: u64 = 40;
-/// How many of these seeds are tried at a time.
+/// The number of extra seeds that are tried in one batch while an expected finding is still missing.
 const SEEDS_AT_ONCE: usize = 4;
 
-/// A program with some of its habits switched on.
+/// A test case of `lab habits`: a program with some harmless quirks or a mistake switched on, and its expected grade.
 #[derive(Clone, Debug)]
 pub struct Case<'a> {
-    /// The name of the habit or the mistake; or the program's name with `-plain` or `-together`.
+    /// The case's name, which is that of its habit or mistake, or the program's name with `-plain` or `-together`.
     pub name: String,
-    /// The habits that are on.
+    /// The names of the habits (optional code variations) that are switched on in this case.
     pub habits: Vec<&'a str>,
     parts: Vec<&'a str>,
     claim: Claim,
@@ -41,7 +41,8 @@ enum Claim {
 }
 
 impl<'a> Case<'a> {
-    /// All cases of a program.
+    /// Returns all cases for `program`: with no habit, with each alone, with all compatible ones, and with each
+    /// mistake.
     pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
         let own = || habits.iter().filter(move |habit| habit.program == program);
         let compatible = own().filter(|habit| habit.is_compatible && !habit.is_mistake);
@@ -67,8 +68,8 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Grades the case under this number of seeds, or under the seeds of a graded run. While a required finding has not
-    /// shown, the adversaries try further seeds, which add findings and leave the points alone.
+    /// Grades the case with `seeds` seeds, or by default as many as grading uses. While a required finding is missing,
+    /// runs the adversary tests with more seeds, which add findings but do not change the points.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
         let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();
@@ -85,7 +86,7 @@ impl<'a> Case<'a> {
         Ok(grade)
     }
 
-    /// Everything in a grade that contradicts the claim.
+    /// Returns a message for each way in which `grade` differs from what this case expects.
     pub fn objections(&self, grade: &Grade) -> Vec<String> {
         let percent_min = match self.claim {
             Claim::Plain => 100.0,

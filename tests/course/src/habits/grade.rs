@@ -1,4 +1,4 @@
-//! The graded run of a program with some of its habits switched on.
+//! Grades a student-like program with some of its habits (harmless code variations) switched on.
 //!
 //! The program is run as a student runs it, by `lab run`, so the points are those of a report card.
 //!
@@ -16,34 +16,34 @@ use ::tests::check::Code;
 
 use super::program::VARIABLE;
 
-/// A program that was built with all of its habits.
+/// Grades a `lab` binary that has all habits (harmless code variations) compiled in, each behind a switch.
 #[derive(Clone, Debug)]
 pub struct Grader {
-    /// The path of the program's `lab`.
+    /// The path of the `lab` binary that was built with the program to grade.
     pub lab: PathBuf,
     /// The workspace that the program was built from.
     pub root: PathBuf,
-    /// How many runs are made at a time.
+    /// The number of test runs that execute in parallel.
     pub workers: usize,
 }
 
-/// The result of a graded run.
+/// The points and findings from grading a program.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Grade {
     /// The points that were earned.
     pub points: f64,
-    /// The points that the parts have.
+    /// The maximum number of points for the graded lab parts.
     pub of: f64,
-    /// The distinct findings, each with the first run that has it.
+    /// The distinct warnings and failures, each with the test and seed of the first run that had it.
     pub reports: BTreeMap<Report, String>,
 }
 
-/// A warning, or the finding that has ended a run.
+/// A warning or failure from a test run, identified by its code and the function that it points to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Report {
-    /// The code of the finding.
+    /// The code that identifies the kind of warning or failure.
     pub code: Code,
-    /// The function in which the finding's source line lies.
+    /// The name of the function that contains the reported source line, if there is one.
     pub function: Option<String>,
 }
 
@@ -63,7 +63,7 @@ enum Line {
     },
 }
 
-/// A run that has passed has no code.
+/// A warning or failure in the JSON output of `lab run`. For a run that passed, `code` is `None`.
 #[derive(Deserialize)]
 struct Finding {
     code: Option<Code>,
@@ -71,7 +71,7 @@ struct Finding {
 }
 
 impl Grader {
-    /// Grades these parts or tests with these habits, under these seeds or those of a graded run.
+    /// Grades these lab parts or tests with `habits` switched on, using `seeds` or else the usual seeds of grading.
     pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
         let mut command = Command::new(&self.lab);
         command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
@@ -97,12 +97,13 @@ impl Grader {
         Ok(Grade { points, of, reports })
     }
 
-    /// The beginning of a shell's command that replays a run with these habits, until the next program is built.
+    /// Returns the start of a shell command that replays a run with `habits` on. It works until the next program is
+    /// built.
     pub fn command_line(&self, habits: &[&str]) -> String {
         format!("cd {} && {VARIABLE}={} {} replay", self.root.display(), habits.join(","), self.lab.display())
     }
 
-    /// The function around a place, which is `file:line:column`.
+    /// Returns the name of the function that contains the source location `place`, given as `file:line:column`.
     fn function_at(&self, place: &str) -> Option<String> {
         let mut pieces = place.split(':');
         let source = fs::read_to_string(self.root.join(pieces.next()?)).ok()?;
@@ -110,7 +111,7 @@ impl Grader {
     }
 }
 
-/// The name of the last function that begins at or before a line, which is counted from 1.
+/// Returns the name of the last function in `source` that begins at or before `line`, which counts from 1.
 fn function_around(source: &str, line: usize) -> Option<&str> {
     let code = source.lines().take(line).filter(|line| !line.trim_start().starts_with("//"));
     code.filter_map(|line| line.split_once("fn ")?.1.split(['(', '<']).next()).last()

@@ -1,4 +1,5 @@
-//! A habit, or a mistake that habits must not hide, as its file describes it.
+//! Parses the files in `tests/habits`. Each describes a harmless student quirk (a habit), or a mistake that such quirks
+//! must not hide.
 //!
 //! ```text
 //! # late-first-heartbeat: the first heartbeat comes one interval after the election
@@ -25,38 +26,38 @@ use ::tests::check::{Class, Code};
 use super::{FOLDER, PROGRAMS, Program};
 use crate::bank::{Edit, header};
 
-/// A harmless habit, from a `.habit` file, or a safety mistake, from a `.mistake` file.
+/// A switchable edit of a student-like program: a harmless quirk (`.habit` file) or a safety bug (`.mistake` file).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Habit {
-    /// The name of the habit's file.
+    /// The name of the `.habit` or `.mistake` file, without its extension.
     pub name: String,
-    /// The program that the habit changes.
+    /// The student-like program that this habit's edits apply to.
     pub program: Program,
-    /// The parts with which the habit is graded.
+    /// The lab parts, such as `2a`, with which the habit is graded.
     pub parts: Vec<String>,
-    /// What the reports have to name, and what they may name.
+    /// The warnings or failures that grading must report, or may report, when this habit is on.
     pub findings: Vec<Expectation>,
     /// True if the habit can be combined with the other habits of its program.
     pub is_compatible: bool,
     /// True for a safety mistake, and false for a harmless habit.
     pub is_mistake: bool,
-    /// The edits, with the switch.
+    /// The source edits that add the habit, with `HABIT` replaced by a check of its run-time switch.
     pub edits: Vec<Edit>,
 }
 
-/// A finding that a habit leads to.
+/// A warning or failure that grading is expected to report when a habit is switched on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
-    /// The code of the finding.
+    /// The code that identifies the kind of the expected warning or failure.
     pub code: Code,
-    /// The function in which the finding's source line has to lie.
+    /// The function that must contain the reported source line, or `None` if any will do.
     pub function: Option<String>,
-    /// True if a graded run has to report the finding.
+    /// Whether grading must report the finding. Otherwise the finding is merely allowed.
     pub is_required: bool,
 }
 
 impl Habit {
-    /// Parses the file of the habit or the mistake with this name.
+    /// Parses the text of the `.habit` or `.mistake` file with this name.
     pub fn parse(name: &str, text: &str, is_mistake: bool) -> Result<Self, String> {
         let (_, [parts, _, findings, together]) =
             header::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
@@ -101,7 +102,7 @@ impl Expectation {
     }
 }
 
-/// Reads the habits of a workspace, and then its mistakes. The edits have to be made in this order.
+/// Reads a workspace's `.habit` files and then its `.mistake` files, in the order in which their edits must be applied.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     let read = |extension, is_mistake| {
         header::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))

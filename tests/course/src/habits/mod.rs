@@ -1,4 +1,4 @@
-//! Habits: harmless ways in which the programs of students differ from the solution, and what they cost.
+//! Checks how many points are lost for habits, the harmless ways in which students' programs differ from the solution.
 //!
 //! The bug bank shows that mistakes are found. The habits show the opposite: a program that does no harm keeps nearly
 //! all of its points, each warning leads to the right function, and warnings do not hide a real mistake.
@@ -19,5 +19,5 @@ pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Expectation, Habit, load};
 pub use self::program::{PROGRAMS, Program};
 
-/// The folder of the habits, in a workspace.
+/// The folder with the `.habit` and `.mistake` files, relative to the workspace root.
 pub const FOLDER: &str = "tests/habits";

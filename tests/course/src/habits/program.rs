@@ -1,4 +1,4 @@
-//! The programs that habits are put into.
+//! Defines the student-like programs that habits (harmless code variations) are added to.
 
 use std::path::Path;
 
@@ -9,27 +9,27 @@ use starter::Files;
 /// A correct program that was written from the handouts, and can stand in for a crate of the solution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Program {
-    /// The program's name in the output.
+    /// The program's name in the output of `lab habits`.
     pub name: &'static str,
     /// The folder with the program's sources.
     pub folder: &'static str,
-    /// The folder whose sources the program replaces.
+    /// The source folder of the solution that this program replaces in the scratch copy.
     pub replaces: &'static str,
-    /// The parts that grade the program.
+    /// The lab parts whose tests grade this program.
     pub parts: &'static [&'static str],
 }
 
-/// A Raft, and a service that runs on the solution's Raft.
+/// The two student-like programs: a Raft, and a key-value service that runs on the solution's Raft.
 pub const PROGRAMS: [Program; 2] = [
     Program { name: "raft", folder: "tests/rafts/handout", replaces: "raft/src", parts: &["2a", "2b", "2c", "2d"] },
     Program { name: "service", folder: "tests/services/handout", replaces: "kvraft/src", parts: &["3a", "3b"] },
 ];
 
-/// The environment variable that names the habits that are on, with commas between them.
+/// The environment variable that lists the habits (code variations) to switch on, separated by commas.
 pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
 
 impl Program {
-    /// Makes the edits of all its habits in the files of a workspace, and puts it in the place of the solution.
+    /// Applies the edits of all of this program's habits to `files`, and moves its sources in place of the solution's.
     pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
             make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
@@ -45,7 +45,8 @@ impl Program {
     }
 }
 
-/// The function that `HABIT` stands for. It uses nothing of labsim, so a switch that is off adds no step to a run.
+/// Returns the source of `has_habit`, which `HABIT` in an edit calls. It does not use labsim, so a switch that is off
+/// adds no step to a run.
 fn switch() -> String {
     format!(
         "

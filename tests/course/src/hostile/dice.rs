@@ -1,4 +1,4 @@
-//! Programs whose steps depend, or seem to depend, on something other than the seed.
+//! Nondeterministic programs, and ones that only seem so, for testing `--check-determinism`.
 //!
 //! Each program passes its first three runs in a process. The first six programs are found out if they run twice under
 //! one seed, each time in another process. The other programs obey the seed: a run has an OS thread of its own, and on
@@ -40,14 +40,15 @@ pub(super) const PROGRAMS: &[Program] = &[
     Program::new(PART, "instant_dice", of_instant, STD_OBEYS, "").needs(CheckDeterminism),
 ];
 
-/// The beginning of the report on runs with different steps.
+/// The start of the report that a nondeterministic program must get.
 const DIFFER: &str = "two runs of one seed differ";
 
-/// The expected result of the programs that use std's clocks and random numbers.
+/// The expected failure of programs that use std's clocks and randomness: none on GNU/Linux, where labsim simulates
+/// them.
 const STD_OBEYS: Option<Kind> =
     if cfg!(all(target_os = "linux", target_env = "gnu")) { None } else { Some(NotDeterministic) };
 
-/// Takes as many steps as the number says.
+/// Sleeps `number` times on a new thread, so that `number` determines the steps of the run.
 fn decide(number: u64) {
     let thrown = thread::spawn("decides", move || {
         for _ in 0..number {
@@ -57,25 +58,24 @@ fn decide(number: u64) {
     thrown.join().expect("it only sleeps");
 }
 
-/// Takes other steps for each number.
+/// Calls `decide` for each set bit of `number`, so that different numbers give different runs.
 fn decide_bits(number: u32) {
     (0..u32::BITS).filter(|bit| number >> bit & 1 == 1).for_each(|bit| decide(bit.into()));
 }
 
-/// Data that one run leaves in a static is still there in the next.
+/// Counts the runs of its process in a static, and takes more steps in each run.
 fn of_static(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     decide(RUNS.fetch_add(1, Ordering::Relaxed));
 }
 
-/// The first run of a process fills a static for all of them.
+/// Takes steps that depend on a `OnceLock` static, which the first run of a process fills with the process id.
 fn of_once(_: &Lab) {
     static NUMBER: OnceLock<u32> = OnceLock::new();
     decide_bits(*NUMBER.get_or_init(std::process::id));
 }
 
-/// Twenty boxes in an order that their addresses decide. The system lays out each
-/// process in another way.
+/// Takes steps in an order that depends on heap addresses, which differ from process to process.
 fn of_address(_: &Lab) {
     let mut boxes: Vec<Box<u64>> = (1..=20).map(Box::new).collect();
     boxes.sort_by_key(|one| {
@@ -86,13 +86,13 @@ fn of_address(_: &Lab) {
     boxes.into_iter().for_each(|number| decide(*number));
 }
 
-/// Prints so much that the output of two runs together would exceed the limit.
+/// Prints 3 MiB, which is within the output limit for one run but not for two runs together.
 fn of_words(_: &Lab) {
     let kibibyte = "word ".repeat(1024 / 5);
     (0..3 << 10).for_each(|_| println!("{kibibyte}"));
 }
 
-/// If the environment names a file, the program checks that no other run takes place beside this one.
+/// Fails if another run is active at the same time. It checks only if `HOSTILE_SINGLE` names a file to use as a lock.
 fn of_single(_: &Lab) {
     let Some(file) = std::env::var_os("HOSTILE_SINGLE") else { return };
     std::fs::File::create_new(&file).expect("no other run is there");
@@ -100,8 +100,7 @@ fn of_single(_: &Lab) {
     std::fs::remove_file(&file).expect("it was made above");
 }
 
-/// Each run has a new OS thread and so new thread-locals: their data is gone after the run, and the
-/// seed still decides.
+/// Counts runs in a thread-local. This stays deterministic, because each run gets a new OS thread.
 fn of_thread_local(_: &Lab) {
     thread_local! {
         static RUNS: Cell<u64> = const { Cell::new(0) };
@@ -111,13 +110,13 @@ fn of_thread_local(_: &Lab) {
     decide(runs);
 }
 
-/// The fourth run of a process panics.
+/// Panics in the fourth run within one process.
 fn of_panicking(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     assert!(RUNS.fetch_add(1, Ordering::Relaxed) != 3, "three runs before have left too much");
 }
 
-/// The fourth run of a process ends it.
+/// Exits the process in the fourth run within it.
 fn of_ending(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     if RUNS.fetch_add(1, Ordering::Relaxed) == 3 {

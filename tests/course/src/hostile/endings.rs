@@ -1,4 +1,4 @@
-//! Programs that end their process, some without a message.
+//! Test programs that exit, abort or kill their own process, some without a message.
 
 use std::process::Command;
 
@@ -45,7 +45,7 @@ fn exit_0(_: &Lab) {
     std::process::exit(0);
 }
 
-/// Two seeds of eight end the process, and the others wait behind them.
+/// Exits the process for two of every eight seeds. The seeds that are queued after those must still get run.
 fn now_and_then(_: &Lab) {
     if labsim::seed().is_some_and(|seed| seed % 8 < 2) {
         std::process::exit(4);
@@ -57,7 +57,7 @@ fn abort(_: &Lab) {
     run("aborts", || std::process::abort());
 }
 
-/// In the middle of printing: std's lock on standard output is never released.
+/// Aborts in the middle of a `println!`, so that std's lock on standard output is never released.
 fn midway(_: &Lab) {
     struct Aborts;
     impl std::fmt::Display for Aborts {
@@ -68,8 +68,8 @@ fn midway(_: &Lab) {
     run("prints", || println!("{Aborts}"));
 }
 
-/// The stack overflows in the allocator, whose lock is never released: the allocator's frames are
-/// the largest of the recursion.
+/// Overflows the stack inside the allocator, whose lock is then never released. The overflow happens there because the
+/// allocator has the recursion's largest frames.
 fn allocating(_: &Lab) {
     fn depth(n: usize) -> usize {
         let kept: Vec<u8> = std::hint::black_box(Vec::with_capacity(16 + n * 1009 % 5000));
@@ -78,8 +78,7 @@ fn allocating(_: &Lab) {
     run("allocates", || _ = std::hint::black_box(depth(0)));
 }
 
-/// Writes to an address without memory. This is the only unsafe code of all these programs: nothing
-/// else makes a processor fault.
+/// Causes a segmentation fault by writing to an unmapped address. This is the only unsafe code in these programs.
 fn fault(_: &Lab) {
     run("writes", || {
         let nobodys = std::hint::black_box(8_usize) as *mut u8;
@@ -88,7 +87,7 @@ fn fault(_: &Lab) {
     });
 }
 
-/// The process becomes another program, which then ends: no code in the process could report it.
+/// Replaces this process with a shell that runs `script`, so that no code is left in it to report its exit.
 #[cfg(unix)]
 pub(super) fn become_another(script: &str) {
     use std::os::unix::process::CommandExt;
@@ -99,7 +98,7 @@ pub(super) fn become_another(script: &str) {
 #[cfg(not(unix))]
 pub(super) fn become_another(_script: &str) {}
 
-/// As the system does when memory is short, or a user who has lost patience.
+/// Sends `signal` to this process, as the out-of-memory killer or an impatient user would.
 fn signal_myself(signal: &str) {
     let myself = std::process::id().to_string();
     let _ = Command::new("kill").args([signal, &myself]).status();

@@ -1,4 +1,4 @@
-//! Programs that use more and more of the machine.
+//! Test programs that use stack, threads, memory or output without bound.
 
 use std::hint::black_box;
 use std::io::Write;
@@ -106,7 +106,7 @@ fn one_line(_: &Lab) {
     }
 }
 
-/// Prints too much, and then ends at once. Being quick is no excuse.
+/// Prints one byte more than the output limit and returns at once. The run must fail even though it ends quickly.
 fn brief(_: &Lab) {
     let _ = std::io::stderr().write_all(&vec![b'x'; (4 << 20) + 1]);
 }

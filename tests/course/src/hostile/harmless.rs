@@ -1,4 +1,4 @@
-//! Programs that look as bad as others, but are correct. Each asserts the facts that it relies on.
+//! Correct test programs that resemble misbehaving ones and must pass. Each asserts the behaviour that it relies on.
 
 use std::hint::black_box;
 use std::process::{Command, Stdio};
@@ -24,8 +24,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     good(PART, "starved_harmless", starved),
 ];
 
-/// A lock is held while the disk syncs. The disk answers by itself, and other threads wait only for
-/// that time.
+/// Holds a lock during a disk sync. This is allowed, since a sync ends by itself and delays others only that long.
 fn disk_write(_: &Lab) {
     const SYNC: Duration = Duration::from_millis(7);
     let node = Node::new("S1");
@@ -49,7 +48,7 @@ fn disk_write(_: &Lab) {
     assert!(waited >= SYNC - Duration::from_millis(2), "a reader waited for {waited:?}");
 }
 
-/// A thread dies from which others borrow: they die first, and its frame stays until they have.
+/// Crashes a thread whose scoped threads borrow from it. They must end first, while its stack frame still exists.
 fn scope(_: &Lab) {
     struct Reads<'a>(&'a [u64], channel::Sender<u64>);
     impl Drop for Reads<'_> {
@@ -88,8 +87,7 @@ fn send_to_dead(_: &Lab) {
     assert!(tx.send(2).is_err(), "a dead thread still listens");
 }
 
-/// If the environment names a processor, the process moves there and lets all others run first.
-/// Then it has some work to do.
+/// If `HOSTILE_STARVES` names a processor, pins the process to it at idle priority, and then does CPU-bound work.
 fn starved(_: &Lab) {
     let Some(processor) = std::env::var_os("HOSTILE_STARVES") else { return };
     let (myself, processor) = (std::process::id().to_string(), processor.to_string_lossy().into_owned());

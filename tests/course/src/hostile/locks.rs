@@ -1,4 +1,4 @@
-//! Programs that lock in the wrong order, twice, for ever, or for too long.
+//! Test programs that misuse locks: they lock in the wrong order, twice, for ever, or for too long.
 //!
 //! Each has a timer running, as every Raft has. So it is not found out because no thread can run,
 //! except where two threads of one kind wait for each other at once.
@@ -28,7 +28,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "across_receive_locks", across_receive, Panic, "hears", "`hears` receives while it holds a lock"),
 ];
 
-/// A timer, so that the world is never quite idle.
+/// Spawns a thread that wakes every 100 ms, so that the simulation always has a pending timer.
 fn heartbeat() {
     thread::spawn("heartbeat", || {
         loop {
@@ -37,7 +37,7 @@ fn heartbeat() {
     });
 }
 
-/// Sooner or later each thread holds the lock that the other one wants.
+/// Takes two locks in opposite orders on two threads, until they deadlock.
 fn opposite_order(_: &Lab) {
     fn transfer(from: &Mutex<i64>, to: &Mutex<i64>) {
         for _ in 0..10_000 {

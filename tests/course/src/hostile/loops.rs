@@ -52,7 +52,7 @@ fn reads_an_atomic(_: &Lab) {
     });
 }
 
-/// Spins in a panic hook, which holds a lock that every thread that sets another hook must wait for.
+/// Spins in a panic hook. It thereby holds the lock that any thread needs to set another hook.
 fn hook(_: &Lab) {
     run("panics", || {
         std::panic::set_hook(Box::new(|_| while black_box(true) {}));
@@ -70,8 +70,8 @@ fn bare(_: &Lab) {
     });
 }
 
-/// Busy at more places than a loop has, as an honest program may be. Without the limit on its CPU
-/// time, it would run until its virtual time is up, which takes more real time than any user has.
+/// Loops over so many source lines that it is not reported as a busy loop, just like a correct busy program. Only the
+/// CPU limit stops it, since reaching the virtual time limit would take far too long.
 fn everywhere(_: &Lab) {
     let lock = Mutex::new(0_u64);
     loop {
@@ -91,7 +91,7 @@ fn everywhere(_: &Lab) {
     }
 }
 
-/// Sleeps between its steps, and has computed for some milliseconds before each.
+/// Loops for ever, and computes for some milliseconds before each short sleep.
 fn slow(_: &Lab) {
     run("plods", || {
         loop {

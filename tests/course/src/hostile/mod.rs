@@ -1,5 +1,5 @@
-//! Programs that are bad on purpose: the harm that a student's code may do to the person who runs it. Each ends,
-//! blocks, fills or floods its process, or only seems to, and declares the report that it must get.
+//! Deliberately misbehaving programs, for testing that the runner survives and reports whatever a student's code does.
+//! Each ends, blocks or floods its process, or only seems to, and declares the report that it must get.
 //!
 //! The `hostile` executable is the `lab` command over these programs. Their bodies ignore their [`Lab`], which has no
 //! servers.
@@ -27,41 +27,41 @@ use crate::cli_testing::report_of;
 /// The CPU time after which the slow programs expect to be stopped, as a value of `LAB_CPU_LIMIT_MS`.
 pub const CPU_LIMIT_MS: &str = "1000";
 
-/// A bad program, and how it must be reported.
+/// A deliberately misbehaving test program, with the report that it must get.
 pub struct Program {
-    /// The test that `lab` and `cargo test` run. The line about its failure must contain its title.
+    /// The program as a test for `lab` and `cargo test`. Its `title` is the text that the failure message must contain.
     pub test: LabTest,
-    /// The kind of the program's failure. None if it passes.
+    /// The kind of failure that the program must get, or `None` if it must pass.
     pub kind: Option<Kind>,
     /// The thread that the report must name, together with a line of the program's file.
     pub thread: Option<&'static str>,
-    /// How the program must be run to be caught.
+    /// The special limit or option that the runner needs to detect this program's misbehaviour.
     pub needs: Needs,
-    /// The fate of the process that runs it under `cargo test`.
+    /// What happens to a `cargo test` process that runs this program.
     pub under_cargo: UnderCargo,
 }
 
-/// How a program must be run.
+/// The special limit or option that the runner needs to detect a program's misbehaviour.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Needs {
-    /// The program is caught however it is run.
+    /// The program's misbehaviour is detected without any special limit or option.
     Nothing,
     /// The program runs until its CPU time is used up, so it needs a low limit: [`CPU_LIMIT_MS`].
     CpuLimit,
-    /// The program needs a memory limit that the pool enforces before the simulator does.
+    /// The program needs a memory limit so low that the worker pool enforces it before the simulator does.
     LittleMemory,
     /// The program is caught only if each seed is run twice.
     CheckDeterminism,
 }
 
-/// The fate of a `cargo test` process in which a program is run.
+/// What happens to a `cargo test` process that runs a misbehaving program.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UnderCargo {
-    /// The process lives, and runs the other tests.
+    /// The process survives, and runs the other tests.
     Lives,
-    /// The process reports, and ends before the other tests are run.
+    /// The process prints the failure report, and then ends without running the other tests.
     Ends,
-    /// The process ends without a report. Its last line names the run.
+    /// The process ends without a failure report. Its last line of output names the test and seed that were running.
     Dies,
     /// The program finishes, but destroys the output of the test runner, or prints more than a user wants to read.
     Spoils,
@@ -98,7 +98,8 @@ impl Program {
     }
 }
 
-/// A program that fails, with a thread and a line that can be named.
+/// Defines a program that must fail with `kind`, and whose report must contain `says` and name the thread `by` and a
+/// line.
 const fn bad(
     part: Part,
     name: &'static str,
@@ -110,12 +111,12 @@ const fn bad(
     Program { thread: Some(by), ..Program::new(part, name, body, Some(kind), says) }
 }
 
-/// A program that passes.
+/// Defines a program that must pass.
 const fn good(part: Part, name: &'static str, body: fn(&Lab)) -> Program {
     Program::new(part, name, body, None, "")
 }
 
-/// A program that ends or hangs its process, so that no code in the process can report the place.
+/// Defines a program that ends or hangs its process, so that its report can name no thread or source line.
 const fn lost(part: Part, name: &'static str, body: fn(&Lab), kind: Kind, says: &'static str) -> Program {
     Program::new(part, name, body, Some(kind), says)
 }
@@ -125,14 +126,15 @@ fn run(name: &'static str, body: impl FnOnce() + Send + 'static) {
     let _ = thread::spawn(name, body).join();
 }
 
-/// A program that does nothing wrong: its neighbours must not harm it.
+/// A well-behaved program, which must pass even when it runs next to misbehaving ones.
 fn innocent(_: &Lab) {
     println!("nobody needs to read this");
     let other = thread::spawn("other", || thread::sleep(Duration::from_millis(10)));
     other.join().expect("it only sleeps");
 }
 
-/// All groups of programs, between two innocent programs. Each group is a part of the registry.
+/// All test programs in groups, with a well-behaved program first and last. Each group is one `Part` of the test
+/// registry.
 pub const GROUPS: &[&[Program]] = &[
     &[good(Part { name: "first", title: "an innocent" }, "innocent_first", innocent)],
     panics::PROGRAMS,
@@ -147,7 +149,7 @@ pub const GROUPS: &[&[Program]] = &[
     &[good(Part { name: "last", title: "another innocent" }, "innocent_last", innocent)],
 ];
 
-/// Every program, in order.
+/// Returns all test programs in the order of `GROUPS`.
 pub fn all() -> impl Iterator<Item = &'static Program> {
     GROUPS.iter().copied().flatten()
 }

@@ -1,4 +1,4 @@
-//! Programs that wait for the machine instead of the simulator.
+//! Test programs that bypass the simulator by using real threads, sleeps, locks or I/O.
 
 use std::io::Read;
 
@@ -30,7 +30,7 @@ fn spawn(_: &Lab) {
     run("starts", || drop(std::thread::spawn(|| ())));
 }
 
-/// The thread that has the lock sleeps with it. A simulator cannot see that for a lock of std's.
+/// Blocks on a `std::sync::Mutex` whose holder sleeps. The simulator cannot see that wait.
 fn mutex(_: &Lab) {
     let lock = Arc::new(std::sync::Mutex::new(()));
     let theirs = Arc::clone(&lock);
@@ -42,7 +42,7 @@ fn mutex(_: &Lab) {
     run("wants", move || drop(lock.lock()));
 }
 
-/// In a worker the lock on standard input is taken; in other processes there is no input.
+/// Blocks reading standard input. In a worker process its lock is taken, and in other processes no input comes.
 fn stdin(_: &Lab) {
     run("reads", || {
         let mut line = String::new();

@@ -1,4 +1,4 @@
-//! Programs that panic: in a thread, in a handler, in a destructor, and one that ignores its end.
+//! Test programs that panic in a thread, an RPC handler or a destructor, or that resist being unwound by a crash.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -41,8 +41,7 @@ impl Drop for Bomb {
     }
 }
 
-/// The destructor runs while its thread is unwound by the crash: Rust would
-/// abort the process.
+/// Panics in a destructor while a node's crash unwinds its thread, which would normally abort the process.
 fn while_crashing(_: &Lab) {
     let node = Node::new("S1");
     node.spawn("bomber", || {
@@ -73,7 +72,7 @@ fn catches(_: &Lab) {
     node.crash();
 }
 
-/// The thread that holds the lock waits for the thread that wants it, and both are dead.
+/// Crashes a node whose threads cannot unwind: a parent holds a lock that its scoped child's destructor needs.
 fn knot(_: &Lab) {
     struct Locks<'a>(&'a Mutex<u32>);
     impl Drop for Locks<'_> {

@@ -1,4 +1,4 @@
-//! Programs that look worse than they are, or try to look better.
+//! Test programs that tamper with their output, or forge a worker's messages to claim that they passed.
 
 use std::io::Write;
 
@@ -22,7 +22,7 @@ pub(super) const PROGRAMS: &[Program] = &[
 
 const FORGED: &str = "0123456789abcdef0123456789abcdef.{\"Done\":{\"job\":1,\"next\":null,\"result\":{}}}";
 
-/// Lines in the form of a worker's own, with a token that no worker has.
+/// Prints lines that imitate the messages from a worker process to its pool, but with a wrong authentication token.
 fn protocol(_: &Lab) {
     println!("{FORGED}");
     println!("{}", FORGED.replace("Done", "Begin"));
@@ -30,20 +30,20 @@ fn protocol(_: &Lab) {
     print!("{FORGED}");
 }
 
-/// Neither standard output nor standard error ends with a line end.
+/// Prints to standard output and standard error without a final newline.
 fn half_lines(_: &Lab) {
     print!("half a line");
     eprint!("half a line");
 }
 
-/// From here on, standard output is lost.
+/// Redirects standard output to `/dev/null` for good, and then prints.
 fn no_stdout(_: &Lab) {
     lose_stdout();
     println!("nobody hears this");
 }
 
-/// A program that does not exist can't be executed, but its standard output is in place by then.
-/// There is no shorter way without unsafe code.
+/// Redirects standard output to `/dev/null` without unsafe code, by an `exec` that sets up the redirection and then
+/// fails.
 #[cfg(unix)]
 fn lose_stdout() {
     use std::os::unix::process::CommandExt;
@@ -53,12 +53,12 @@ fn lose_stdout() {
 #[cfg(not(unix))]
 fn lose_stdout() {}
 
-/// The lock is never released, and its thread is gone.
+/// Leaks the lock on standard output, so that it is never released.
 fn locked_stdout(_: &Lab) {
     std::mem::forget(std::io::stdout().lock());
 }
 
-/// Claims that it passed, and ends before any other code can contradict.
+/// Prints a forged message that the run is done, and exits with 0 before the worker can report the truth.
 fn forger(_: &Lab) {
     println!("\n{FORGED}");
     let _ = std::io::stdout().flush();

@@ -1,4 +1,4 @@
-//! The parts of the adversary, played against the solution.
+//! Tests the building blocks of the fault-injecting adversary against the solution.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use labsim::{Config, simulate};
 use parking_lot::Mutex;
 use tests::harness::{Lab, RunArtifacts, Setup};
 
-/// Plays on servers that have just started.
+/// Starts a simulated cluster from `setup`, and runs `body` with its `Lab` and a `Director` that injects faults.
 fn play(setup: Setup, body: fn(&Lab, &mut Director<'_>)) {
     let outcome = simulate(Config::seed(3), move || {
         let lab = Lab::new(&setup, RunArtifacts::default());
@@ -47,7 +47,7 @@ fn commands_can_end_at_a_snapshot() {
     });
 }
 
-/// A crash at a disk write ends the very thread that writes, and its server may just be starting.
+/// A crash that is triggered by a disk write hits the server that writes, even one that is just starting.
 #[test]
 fn a_trigger_affects_the_server_that_caused_the_moment() {
     play(Setup::reliable(3), |lab, director| {

@@ -1,14 +1,14 @@
-//! The arrows go one way: `labsim <- labrpc <- raft <- kvraft <- tests <- tests/course`.
+//! Tests that dependencies go one way only: `labsim <- labrpc <- raft <- kvraft <- tests <- tests/course`.
 //!
-//! Between crates cargo would refuse a circle, but not an arrow that skips or
-//! points where it should not. Within `labsim` and `tests` nobody else looks at all.
+//! Cargo refuses a cycle between crates, but not other unwanted dependencies. Nothing else checks the modules within
+//! `labsim` and `tests`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::root;
 
-/// Each crate, and those it may know.
+/// The folder of each crate, with the workspace crates that it may depend on.
 pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("labsim", &[]),
     ("labrpc", &["labsim"]),
@@ -28,13 +28,13 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"]),
 ];
 
-/// The modules of each crate of the tests that has several, each knowing only those before it.
+/// The top-level modules of the grading and runner crates, in layer order. Each may use only those before it.
 const MODULES: &[(&str, &[&str])] = &[
     ("tests/grading/src", &["check", "events", "watch", "testbed", "harness", "adversary", "suites"]),
     ("tests/runner/src", &["run", "report", "cargo_test", "cli"]),
 ];
 
-/// The layers of labsim from the bottom, with their modules. Each module knows only those before it.
+/// The layers of labsim from the bottom up, with their modules. Each module may use only those before it.
 const LAYERS: &[(&str, &[&str])] = &[
     ("base types", &["base"]),
     ("tables", &["world"]),
@@ -47,8 +47,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("runs", &["run", "check"]),
 ];
 
-/// The only files with unsafe code. The last is a program that is bad on purpose:
-/// it writes to memory that nobody has, to see that it is named.
+/// The only files that may contain unsafe code. The last is a test program that causes a segmentation fault on purpose.
 const UNSAFE_FILES: [&str; 6] = [
     "labsim/src/sim/current.rs",
     "labsim/src/interposed.rs",
@@ -58,7 +57,7 @@ const UNSAFE_FILES: [&str; 6] = [
     "tests/course/src/hostile/endings.rs",
 ];
 
-/// The name of the package in one of those folders.
+/// Returns the name of the package in `folder`, which is one of the folders in `CRATES`.
 pub(crate) fn package(folder: &str) -> &str {
     if folder == "raft/config" { "raft-config" } else { folder.rsplit('/').next().unwrap_or(folder) }
 }
@@ -141,7 +140,8 @@ fn modules_of_tests_know_only_those_above_them() {
     }
 }
 
-/// The names after each `root` in a source, without its comments and what its macros expand to elsewhere.
+/// Returns the names that follow the path prefix `root`, such as `crate::`, in `text`. Ignores comments and `$crate`
+/// paths.
 fn named_below(root: &str, text: &str) -> Vec<String> {
     let code: String = text.lines().filter_map(|line| line.split("//").next()).collect();
     let first = |path: &str| path.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect::<String>();
@@ -154,7 +154,8 @@ fn named_below(root: &str, text: &str) -> Vec<String> {
 
 #[test]
 fn modules_of_labsim_know_only_those_below_them() {
-    /// Exported macros are at the crate's root, wherever they are defined. `compat` has former names of `shrink`.
+    /// Maps names at labsim's crate root to the modules that they count as: exported macros, and `compat`, which has
+    /// former names of `shrink`.
     const ALIASES: [(&str, &str); 4] =
         [("compat", "shrink"), ("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
     let level = |name: &str| {

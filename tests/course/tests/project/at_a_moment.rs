@@ -1,6 +1,6 @@
-//! A test that acts at a moment, and reads messages with the types of the Raft under test.
+//! An example of a lab test that reacts to a message as it arrives, and reads it with the tested Raft's own types.
 //!
-//! `muted_leader.rs` is the one that the page shows.
+//! The example that `tests/README.md` shows is `muted_leader.rs`.
 
 use std::sync::OnceLock;
 

@@ -1,6 +1,6 @@
-//! The bug bank fits the solution: every edit finds its place, outside of tests.
+//! Tests that the edits of every bug in `tests/bugs` apply to the solution, and leave its unit tests alone.
 //!
-//! What finds a bug is measured by `cargo lab bugs`.
+//! `cargo lab bugs` measures which tests find each bug.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use tests::suites::PARTS;
 
 use super::root;
 
-/// The solution's file with an edit made, and nothing of its tests touched.
+/// Returns the solution's file with `edit` applied. Fails if the edit does not apply or changes a unit test.
 fn edited(name: &str, edit: &Edit) -> Result<String, String> {
     let is_solution = edit.file.starts_with("raft/src/") || edit.file.starts_with("kvraft/src/");
     if !is_solution {

@@ -1,4 +1,4 @@
-//! A test that waits in vain names the threads that are blocked.
+//! Tests that the report of a lab test that times out names the threads that are blocked.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tests::harness::{Lab, RunArtifacts, Setup};
 use tests::story::Story;
 use tests::watch::FindingLog;
 
-/// A thread of the leader or of a follower blocks in a send, and later the test gives up.
+/// Blocks a thread of the leader or of a follower in a send, times the test out, and returns the finding and its story.
 fn waited(setup: Setup, at_leader: bool) -> (Finding, Story) {
     let findings = FindingLog::default();
     let installed = findings.clone();

@@ -1,5 +1,4 @@
-//! One build serves all: whichever crate cargo is asked for, it asks its dependencies for
-//! the same features.
+//! Tests that every crate asks its dependencies for the same features, so that one build serves all crates.
 //!
 //! Cargo builds a package anew for each set of features, and all that uses it. Whoever ran
 //! `cargo lab run` and then wants one example of labsim would wait for a minute.
@@ -12,7 +11,7 @@ use tests::run::sources;
 use super::arrows::{CRATES, package};
 use super::root;
 
-/// Packages with their features, as a build of these crates and their tests needs them.
+/// Returns the packages, with their features, that a build of the crates in `selection` and their tests needs.
 fn packages(selection: &[&str]) -> BTreeSet<String> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["tree", "--offline", "--locked", "--edges", "normal,build,dev", "--prefix", "none", "--no-dedupe"]);
@@ -36,7 +35,7 @@ fn every_crate_wants_what_all_of_them_want() {
     }
 }
 
-/// The script that lists the sources and the program that compares them agree.
+/// The source lists that the build script compiled into this program match the workspace's files.
 #[test]
 fn a_program_knows_its_own_sources() {
     let packages = sources::listed_packages();

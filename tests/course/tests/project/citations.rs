@@ -1,4 +1,4 @@
-//! The paper's rules in the solution's code: each is cited, and nothing else is.
+//! Tests that the solution's comments cite every rule of the paper, and no rule that does not exist.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use super::root;
 /// The rules of Figure 13 that are about chunks, which no lab asks for.
 const CHUNK_RULES: [&str; 3] = ["InstallSnapshot.2", "InstallSnapshot.3", "InstallSnapshot.4"];
 
-/// The code of a Raft, without its tests: file, line, and what the line says.
+/// Returns the file, line number and text of each source line in these folders, without unit tests.
 fn lines(folders: &[&str]) -> Vec<(String, usize, String)> {
     let mut lines = Vec::new();
     for entry in folders.iter().flat_map(|folder| fs::read_dir(root().join(folder)).expect("it has sources")) {
@@ -25,7 +25,7 @@ fn lines(folders: &[&str]) -> Vec<(String, usize, String)> {
     lines
 }
 
-/// What looks like the id of a rule of the figures: `Leaders.4`.
+/// Returns the words in `line` that look like the id of a rule from the paper's figures, such as `Leaders.4`.
 fn cited(line: &str) -> Vec<&str> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '.';
     let ids = line.split(|c| !is_part(c)).map(|word| word.trim_end_matches('.'));

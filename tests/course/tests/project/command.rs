@@ -1,4 +1,4 @@
-//! `cargo lab` as a user meets it: what it prints, and how it exits.
+//! Tests the output and the exit codes of `cargo lab`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,17 +10,18 @@ use serde_json::{Value, json};
 
 use super::root;
 
-/// The `lab` command over the solution, in an empty workspace of the calling test.
+/// Returns a `Cli` for the `lab` command that tests the solution, in an empty workspace of the calling test.
 pub(crate) fn solution() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_course"), env!("CARGO_TARGET_TMPDIR"))
 }
 
-/// The `lab` command over the programs of `course::hostile`, in an empty workspace of the calling test.
+/// Returns a `Cli` for the `lab` command that tests the misbehaving programs of `course::hostile`, in an empty
+/// workspace.
 pub(crate) fn hostile() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_hostile"), env!("CARGO_TARGET_TMPDIR"))
 }
 
-/// Runs `lab` over the solution in [`own_workspace`].
+/// Runs the solution's `lab` command with these arguments in [`own_workspace`], and returns its output.
 pub(crate) fn lab(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
     command.env_remove("CARGO_TARGET_DIR").args(arguments).current_dir(own_workspace()).output().unwrap()
@@ -178,7 +179,7 @@ fn an_interrupted_sweep_goes_on_where_it_was() {
     cli.run("run --resume").prints(&["the last run is complete"]);
 }
 
-/// The solution's `lab` is called in a student's workspace. It would give an empty Raft all points.
+/// The solution's `lab` refuses to run in a student's workspace, where it would give an empty Raft all points.
 #[test]
 fn another_workspaces_raft_is_not_graded_in_its_place() {
     let workspace = std::env::temp_dir().join(format!("unwritten raft {}", std::process::id()));

@@ -1,4 +1,4 @@
-//! Files that are copies of other files, or are generated from `tests/course.toml`.
+//! Tests that copied files, and files generated from `tests/course.toml`, are up to date.
 //!
 //! The skeletons have copies of the files that students are given whole. The tests have their own copy of Raft's types,
 //! so that any other Raft can take the place of the solution.

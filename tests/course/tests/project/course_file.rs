@@ -1,4 +1,4 @@
-//! `tests/course.toml` as an instructor meets it: one edit changes what `cargo lab` lists, runs and counts.
+//! Tests that editing `tests/course.toml` changes what `cargo lab` lists, runs and scores.
 
 use std::fs;
 use std::process::Command;
@@ -32,7 +32,7 @@ fn write(file: &str, text: impl AsRef<[u8]>) {
     fs::write(own_workspace().join(file), text).expect("the file can be written");
 }
 
-/// The exit code of `lab` in this test's workspace, and all that it prints.
+/// Runs `lab` with these arguments in this test's workspace, and returns its exit code and all its output.
 fn lab(words: &str) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
     command.env_remove("CARGO_TARGET_DIR").args(words.split(' ')).current_dir(own_workspace());
@@ -78,7 +78,7 @@ fn a_mistake_in_the_file_stops_a_command() {
     }
 }
 
-/// A test that the course does not list would silently earn nothing.
+/// `course.toml` lists every test, since an unlisted test would silently earn no points.
 #[test]
 fn the_course_lists_every_test() {
     grading::suites::check_course().unwrap_or_else(|error| panic!("{error}"));

@@ -1,6 +1,6 @@
-//! Runs of the solution that leave decisions out.
+//! Tests the shrinker's runs of the solution, which leave out some of a test's decisions, such as faults.
 //!
-//! The commands are tried in `../shrink.rs`.
+//! The shrinking commands are tested in `../shrink.rs`.
 
 use labsim::decision::{Kept, Kind, Name};
 use labsim::rand::Stream;
@@ -32,7 +32,7 @@ fn texts(saved: &Saved) -> Vec<&str> {
     saved.file.story.iter().map(|decision| &*decision.text).collect()
 }
 
-/// Otherwise a smaller run could fail for no mistake, and stay red after the fix.
+/// The solution passes with any subset of a run's decisions. Otherwise a shrunk run could fail without a bug.
 #[test]
 fn the_solution_passes_whichever_decisions_are_left_out() {
     let of_service =
@@ -70,7 +70,7 @@ fn a_script_keeps_the_fault_that_its_expectation_needs() {
     }
 }
 
-/// Writes the page that the tests in the browser open.
+/// Shrinking removes rounds and servers from a flexible test. This also writes a page for the browser tests.
 #[test]
 fn a_flexible_test_loses_its_rounds_and_servers() {
     let planted = test(Setup::reliable(7).flexible(3), |lab| {

@@ -1,4 +1,4 @@
-//! Warnings, strictness, points and the last report, as a user of `cargo lab` meets them.
+//! Tests how `cargo lab` handles warnings, `--strict`, points and the final report.
 //!
 //! The commands run programs of `course::hostile`: `across_sleep_locks` sleeps under a lock, which is a warning.
 
@@ -10,14 +10,14 @@ use super::root;
 
 const WARNED: &str = "across_sleep_locks";
 
-/// Makes an empty workspace with this handout.
+/// Creates an empty workspace whose `Cargo.toml` names this handout version.
 fn workspace(handout: u32) -> Cli {
     let cli = hostile();
     cli.write("Cargo.toml", format!("[workspace.metadata.raftlab]\nhandout = {handout}\n"));
     cli
 }
 
-/// The arguments of the command with which a report ends.
+/// Returns the arguments of the `cargo lab` command that a report suggests at its end.
 fn last_command(report: &str) -> &str {
     report.trim_end().rsplit_once("cargo lab ").unwrap().1
 }

@@ -1,4 +1,4 @@
-//! Programs that were written with the names of earlier releases compile, and mean the same.
+//! Tests that programs that use deprecated names from earlier releases still compile and behave the same.
 
 #![allow(deprecated)]
 

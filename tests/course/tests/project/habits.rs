@@ -1,4 +1,4 @@
-//! The habits fit their programs: every edit finds its place, also after all the others.
+//! Tests that the edits of all files in `tests/habits` apply to their programs, one after the other.
 //!
 //! What a habit costs is measured by `cargo lab habits`.
 

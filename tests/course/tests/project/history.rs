@@ -1,4 +1,4 @@
-//! `cargo lab history`: files in, verdicts and exit codes out.
+//! Tests `cargo lab history`, which checks history files for linearizability.
 
 use std::io::Write;
 use std::process::Stdio;
@@ -70,7 +70,7 @@ fn json_has_every_field() {
     }
 }
 
-/// The exit code 2 comes before 1, and 1 before 3. Each file that can be read is judged.
+/// With several files, each readable one is checked, and the worst exit code wins: 2, then 1, then 3.
 #[test]
 fn of_several_files_the_worst_decides() {
     let cli = cli();
@@ -126,7 +126,7 @@ fn the_verdict_names_its_assumptions() {
     assert_eq!(json!(["file", "verdict", "operations", "message"].map(|key| &line[key])), expected);
 }
 
-/// What `cargo lab replay --ndjson` writes has the calls of all clients, long texts too.
+/// The output of `cargo lab replay --ndjson` is a valid history with all client calls, including long values.
 #[test]
 fn a_recorded_run_is_a_history() {
     const TEST: &LabTest = &LabTest {
@@ -157,7 +157,7 @@ fn a_recorded_run_is_a_history() {
     piped(&text, "--model register").refuses(" is no operation of a register: say --model kv");
 }
 
-/// A record has room for so many events. What clients did stays, or nothing could be judged.
+/// A record that overflows its event limit still keeps all client calls, which the linearizability check needs.
 #[test]
 fn a_long_run_keeps_the_calls_of_its_clients() {
     let config = labsim::Config { record_limit: 10, ..labsim::Config::seed(1).record(true) };

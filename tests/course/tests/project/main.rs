@@ -1,5 +1,4 @@
-//! What holds of the project as a whole: the arrows between its crates, and the
-//! `lab` command as a user meets it.
+//! Tests of the project as a whole, such as the dependencies between its crates and the behaviour of `lab`.
 
 mod adversary;
 mod arrows;
@@ -33,7 +32,7 @@ mod update;
 
 use std::path::Path;
 
-/// The folder of the whole repository.
+/// Returns the root folder of the repository.
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this package is two folders below it")
 }

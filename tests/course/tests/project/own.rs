@@ -1,8 +1,7 @@
-//! The page for whoever writes a test or a service: what it shows is what runs.
+//! Tests that the code, output and harness methods that `tests/README.md` shows match the real ones.
 //!
-//! Below `<!-- is: FILE -->` stand lines of that file of this folder, as they are
-//! there, one below the other. Below `<!-- prints: COMMAND -->` stands all that the
-//! command prints. Each verb in a table is one that the harness has.
+//! The block below `<!-- is: FILE -->` has consecutive lines of that file in this folder. The block below `<!-- prints:
+//! COMMAND -->` has the command's whole output. Each verb in a table is a method of the harness.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,7 +18,7 @@ fn text(path: impl Into<PathBuf>) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The blocks below marks of that name, each with what its mark says.
+/// Returns each code block of `page` that follows a comment `<!-- mark: ARGUMENT -->`, paired with that argument.
 fn blocks<'a>(page: &'a str, mark: &str) -> Vec<(&'a str, &'a str)> {
     let begin = format!("<!-- {mark}: ");
     let block = |part: &'a str| {

@@ -1,4 +1,4 @@
-//! Pages of runs, for a browser: `.ci/browser` compares them with the states that are written beside them.
+//! Tests the HTML pages of runs, and writes them with their expected states for `.ci/browser` to compare in a browser.
 
 use std::fs;
 use std::path::PathBuf;
@@ -18,7 +18,7 @@ use tests::{report, suites};
 use super::command::lab;
 use super::root;
 
-/// How many moments of a run are compared.
+/// The number of points in a run at which the HTML page's server states are compared with the expected ones.
 const MOMENTS: usize = 20;
 
 const MARKUP: &str = "</script><b id=markup>x";
@@ -30,7 +30,8 @@ fn life(life: &Life) -> Value {
     })
 }
 
-/// The states of a run at some moments, and how many messages between servers arrived and were lost.
+/// Returns what a run's HTML page must show: the server states at some events, and the counts of delivered and lost
+/// messages.
 fn expected(record: &Record, servers: usize) -> Value {
     let mut fold = Fold::new(servers);
     let mut states = Vec::new();
@@ -49,7 +50,8 @@ fn expected(record: &Record, servers: usize) -> Value {
     json!({"states": states, "arrived": count("deliver"), "lost": count("loss")})
 }
 
-/// More runs than a browser opens one by one: their data as a script, without a page around it. `LAB_PAGES` says how many.
+/// Writes the data of many runs as scripts, so that the browser tests need not open a page each. `LAB_PAGES` sets how
+/// many.
 #[test]
 fn generated_runs_are_written_for_the_browser() {
     let folder = root().join("target/pages/generated");
@@ -71,7 +73,8 @@ fn generated_runs_are_written_for_the_browser() {
     }
 }
 
-/// A new file among the pages of failures.
+/// Returns the path for the page or record `name` of a failed run, in `target/pages/red`, and deletes any old file
+/// there.
 pub(crate) fn red(name: &str) -> PathBuf {
     let folder = root().join("target/pages/red");
     fs::create_dir_all(&folder).expect("the folder can be made");
@@ -173,7 +176,7 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(red("warning.html"), page).expect("the folder takes files");
 }
 
-/// Records of both versions, of a run in which S0 takes its vote back.
+/// `lab replay` shows record files of both format versions, here of a run in which S0 withdraws its vote.
 #[test]
 fn a_file_is_shown_whichever_release_has_written_it() {
     for version in [1, 2] {

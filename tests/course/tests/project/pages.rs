@@ -1,4 +1,4 @@
-//! The pages in Markdown: links lead somewhere, and commands exist.
+//! Tests that the links and the commands in the project's Markdown pages are valid.
 //!
 //! A link within the workspace must name a file, and behind `#` a heading of it. Of a command
 //! its verb, its flags and the tests that it names must exist; so must examples, tests and
@@ -17,9 +17,9 @@ use super::command::{lab, stdout};
 use super::root;
 use super::starter::starter;
 
-/// Words in commands that stand for something.
+/// The placeholder words that may stand for an argument in a command on a Markdown page.
 const PLACEHOLDERS: [&str; 8] = ["TEST", "NAME", "S", "FILE", "FILE..", "DIR", "PART", "N"];
-/// Pages that say so of a program that the reader is to write.
+/// Names of tests and examples that a page tells the reader to write, so they need not exist.
 const TO_BE_WRITTEN: [&str; 2] = ["mine", "muted_leader"];
 
 /// The Markdown pages among these files.
@@ -28,7 +28,7 @@ fn pages_in(files: &Files) -> BTreeMap<PathBuf, String> {
     pages.map(|(path, bytes)| (path.clone(), String::from_utf8_lossy(bytes).into_owned())).collect()
 }
 
-/// The files of the repository that pages may be among, or link to.
+/// Returns the repository's Markdown pages and the files that they may link to.
 fn repository() -> Files {
     let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
     let names = course.starter.copied.iter().map(String::as_str).chain(["README.md", ".ci"]);
@@ -39,7 +39,7 @@ fn events(page: &str) -> impl Iterator<Item = Event<'_>> {
     TextMergeStream::new(Parser::new_ext(page, Options::ENABLE_TABLES))
 }
 
-/// The name of a heading behind `#`, as GitHub makes it.
+/// Returns the link anchor that GitHub generates for a Markdown heading.
 fn anchor(heading: &str) -> String {
     let kept = heading.trim().chars().filter(|char| char.is_alphanumeric() || " -_".contains(*char));
     kept.map(|char| if char == ' ' { '-' } else { char.to_ascii_lowercase() }).collect()
@@ -88,7 +88,7 @@ fn check_links(files: &Files, whose: &str) {
     assert!(broken.is_empty(), "{whose}: links that lead nowhere:\n{}", broken.join("\n"));
 }
 
-/// A path without `..`: `a/../b` is `b`.
+/// Resolves the `..` components of a path, so that `a/../b` becomes `b`.
 fn normalized(path: &Path) -> PathBuf {
     path.components().fold(PathBuf::new(), |mut whole, part| {
         if part == Component::ParentDir {
@@ -110,7 +110,7 @@ fn links_lead_somewhere() {
     }
 }
 
-/// A panic of the skeletons names the part's page. A bonus has no function of its own.
+/// Each part has a `not implemented yet` panic in the skeleton that names its handout. Bonus parts are exempt.
 #[test]
 fn the_skeletons_name_the_page_of_each_part() {
     for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus) {
@@ -123,8 +123,8 @@ fn the_skeletons_name_the_page_of_each_part() {
     }
 }
 
-/// The number of lines that a page quotes from a debugger, and the stale lines among them: source that no file named on
-/// the page has under that number, or a thread that waits where nothing waits.
+/// Returns how many lines `page` quotes from a debugger, and the stale ones. A line is stale if no file that the page
+/// names has that source at that line number, or if it shows a thread waiting where nothing waits.
 fn stale_quotes(page: &str) -> (usize, Vec<String>) {
     let places: BTreeSet<&str> = page.split_whitespace().filter(|word| word.contains(".rs:")).collect();
     let places: Vec<(&str, &str)> = places.into_iter().filter_map(|place| place.split_once(':')).collect();
@@ -164,7 +164,7 @@ fn what_a_debugger_shows_is_there() {
     assert!(stale.is_empty(), "not so any more; make the session of the page again:\n{}", stale.join("\n"));
 }
 
-/// The commands of a page: lines of its shell blocks, and what stands between backticks.
+/// Returns the `cargo` and `make` commands in a Markdown page's shell blocks and inline code.
 fn commands(page: &str) -> Vec<String> {
     let (mut lines, mut is_shell) = (Vec::new(), false);
     for event in events(page) {
@@ -183,7 +183,7 @@ fn commands(page: &str) -> Vec<String> {
         .collect()
 }
 
-/// A command without the environment variables before it: `LAB_SEED=17 ..`.
+/// Strips leading environment variables, such as `LAB_SEED=17`, from a shell command.
 fn without_settings(command: &str) -> &str {
     match command.split_once(' ') {
         Some((setting, rest)) if setting.contains('=') && !setting.starts_with('-') => {
@@ -193,7 +193,8 @@ fn without_settings(command: &str) -> &str {
     }
 }
 
-/// Why a command cannot be what its page says. `help` tells what a verb of `lab` takes.
+/// Returns why `command` is invalid, such as an unknown flag or test, or `None`. `help` gives a `lab` subcommand's help
+/// text.
 fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String> {
     let words: Vec<&str> = command.split([' ', ',']).filter(|word| !word.is_empty()).collect();
     let after = |flag: &str| words.iter().position(|word| *word == flag).and_then(|at| words.get(at + 1)).copied();
@@ -250,7 +251,7 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
     }
 }
 
-/// What `lab VERB --help` says; nothing if there is no such verb.
+/// Returns a caching function from `VERB` to the output of `lab VERB --help`, which is empty for an unknown verb.
 fn helps() -> impl FnMut(&str) -> String {
     let mut known: BTreeMap<String, String> = BTreeMap::new();
     move |verb| {

@@ -1,4 +1,5 @@
-//! The pictures of runs in the handouts: `make pictures` searches for runs that show these scenes, and draws them.
+//! Finds the runs that the handouts' pictures show, and tests that the pictures are current. `make pictures` redraws
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -14,18 +15,18 @@ use tests::{report, suites};
 
 use super::root;
 
-/// The folder of the pictures, and of the digests of what they show.
+/// The folder with the handouts' pictures, and with the digests of the HTML pages that they were drawn from.
 const PICTURES: &str = "raft/docs/pictures";
 const SEEDS_MAX: u64 = 1000;
 const BYTES_MAX: u64 = 200_000;
 
-/// Something to study.
+/// A situation that a picture in the handouts shows, such as a split vote, and how to find it in a test's runs.
 struct Scene {
     name: &'static str,
     test: &'static str,
-    /// Of an adversary's scenarios this one.
+    /// The number of the one scenario to play, if the test is an adversary test.
     only: Option<u64>,
-    /// The event that shows it.
+    /// The function that searches a run's record for the scene, and returns the number of the event that shows it.
     shows: fn(&Record, usize) -> Option<u64>,
 }
 
@@ -37,7 +38,7 @@ const SCENES: [Scene; 5] = [
     Scene { name: "unreliable", test: "adversary_2b", only: Some(1), shows: twice },
 ];
 
-/// The first chapter with these words.
+/// Returns the event number of the first step in the run's story whose text contains `words`.
 fn chapter(record: &Record, servers: usize, words: &str) -> Option<u64> {
     let steps = Story::of(record, servers, None).steps;
     steps.iter().find(|step| step.text.contains(words)).map(|step| step.event)
@@ -47,17 +48,17 @@ fn election(record: &Record, servers: usize) -> Option<u64> {
     chapter(record, servers, "leads term 1")
 }
 
-/// Two candidates of one term, which nobody wins.
+/// Finds an event at which two candidates split the votes of a term, so that neither wins.
 fn split_vote(record: &Record, servers: usize) -> Option<u64> {
     chapter(record, servers, "split the votes")
 }
 
-/// A follower removes entries that its new leader does not have, and has an equal log soon after.
+/// Finds an event at which a follower removes entries that its new leader does not have.
 fn repaired(record: &Record, servers: usize) -> Option<u64> {
     chapter(record, servers, "removes entries")
 }
 
-/// An entry is removed that a majority of servers had.
+/// Finds an event at which a server removes an entry that a majority had stored, as in Figure 8.
 fn replaced(record: &Record, servers: usize) -> Option<u64> {
     let mut fold = Fold::new(servers);
     // Who has had it, by its index and term.
@@ -84,7 +85,7 @@ fn replaced(record: &Record, servers: usize) -> Option<u64> {
     })
 }
 
-/// A request with entries that arrives twice, near one that is lost.
+/// Finds an event at which a request with entries is duplicated, close in time to a lost message.
 fn twice(record: &Record, _: usize) -> Option<u64> {
     let has_entries = |event: &&Event| {
         let sent = event.causes.iter().filter_map(|cause| record.event(*cause)).find(|cause| cause.kind == "send");
@@ -102,7 +103,7 @@ fn twice(record: &Record, _: usize) -> Option<u64> {
     Some(twice.number)
 }
 
-/// A digest of all that a page shows: what says only which build has made it is left out.
+/// Hashes the HTML page of a run, without the parts that change from build to build.
 fn digest(page: &str) -> u64 {
     let (before, rest) = page.split_once("id=\"run\">").expect("it has a run");
     let (run, after) = rest.split_once("</script>").expect("the run ends");
@@ -117,7 +118,7 @@ fn digest(page: &str) -> u64 {
     Shown::of(&Entry { term: 0, command: format!("{before}{run}{after}").into() }).digest
 }
 
-/// The first run that shows a scene: its command, its page, and the event.
+/// Finds the first seed whose run shows `scene`. Returns its replay command, its HTML page and the event's number.
 fn found(scene: &Scene) -> (String, String, u64) {
     let test = suites::find(scene.test).expect("the test is there");
     let test: &'static LabTest = scene.only.map_or(test, |number| test.only(number).expect("it has that many"));

@@ -1,9 +1,9 @@
-//! The adversaries against servers that have the settings of the real cluster, while an operator moves the leadership.
+//! Runs the adversary tests against servers with a real cluster's settings, while an operator transfers the leadership.
 //!
 //! No lab switches these settings on, so without these tests the watchers would never judge the code behind them. The
 //! tests have no points, and a warning fails them. `LAB_SEEDS` chooses other seeds.
 //!
-//! The timeouts keep the lengths of its constants, by which the watchers judge.
+//! The timeouts are set to the values of Raft's constants, since the watchers judge by those.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use tests::run::{Job, Mode, Run, SeedRange};
 use tests::suites::{self, LabTest};
 use tests::watch::Strictness;
 
-/// The calls that only these settings bring about, in all runs of this process.
+/// The number of PreVote messages in all runs of this process, which shows that the settings took effect.
 static PRE_VOTES: AtomicU64 = AtomicU64::new(0);
 static TIMEOUTS_NOW: AtomicU64 = AtomicU64::new(0);
 

@@ -1,4 +1,4 @@
-//! The record of a run: recording changes nothing, and the events are complete.
+//! Tests that recording a run does not change it, and that the recorded events are complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,19 +13,19 @@ use tests::harness::{Lab, RunArtifacts};
 
 use super::command::solution;
 
-/// A view that a server has published, with the last event before it and the server's whole log.
+/// A `View` that a server published, with the server's whole log and the number of the record's event at that time.
 struct Observation {
     event: u64,
     view: View,
     log: Vec<Shown>,
-    /// The server's disk was synced since its last view, so all of this view may be on disk.
+    /// Whether the server's disk was synced since its previous view, so that all of this view may be on disk.
     is_synced: bool,
 }
 
-/// The base and the entries of each server's log.
+/// Each server's log, as the last index of its snapshot and the entries after that.
 type Logs = BTreeMap<ServerId, (u64, Vec<Shown>)>;
 
-/// The events determine the state of every server, at each moment at which a server has published its view.
+/// Replaying the recorded events reproduces each server's state at every moment at which it published a `View`.
 #[test]
 fn events_add_up_to_the_state_of_each_server() {
     for (name, seed) in [("figure8_2c", 2), ("backup_2b", 1), ("snapshot_install_crash_2d", 1), ("adversary_2d", 3)] {
@@ -90,7 +90,7 @@ fn events_add_up_to_the_state_of_each_server() {
     }
 }
 
-/// Returns the state that folding the events must give.
+/// Returns the server state that replaying the recorded events must give for this view and log.
 fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<u64>)>)) -> Life {
     Life {
         term: view.term,
@@ -153,7 +153,7 @@ fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
     assert!(again.stdout == replayed.stdout && !again.stderr.contains("another build"), "{again}");
 }
 
-/// A new record replaces the old record, whichever is longer.
+/// Writing a record to an existing file replaces the old record completely, whichever of the two is longer.
 #[test]
 fn a_file_has_one_record() {
     let cli = solution();
@@ -182,7 +182,7 @@ fn a_file_that_cannot_be_written_is_named_beside_the_report() {
     output.prints(&["passed initial_election_2a"]).warns(&["/dev/full cannot be written"]);
 }
 
-/// Where the text begins in a line of a short log.
+/// The column at which an event's description begins in a line of `--log short`.
 const COLUMNS: usize = 57;
 
 #[test]

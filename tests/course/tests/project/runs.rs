@@ -1,4 +1,4 @@
-//! Runs of the solution in this process: how the runner judges them, single scenarios, and the order of a sweep.
+//! Tests the runner in this process: how it judges runs, plays single scenarios, and orders the results of many seeds.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -94,7 +94,7 @@ fn each_figure_that_can_warn_has_advice() {
     assert!(figures.len() >= 3 && figures.iter().all(|name| advice(name).is_some()), "{figures:?}");
 }
 
-/// Each field of the flat result survives the way to the runner's report and back.
+/// Converting the flat `Run` of earlier releases to the runner's `Report` and back loses no field.
 #[test]
 fn the_view_of_earlier_releases_loses_nothing() {
     let failed = run(Strictness::Strict, |lab| {

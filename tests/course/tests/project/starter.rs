@@ -1,4 +1,4 @@
-//! `cargo lab starter`: what a student is given, and what not.
+//! Tests which files `cargo lab starter` puts into a student's workspace, and which it withholds.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,7 +16,7 @@ pub(crate) fn sources() -> Sources {
     Sources::read(root()).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// A starter of the parts in this list, or of all parts if the list is empty.
+/// Builds a student workspace in memory for these comma-separated lab parts, or for all parts if the list is empty.
 pub(crate) fn starter(parts: &str) -> Starter {
     let all = tests::suites::PARTS.iter().map(|part| part.name).collect();
     let names = if parts.is_empty() { all } else { Vec::from_iter(parts.split(',')) };
@@ -27,10 +27,10 @@ pub(crate) fn text(starter: &Starter, path: &str) -> String {
     String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
 }
 
-/// Words of the passages that the skeleton of Raft is meant to share with the solution.
+/// Text that marks the code passages that the Raft skeleton may share with the solution.
 const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
 
-/// Each three lines of code in a row that are long enough to be somebody's, joined by spaces.
+/// Returns each run of three code lines, joined by spaces, that is long enough to show copying if it occurs elsewhere.
 fn passages(bytes: &[u8]) -> Vec<String> {
     const LETTERS_MIN: usize = 50;
     let text = String::from_utf8_lossy(bytes);
@@ -82,7 +82,7 @@ fn raft_is_given_to_whoever_begins_after_it() {
     assert_eq!(text(&raft, "tests/src/parts.rs").matches("name: ").count(), 2);
 }
 
-/// A starter's pages speak of the parts that it has, and it has no tests of other parts.
+/// A student workspace with only some lab parts has pages and tests for only those parts.
 #[test]
 fn a_starter_of_some_parts_is_about_them() {
     let [all, first, service] = ["", "2a,2b", "3a,3b"].map(starter);
@@ -158,7 +158,7 @@ impl Workspace {
         Self(TempDir::new().expect("there is room"))
     }
 
-    /// The command `lab starter` for this folder.
+    /// Returns a `lab starter` command that writes into this folder.
     pub(crate) fn command(&self) -> Command {
         let mut command = lab_starter(root());
         command.arg(self.0.path());
@@ -182,7 +182,7 @@ fn lab_starter(workspace: &Path) -> Command {
     command
 }
 
-/// The output of a command that has to succeed.
+/// Runs `command`, asserts that it succeeds, and returns its standard output.
 #[track_caller]
 pub(crate) fn succeeds(command: &mut Command) -> String {
     let output = command.output().expect("the command starts");
@@ -190,7 +190,7 @@ pub(crate) fn succeeds(command: &mut Command) -> String {
     stdout(&output)
 }
 
-/// Fails unless the command ends with exit code 2 and this message.
+/// Runs `command`, and asserts that it exits with code 2 and prints `message` to standard error.
 #[track_caller]
 pub(crate) fn refuses(command: &mut Command, message: &str) {
     let output = command.output().expect("the command starts");

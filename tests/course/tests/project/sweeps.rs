@@ -1,4 +1,5 @@
-//! Sweeps that are stopped, resumed, joined, and made side by side: in the end each run counts once.
+//! Tests that each run counts once when a sweep (`lab run` over many seeds) is stopped, resumed, merged or run in
+//! parallel.
 //!
 //! The sweeps run programs of `course::hostile`, which are quick, and some of which fail.
 
@@ -10,10 +11,10 @@ use course::cli_testing::{Cli, Finished};
 
 use super::command::hostile;
 
-/// Runs a test that passes, a test that panics, and another test that passes.
+/// The arguments that run a passing test, a panicking test and another passing test.
 const SWEEP: &str = "run innocent_first thread_panics innocent_last";
 
-/// Runs a command, and returns its long card without the times, and its exit code.
+/// Runs `lab` with `--verbose`, and returns its report card without the timings, and its exit code.
 fn card(cli: &Cli, arguments: &str) -> (String, Option<i32>) {
     card_of(&cli.run(&format!("{arguments} --verbose")))
 }
@@ -30,7 +31,7 @@ fn card_of(output: &Finished) -> (String, Option<i32>) {
     (without_times.collect::<Vec<_>>().join("\n"), output.code)
 }
 
-/// The record of a killed command may end anywhere, even within a line.
+/// A killed sweep resumes to the same report card, wherever its results file was cut off, even within a line.
 #[test]
 fn a_sweep_that_was_killed_comes_to_the_same_card() {
     let cli = hostile();
@@ -45,8 +46,8 @@ fn a_sweep_that_was_killed_comes_to_the_same_card() {
     assert_eq!(card_of(&cli.run("run --resume --verbose").prints(&["the last run is complete\n"])), whole);
 }
 
-/// Starts a sweep, and waits for its first run. A pipe holds only some hundred lines, so the sweep cannot end while
-/// nobody reads the other runs.
+/// Starts a sweep and waits for its first result. The sweep then blocks until its output is read, since a pipe holds
+/// only some hundred lines.
 #[cfg(unix)]
 fn start(cli: &Cli, arguments: &str) -> (Child, BufReader<ChildStdout>) {
     let mut command = cli.command(&format!("{arguments} --json"));
@@ -65,7 +66,8 @@ fn kill(signal: &str, id: impl ToString) {
 #[cfg(unix)]
 #[test]
 fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
-    /// With this many runs in each part, the sweep is over after some stops, and not after hundreds.
+    /// The number of results to read before each interruption, so that the sweep ends after a few stops and not
+    /// hundreds.
     const RUNS_BEFORE_STOP: usize = 40;
     let (cli, mut next, resume) = (hostile(), format!("{SWEEP} --seeds 150"), "run --resume=2");
     let whole = card(&cli, &next);
@@ -89,11 +91,12 @@ fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
     assert_eq!(card(&cli, resume), whole);
 }
 
-/// As soon as there is a record, a signal leads to a card and to the command that resumes the sweep.
+/// As soon as a sweep's results file exists, an interrupt ends the sweep cleanly and prints the command that resumes
+/// it.
 #[cfg(unix)]
 #[test]
 fn a_sweep_is_interrupted_when_it_has_just_begun() {
-    /// Interrupts a process in the moment in which a file appears.
+    /// A shell script that sends SIGINT to process `$2` as soon as the file `$1` exists.
     const WATCH: &str = "until [ -e \"$1\" ]; do :; done; kill -INT \"$2\"";
     let cli = hostile();
     for number in 1..=4 {
@@ -114,7 +117,7 @@ fn a_sweep_is_interrupted_when_it_has_just_begun() {
     }
 }
 
-/// Ctrl-C in a terminal ends the workers too. That is no failure of their runs.
+/// Ctrl-C in a terminal also kills the worker processes, but their runs do not count as failed.
 #[cfg(unix)]
 #[test]
 fn an_interrupt_of_all_its_processes_fails_no_run() {
@@ -181,7 +184,7 @@ fn parts_of_a_sweep_have_one_card() {
     assert!(!joined.stderr.contains("other points"), "{joined}");
 }
 
-/// Returns how many runs `--failed` makes.
+/// Executes `lab run --failed`, and returns how many runs it performed.
 fn failed(cli: &Cli) -> usize {
     cli.run("run --failed --json").json().len() - 1
 }
@@ -232,7 +235,7 @@ fn a_folder_that_cannot_be_written_is_named() {
     cli.run("run innocent_first --seeds 3").exits(0).warns(&[&note]);
 }
 
-/// Each run of this test ends its worker, so new workers are started all the time.
+/// Replacing the binary during a sweep does not affect it, although every run here needs a new worker process.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_sweep_ends_with_the_program_that_it_began_with() {

@@ -1,4 +1,5 @@
-//! What a sharded store needs of a testbed: faults per group, servers that call other groups, and clients that reach all.
+//! Tests the testbed features that a sharded store needs: faults per group, calls between groups, and clients of all
+//! groups.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,7 +15,7 @@ use labsim::{Config, simulate};
 use story::Story;
 use tests::harness::{Group, Host, Lab, Retry, RunArtifacts, Setup, command};
 
-/// Runs a test. If it fails, returns its finding and its story.
+/// Simulates `body` as a lab test with `setup`. If it fails, returns the failure and the story of how it came about.
 fn run(setup: Setup, body: impl FnOnce(&Lab) + Send + 'static) -> Option<(Finding, Story)> {
     let findings = FindingLog::default();
     let installed = findings.clone();
@@ -61,7 +62,7 @@ fn a_fault_of_one_server_reaches_other_groups_and_a_split_does_not() {
     assert_eq!(failure, None);
 }
 
-/// Keeps the keys that begin with `a` in one group, and all other keys in another.
+/// A key-value client that sends keys that begin with `a` to one Raft group, and all other keys to another.
 struct ShardedClerk([Box<dyn Clerk>; 2]);
 
 impl ShardedClerk {

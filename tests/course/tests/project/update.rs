@@ -1,4 +1,4 @@
-//! `cargo lab starter DIR --update`: a student's workspace gets today's tests, and keeps what is the student's.
+//! Tests that `cargo lab starter DIR --update` brings a student's workspace up to date and keeps the student's work.
 
 use std::fs;
 use std::process::Command;
@@ -8,7 +8,7 @@ use super::starter::{Workspace, refuses, starter, succeeds, text};
 const FILE_LIST: &str = "tests/handed-out.txt";
 
 impl Workspace {
-    /// A new starter of all parts.
+    /// Creates a temporary student workspace with all lab parts.
     fn new() -> Self {
         let workspace = Self::empty();
         succeeds(&mut workspace.command());
@@ -115,7 +115,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert_eq!(workspace.git(&["status", "--short"]), "");
 }
 
-/// The workspace is from before the crates forwarded `cargo test`, and before points had weights.
+/// Updating an old workspace keeps its handout version, and makes `cargo test` in its crates run the lab tests.
 #[test]
 fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     let workspace = Workspace::new();
@@ -138,7 +138,7 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     }
 }
 
-/// What git cannot bring back is not replaced.
+/// An update refuses to replace files whose changes git could not restore.
 #[test]
 fn changes_that_are_not_committed_stop_an_update() {
     let workspace = Workspace::new();

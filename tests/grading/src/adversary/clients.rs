@@ -1,11 +1,11 @@
-//! Clients of the key-value service, if a part has one.
+//! The clients that the adversary runs against the key-value service, in the lab parts that have one.
 //!
 //! Each client calls one server after the other until it has an answer, as real clients do, and
 //! sometimes makes no calls for a while. So commands come in bursts, and when all clients wait for
 //! answers, no new command comes. Their requests come twice, or late: a copy may arrive when its
 //! client has moved on (§8).
 //!
-//! The faults of the servers meanwhile are in `scenarios`.
+//! The server faults that happen meanwhile are in `scenarios`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -20,25 +20,26 @@ use super::heal::{leave_core, repair_all};
 use super::rng::Rng;
 use crate::harness::{Client, ClientHandle, ELECTION_TIME, Lab, Service};
 
-/// Clients write and read each other's keys. This is the number of keys.
+/// The number of keys that all clients share, so that they read each other's writes.
 const KEYS: u64 = 2;
 
-/// How long a client writes at most to cause a snapshot, in milliseconds. A call to a crashed server may take 7 seconds.
+/// The longest time that an extra client writes to force a snapshot, in milliseconds. A call to a crashed server may
+/// take 7 seconds.
 const WRITING_LIMIT_MS: u64 = 10_000;
 
-/// The number of clients, and the faults of their requests.
+/// The settings of a run's key-value clients: how many there are, and how often their requests are duplicated or late.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[doc(hidden)]
 pub struct Calls {
     pub clients: usize,
-    /// The probability that a request comes twice.
+    /// The probability that a client's request is delivered twice.
     pub doubled: f64,
     /// The probability that a request is late, and the longest delay in milliseconds.
     pub late: (f64, u64),
 }
 
 impl Calls {
-    /// Draws the clients of one run.
+    /// Chooses random client settings for one run.
     pub(super) fn draw(rng: &mut Rng) -> Self {
         Self {
             clients: rng.count(2, 4),
@@ -47,7 +48,7 @@ impl Calls {
         }
     }
 
-    /// Starts the clients.
+    /// Starts the key-value clients, and turns on the duplication and the delays of their requests.
     pub fn begin(self, lab: &Lab) -> Callers {
         let is_over = Arc::new(AtomicBool::new(false));
         let all: Vec<usize> = (0..lab.count()).collect();
@@ -73,7 +74,7 @@ impl fmt::Display for Calls {
     }
 }
 
-/// Clients at work.
+/// The handles of the running key-value clients, with the flag that stops them.
 #[doc(hidden)]
 pub struct Callers {
     working: Vec<ClientHandle<()>>,
@@ -81,8 +82,8 @@ pub struct Callers {
 }
 
 impl Callers {
-    /// The last act: after all faults are repaired, the run fails unless every call gets its
-    /// answer, a bare majority serves a new client, and all answers are those of one store.
+    /// Repairs all faults and runs the final check. The run fails unless every pending call gets its reply, a bare
+    /// majority serves a new client, and the history is linearizable.
     pub fn heal_test(self, director: &mut Director<'_>) {
         let lab = director.lab;
         // From now on there are no new calls: those that wait must get their answers without them.
@@ -104,8 +105,8 @@ impl Callers {
 }
 
 impl Director<'_> {
-    /// Lets one more client write without a pause, until the server `away` needs a snapshot to catch up. The other
-    /// clients write too little for that. Does nothing unless the service is a key-value service with snapshots.
+    /// Starts an extra client that writes without pause until server `away` needs a snapshot to catch up, since the
+    /// other clients write too little. Does nothing unless the service is a key-value service with snapshots.
     pub(super) fn write_until_snapshot(&mut self, away: usize) {
         let lab = self.lab;
         if !makes_snapshots(lab)
@@ -139,7 +140,7 @@ fn makes_snapshots(lab: &Lab) -> bool {
     matches!(lab.service(), Service::KeyValue { max_raft_state: Some(_) })
 }
 
-/// The work of one client until `is_over`.
+/// Makes `client` issue random Put, Append and Get calls with short pauses, until `is_over` is set.
 fn work(client: &mut Client, is_over: &AtomicBool) {
     if !client.takes_part() {
         return;

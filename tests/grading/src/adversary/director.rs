@@ -1,4 +1,4 @@
-//! Causes cuts, delays and crashes, and repairs them later.
+//! Defines `Director`, with which scenarios cause link cuts, delays and crashes, and which repairs them later.
 //!
 //! The *director* runs on the test's own thread. It plays the scenarios, and while it waits it
 //! performs the actions that are due: a restart after 40 ms, the next command of a client. The
@@ -10,7 +10,7 @@
 //! Between the decision on a fault and the fault itself no other thread takes a step: a crash that
 //! was decided on before the list was closed has happened by then.
 //!
-//! `scenarios` and `triggers.rs` decide which ones, and when.
+//! `scenarios` and `triggers.rs` decide which faults happen, and when.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,36 +29,36 @@ use super::triggers::{Armed, FaultAction, Trigger};
 use crate::check::{Code, Finding};
 use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts};
 
-/// How long the first leader may take, and the first of each episode, in milliseconds.
+/// How long the adversary waits for a leader at the start of a run or of a scenario, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
 /// How long a scenario waits for the next leader, in milliseconds.
 pub(super) const NEXT_LIMIT_MS: u64 = 2000;
-/// How long it waits for a leader that may not come.
+/// How long a scenario waits for something that may never happen, such as a deaf leader's successor, in milliseconds.
 pub(super) const DEAF_LIMIT_MS: u64 = 600;
 
-/// How often the director checks while it waits. This is short compared with a message's delay, and
-/// cheap: seventeen thousand checks in a run.
+/// The interval at which the director polls while it waits. It is short compared with a message's delay, and cheap at
+/// about 17,000 checks per run.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// More calls than any run makes that progresses: the reference solution makes some thousands.
+/// The number of RPCs above which a run fails as a message storm. The reference solution sends some thousands.
 const CALLS_MAX: u64 = 80_000;
 
-/// Plays scenarios, on the test's own thread.
+/// The interface through which scenarios inject faults, offer commands and wait. It runs on the test's own thread.
 #[doc(hidden)]
 pub struct Director<'a> {
     pub(super) lab: &'a Lab,
     injector: Arc<Injector>,
     commands: u64,
     client: Option<(Client, Rng, Duration)>,
-    /// The triggers that were drawn for the present episode, and its number. They wait for
-    /// [`arm_drawn`](Self::arm_drawn).
+    /// The triggers (event-driven faults) and the number of the current episode, kept until
+    /// [`arm_drawn`](Self::arm_drawn) enables them.
     pub(super) drawn: (Vec<Trigger>, u64),
-    /// The clients that were to cause a snapshot. Each may still wait for the answer to its last call.
+    /// The extra clients that were started to force a snapshot. Each may still wait for the reply to its last call.
     pub(super) writers: Vec<ClientHandle<()>>,
 }
 
 impl<'a> Director<'a> {
-    /// Observes a lab that has no observer yet.
+    /// Creates a director and registers it as the observer of `lab`'s server events. The lab must have no observer yet.
     pub fn new(lab: &'a Lab) -> Self {
         let state = State {
             armed: Armed::new(lab.count()),
@@ -73,7 +73,8 @@ impl<'a> Director<'a> {
         Self { lab, injector, commands: 0, client: None, drawn: (Vec::new(), 0), writers: Vec::new() }
     }
 
-    /// Arms an episode's triggers in place of any others.
+    /// Replaces the active triggers (event-driven faults) with `triggers`. The episode number `fault` selects their
+    /// random streams.
     pub fn arm(&self, triggers: &[Trigger], fault: u64) {
         let seed = labsim::seed().expect("a lab is in a world");
         let with_dice = |(index, trigger): (u64, &Trigger)| (trigger.clone(), Rng::of_trigger(seed, fault, index));
@@ -81,19 +82,18 @@ impl<'a> Director<'a> {
         self.injector.state.lock().armed.arm(armed);
     }
 
-    /// Arms the triggers of the present episode, in place of any others.
+    /// Replaces the active triggers (event-driven faults) with those that were drawn for the current episode.
     pub(super) fn arm_drawn(&self) {
         let (triggers, fault) = &self.drawn;
         self.arm(triggers, *fault);
     }
 
-    /// Lets a client offer commands from now on; None: no client.
+    /// Sets the background client that offers commands periodically from now on. `None` stops it.
     pub(super) fn set_client(&mut self, client: Option<(Client, Rng)>) {
         self.client = client.map(|(client, rng)| (client, rng, labsim::elapsed()));
     }
 
-    /// Ends all faults: triggers are off, no repair is left for later, and everything is repaired
-    /// now.
+    /// Ends all faults: disables the triggers, cancels the scheduled repairs, and repairs everything now.
     pub fn repair(&mut self) {
         self.client = None;
         {
@@ -107,18 +107,18 @@ impl<'a> Director<'a> {
 
     // Waiting.
 
-    /// Lets time pass, unless a smaller run leaves that out.
+    /// Waits `ms` milliseconds and performs due actions meanwhile, unless shrinking has removed this pause.
     pub fn pass(&mut self, ms: u64) {
         self.sleep(self.lab.kept_pause(Duration::from_millis(ms)).as_millis() as u64);
     }
 
-    /// Lets time pass in any case.
+    /// Waits `ms` milliseconds and performs due actions meanwhile. Shrinking cannot remove this pause.
     pub(super) fn sleep(&mut self, ms: u64) {
         self.wait(ms, |_| None::<()>);
     }
 
-    /// Waits until `check` returns something, for at most this time. Meanwhile performs the actions
-    /// that are due.
+    /// Polls `check` until it returns `Some`, for at most `limit_ms`. Meanwhile performs scheduled actions, such as
+    /// restarts.
     pub(super) fn wait<T>(&mut self, limit_ms: u64, mut check: impl FnMut(&Self) -> Option<T>) -> Option<T> {
         let deadline = labsim::elapsed() + Duration::from_millis(limit_ms);
         loop {
@@ -165,7 +165,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// A leader that has sent messages in a higher term than `after`, and is not cut off.
+    /// Waits up to `limit_ms` for a leader that has sent messages in a term above `after` and is not cut off.
     pub fn leader_after(&mut self, after: Term, limit_ms: u64) -> Option<Leader> {
         self.leader_but(None, after, limit_ms)
     }
@@ -182,12 +182,12 @@ impl<'a> Director<'a> {
         })
     }
 
-    /// The last leader, whatever its state is now.
+    /// Returns the leader of the highest term seen so far, even if it has crashed or stepped down since.
     pub(super) fn last_leader(&self) -> Option<Leader> {
         self.injector.state.lock().leader
     }
 
-    /// One of the servers that are not in `but`, chosen by a number of any size.
+    /// Picks a server that is not in `but`, by taking `which` modulo the number of such servers.
     pub(super) fn other(&self, but: &[usize], which: usize) -> usize {
         let others: Vec<usize> = (0..self.lab.count()).filter(|server| !but.contains(server)).collect();
         others[which % others.len()]
@@ -195,8 +195,8 @@ impl<'a> Director<'a> {
 
     // Actions.
 
-    /// Offers this number of different commands to a server. Stops at the first that it does not
-    /// accept. If there is a key-value service, only its clients offer commands.
+    /// Offers `count` distinct commands to `server`, and stops at the first that it rejects. Does nothing if there is a
+    /// key-value service, since only its clients offer commands then.
     pub(super) fn give(&mut self, server: usize, count: usize) {
         let is_kept = |_: &usize| {
             self.has_commands()
@@ -232,8 +232,8 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Offers at least this number of commands, and then more, until the last is one after which
-    /// services make a snapshot.
+    /// Offers `server` at least `least` commands, and goes on until one lands at an index at which services take a
+    /// snapshot.
     pub fn give_up_to_snapshot(&mut self, server: usize, least: usize) {
         let Service::Recorder { snapshot_every: Some(every) } = self.lab.service() else {
             return self.give(server, least);
@@ -252,7 +252,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Offers one command of this length.
+    /// Offers `server` one command that is `bytes` bytes long.
     pub(super) fn give_large(&mut self, server: usize, bytes: usize) {
         if !self.lab.keeps(Operation, 0, || {
             format!("a client offers a command of {bytes} bytes to {server}", server = self.lab.name_of(server))
@@ -264,7 +264,7 @@ impl<'a> Director<'a> {
         let _ = self.lab.start(server, command); // It may no longer lead: then there is no such command.
     }
 
-    /// Asks a server to change the members to these.
+    /// Asks `server` to change the cluster's membership to `members`.
     pub(super) fn give_members(&self, server: usize, members: &[usize]) {
         if self.lab.keeps(Operation, 0, || {
             format!(
@@ -277,7 +277,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// A command that was not offered before.
+    /// Returns a new command that differs from all earlier ones.
     pub(super) fn next_command(&mut self) -> raft_interface::Bytes {
         self.commands += 1;
         command(self.commands)
@@ -308,7 +308,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Leaves a server only its links to that other one.
+    /// Cuts the links between `server` and all servers except `other`.
     pub(super) fn leave_with(&self, server: usize, other: usize) {
         let peers = (0..self.lab.count()).filter(|peer| ![server, other].contains(peer));
         if self.lab.keeps_fault(|| {
@@ -322,7 +322,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Takes a server down until it is brought back.
+    /// Crashes or isolates `server`, as `how` says, until `bring_back` is called.
     pub(super) fn take_down(&self, server: usize, how: Down) {
         match how {
             Down::Crash => self.lab.crash(server),

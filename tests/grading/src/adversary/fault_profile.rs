@@ -1,4 +1,4 @@
-//! The network, the disks and the threads of one episode.
+//! Defines the background faults of the network, the disks and the threads during one scenario of the adversary.
 //!
 //! Delicate scenarios are mostly played on a clean network: they depend on a precise order of
 //! messages, and noise destroys it. Sturdy scenarios gain from noise.
@@ -12,13 +12,13 @@ use labsim::time::Duration;
 use super::rng::Rng;
 use crate::harness::Lab;
 
-/// The lane of the decisions about slow links.
+/// The lane (a separately numbered sequence) in which the shrinker tracks the decisions to slow down links.
 const WEATHER_LANE: u64 = 2;
 
 /// The least time that a message takes, in microseconds.
 const DELAY_US_MIN: u64 = 200;
 
-/// The possible faults of every message, every sync and every new thread in an episode.
+/// The rates and delays of the background faults that affect messages, disk syncs and new threads during one scenario.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct FaultProfile {
     /// The longest usual delay of a message, in milliseconds.
@@ -29,24 +29,24 @@ pub struct FaultProfile {
     pub duplicate: f64,
     /// The probability that a message takes longer, and the longest extra delay in milliseconds.
     pub tail: (f64, u64),
-    /// Two replies in three come up to two seconds late, as in the course.
+    /// Whether two of three replies are delayed by up to two seconds, as in MIT's original tests.
     pub long_reordering: bool,
     /// The longest time that a sync takes, in milliseconds.
     pub disk_ms_max: u64,
     /// The longest time until a new thread starts, in microseconds.
     pub start_us_max: u64,
-    /// Directed links with an extra delay, in milliseconds.
+    /// The one-way links that are slower than the others, each as `(from, to, extra delay in milliseconds)`.
     pub slow: Vec<(usize, usize, u64)>,
 }
 
 impl FaultProfile {
-    /// Nothing is lost, and disks take no time.
+    /// Draws a profile with delays only: no message is lost, and disk syncs take no time.
     pub(super) fn clean(rng: &mut Rng, is_delicate: bool) -> Self {
         let delays: &[u64] = if is_delicate { &[1, 1, 5] } else { &[1, 5, 27] };
         Self { delay_ms_max: rng.one_of(delays), start_us_max: rng.one_of(&[200, 5_000, 30_000]), ..Self::default() }
     }
 
-    /// Messages may have many faults.
+    /// Draws a profile that may lose, duplicate and reorder messages, and slow down links and disks.
     pub(super) fn rough(rng: &mut Rng, servers: usize) -> Self {
         let delay_ms_max = rng.one_of(&[1, 5, 27, 27, 60]);
         let loss = rng.one_of(&[0.0, 0.0, 0.05, 0.1, 0.2]);
@@ -68,14 +68,14 @@ impl FaultProfile {
         Self { delay_ms_max, loss, duplicate, tail, long_reordering, disk_ms_max, start_us_max, slow }
     }
 
-    /// True if it has any faults.
+    /// Returns whether this profile has any fault beyond ordinary delays of messages and thread starts.
     pub fn is_rough(&self) -> bool {
         let Self { loss, duplicate, tail, long_reordering, disk_ms_max, slow, .. } = self;
         let sum = loss + duplicate + tail.0;
         sum > 0.0 || *long_reordering || *disk_ms_max > 0 || !slow.is_empty()
     }
 
-    /// Applies it to a cluster whose servers are all up. Links that are cut or held back stay so.
+    /// Applies this profile to a cluster whose servers are all up. Links that are cut or held back stay so.
     pub(super) fn apply_to(&self, lab: &Lab) {
         let micros = Duration::from_micros;
         let millis = Duration::from_millis;

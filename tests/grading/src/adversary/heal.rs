@@ -1,4 +1,5 @@
-//! The last act: after the repairs the cluster must work, and soon.
+//! The heal test, which ends an adversary run by checking that the cluster soon works again once all faults are
+//! repaired.
 //!
 //! A bare majority comes first, by itself. It reveals bugs that the full cluster hides: a quorum
 //! that is counted wrongly, a follower that never catches up. Then come all servers. The limits
@@ -21,13 +22,13 @@ use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
 /// The time in which a bare majority must elect and commit, in milliseconds, with the usual election timeouts.
 const CORE_LIMIT_MS: u64 = 3000;
-/// The time that all servers have after that.
+/// The time in which the whole cluster must make progress after the bare majority has, in milliseconds.
 const ALL_LIMIT_MS: u64 = 2000;
 /// How long an undisturbed leader must keep its role, in milliseconds.
 const STAY_MS: u64 = 1000;
-/// How late a thread may start here, in microseconds.
+/// The longest start delay of a new thread once all faults are repaired, in microseconds.
 const START_US_MAX: u64 = 200;
-/// After this number of milliseconds, a leader that has committed nothing receives another command.
+/// How long the heal test waits for a commit before it offers the same leader another command, in milliseconds.
 const ASK_AGAIN_MS: u64 = 300;
 
 /// Fails the run unless a bare majority, and then all servers, make progress.
@@ -69,8 +70,8 @@ pub(super) fn leave_core(lab: &Lab) -> Vec<usize> {
     core
 }
 
-/// Repairs everything, and fails the run unless all servers get the entries that their leader has
-/// committed, although there is no new command.
+/// Repairs all faults, and fails the run unless every server catches up with the leader's commits without a new
+/// command.
 pub(super) fn catch_up_test(director: &mut Director<'_>) {
     repair_all(director);
     let lab = director.lab;
@@ -107,7 +108,7 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
     }
 }
 
-/// Repairs everything; disks and threads are fast from now on.
+/// Repairs all faults, and makes disk syncs and thread starts fast from now on.
 pub(super) fn repair_all(director: &mut Director<'_>) {
     director.repair();
     let lab = director.lab;
@@ -117,7 +118,7 @@ pub(super) fn repair_all(director: &mut Director<'_>) {
     }
 }
 
-/// Waits until `group` has had the same single leader for [`STAY_MS`].
+/// Waits until `group` has had the same single leader for [`STAY_MS`], and fails the run if that takes too long.
 fn stays(director: &mut Director<'_>, group: &[usize]) {
     let lab = director.lab;
     let begun = labsim::elapsed();
@@ -149,14 +150,14 @@ fn statuses_of(director: &Director<'_>, group: &[usize]) -> Vec<(usize, Status)>
     group.iter().map(|server| (*server, director.lab.status(*server))).collect()
 }
 
-/// The servers that claim to lead.
+/// Returns the servers that claim to be leader, each with its term.
 fn leaders(statuses: &[(usize, Status)]) -> Vec<(usize, Term)> {
     let leads =
         |(server, status): &(usize, Status)| status.filter(|(_, leads)| *leads).map(|(term, _)| (*server, term));
     statuses.iter().filter_map(leads).collect()
 }
 
-/// One server leads, and all are in its term.
+/// Returns whether exactly one server claims to be leader, and all servers are up and in its term.
 fn one_leads(statuses: &[(usize, Status)]) -> bool {
     let is_in = |term: Term| statuses.iter().all(|(_, status)| status.is_some_and(|(other, _)| other == term));
     matches!(leaders(statuses)[..], [(_, term)] if is_in(term))
@@ -170,12 +171,12 @@ fn limit(usual_ms: u64) -> Duration {
     Duration::from_millis(for_declared_timeouts(usual_ms))
 }
 
-/// To a tenth.
+/// Converts a duration to seconds, rounded down to a tenth.
 fn seconds(duration: Duration) -> f64 {
     (duration.as_millis() / 100) as f64 / 10.0
 }
 
-/// A command that was offered: its index, when, and the server.
+/// A command that a leader accepted during the heal test, with that leader, its term, the log index and the time.
 struct Offer {
     server: usize,
     term: Term,
@@ -184,7 +185,7 @@ struct Offer {
     at: Duration,
 }
 
-/// Waits until `group` has one leader and, if there are commands, has committed a new one.
+/// Waits until `group` has one leader or, if commands are allowed, has committed a new one. Fails the run on a timeout.
 fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limit_ms: u64, name: &str) {
     let lab = director.lab;
     let mut offers: Vec<Offer> = Vec::new();

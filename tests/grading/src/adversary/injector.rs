@@ -1,4 +1,4 @@
-//! Causes faults at the moments that triggers wait for, on the servers' threads, and lists their repairs.
+//! Injects faults on the servers' own threads when a trigger's event occurs, and schedules their repairs.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,8 @@ use raft_interface::Term;
 use super::triggers::{Armed, FaultAction};
 use crate::harness::{Lab, ServerEvent, WeakLab};
 
-/// The lane of the decisions that come beside a scenario's own: those of triggers, and of its client.
+/// The lane (a separately numbered sequence) in which the shrinker tracks the decisions of triggers and of the
+/// background client.
 pub(super) const SIDE_LANE: u64 = 1;
 
 /// A server that leads, and its term.
@@ -21,20 +22,20 @@ pub struct Leader {
     pub term: Term,
 }
 
-/// An action on a server that is due later.
+/// A scheduled action on a server, such as the restart that ends a crash.
 #[derive(Clone, Copy)]
 pub(super) enum Later {
     Restart,
     Rejoin,
     Release,
-    /// The server is down for this number of milliseconds.
+    /// Crashes the server, and keeps it down for this number of milliseconds.
     Crash(u64),
 }
 
 /// Injects faults, on the servers' threads.
 pub(super) struct Injector {
     pub(super) lab: WeakLab,
-    /// Never locked during a call to a server or to the world.
+    /// The injector's mutable state. It is never locked during a call to a server or to the simulator.
     pub(super) state: Mutex<State>,
 }
 
@@ -42,7 +43,7 @@ pub(super) struct State {
     pub(super) armed: Armed,
     /// The server that has sent messages as the leader of the highest term.
     pub(super) leader: Option<Leader>,
-    /// The servers that are cut off completely: a connection to one of them waits for its return.
+    /// For each server, whether it is fully isolated. A server that rejoins is not connected to the isolated ones.
     pub(super) apart: Vec<bool>,
     pub(super) later: BTreeMap<(Duration, u64), (usize, Later)>,
     pub(super) listed: u64,
@@ -75,8 +76,8 @@ impl Injector {
         }
     }
 
-    /// Causes a fault on a server, and lists its repair. Does not return if the fault is a crash of
-    /// the server whose thread this is.
+    /// Causes the fault `deed` on `server`, and schedules its repair. Does not return if it crashes the calling
+    /// thread's server.
     pub(super) fn inject(&self, lab: &Lab, server: usize, deed: FaultAction) {
         let (after_ms, repair) = match deed {
             FaultAction::Crash(ms) => (ms, Later::Restart),
@@ -109,7 +110,7 @@ impl Injector {
         (0..lab.count()).filter(|peer| *peer != server).for_each(|peer| lab.join(server, peer, false));
     }
 
-    /// Leaves a server its links to this number of other servers, the next ones in a circle.
+    /// Cuts the links of `server` to all but the next `peers` servers, counted in a circle.
     pub(super) fn keep(&self, lab: &Lab, server: usize, peers: usize) {
         for steps in 1 + peers..lab.count() {
             lab.join(server, (server + steps) % lab.count(), false);

@@ -1,4 +1,4 @@
-//! The adversary: a run that provokes bugs, and does not wait for them.
+//! The adversary, a randomized test that provokes bugs with targeted faults instead of waiting for them to show.
 //!
 //! Purely random faults find few bugs: a server that crashes now and then mostly crashes between
 //! two interesting moments. Two things find bugs in few seeds. *Scenarios* are short sequences of

@@ -1,10 +1,9 @@
-//! A run of the adversary as plain data, all of it drawn before the run starts.
+//! Defines `Plan`, which describes an adversary run as plain data and is drawn from the seed before the run starts.
 //!
-//! An episode is a scenario with the network that it is played on. It draws from a stream of its
-//! own, by its number in the bag. So an episode or its triggers can be removed without a change to
-//! the others: in this way a failing run is made smaller.
+//! An episode is a scenario with the network that it is played on. It draws from a random stream of its own, selected
+//! by its number in the recipe. So shrinking can remove an episode or its triggers without changing the others.
 //!
-//! `play.rs` runs it.
+//! `play.rs` executes a plan.
 
 use std::fmt;
 
@@ -18,32 +17,32 @@ use super::scenario::{Scenario, ScenarioContext};
 use super::scenarios::ScenarioKind;
 use super::triggers::Trigger;
 
-/// Commands in addition to those of the scenario: they are offered to every server that claims to
+/// A background client that periodically offers extra commands, beyond the scenario's, to every server that claims to
 /// lead.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Client {
     /// The shortest and the longest pause between two commands, in milliseconds.
     pub every_ms: (u64, u64),
-    /// How long they are offered before the scenario begins, in milliseconds.
+    /// How long the client offers commands before the scenario begins, in milliseconds.
     pub before_ms: u64,
-    /// The commands continue during the scenario.
+    /// Whether the client keeps offering commands during the scenario.
     pub stays: bool,
 }
 
-/// One scenario, and the conditions under which it is played.
+/// One stage of an adversary run: a fault scenario, with the network faults, triggers and client that accompany it.
 #[derive(Clone, Debug)]
 pub struct Episode {
-    /// The scenario's number in the bag, which is also the number of its stream.
+    /// The scenario's position in the recipe's list, which also selects its stream of random numbers.
     pub number: u64,
-    /// Which scenario it is.
+    /// The kind of fault scenario that this episode plays.
     pub kind: ScenarioKind,
-    /// The scenario with the numbers that were drawn for it.
+    /// The scenario to play, with its randomly drawn parameters.
     pub(super) scenario: Scenario,
     /// The faults of the network during the scenario.
     pub network: FaultProfile,
-    /// The faults that follow certain moments.
+    /// The faults that are injected when a server does something specific, such as sending a vote.
     pub triggers: Vec<Trigger>,
-    /// Additional commands.
+    /// The background client that offers extra commands in this episode, if there is one.
     pub client: Option<Client>,
 }
 
@@ -52,21 +51,21 @@ pub struct Episode {
 pub struct Plan {
     /// The number of servers.
     pub servers: usize,
-    /// The most entries in an AppendEntries.
+    /// The maximum number of entries in one AppendEntries.
     pub batch_entries: usize,
-    /// How often services make a snapshot, if they do.
+    /// The number of log entries between two snapshots of a service, or `None` if services take no snapshots.
     pub snapshot_every: Option<Index>,
-    /// In the order in which they are played.
+    /// The fault scenarios with their conditions, in the order in which they are played.
     pub episodes: Vec<Episode>,
 }
 
 impl Plan {
-    /// The plan of `seed`.
+    /// Draws the plan of an adversary run from `recipe`. The same `seed` always gives the same plan.
     pub fn draw(recipe: &Recipe, seed: u64) -> Self {
         Self::draw_for(recipe, seed, usize::MAX)
     }
 
-    /// The plan of a seed, for at most this number of servers.
+    /// Draws the plan for `recipe` and `seed`, with at most `servers_max` servers.
     pub(super) fn draw_for(recipe: &Recipe, seed: u64, servers_max: usize) -> Self {
         let mut rng = Rng::of_run(seed);
         let servers = rng.one_of(recipe.servers).min(servers_max);
@@ -83,7 +82,7 @@ impl Plan {
         Self { servers, batch_entries, snapshot_every: recipe.allowed.snapshots.then_some(every), episodes }
     }
 
-    /// The latest that a thread may start, or a disk may answer, in any episode.
+    /// Returns the longest delay that late thread starts and slow disks together can cause in any episode of this plan.
     pub fn slack(&self) -> Duration {
         let late = |weather: &FaultProfile| {
             // Several threads may wait for one disk, one after the other.

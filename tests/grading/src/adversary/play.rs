@@ -1,4 +1,5 @@
-//! The run of the adversary: a first leader, the scenarios one after another, the heal test.
+//! Executes an adversary run: waits for a first leader, plays the fault scenarios, and checks that the cluster
+//! recovers.
 
 use super::clients::Calls;
 use super::director::{Director, LEADER_LIMIT_MS};
@@ -8,17 +9,19 @@ use super::recipes::Recipe;
 use super::rng::Rng;
 use crate::harness::{Lab, Service};
 
-/// The index of the stream of an episode's client, among its triggers.
+/// The index of the random stream of an episode's background client. The episode's triggers use the low indices.
 const CLIENT_STREAM: u64 = 1 << 32;
 
-/// No scenario begins after this time: with long election timeouts, the heal test needs the rest of a run's time.
+/// The virtual time after which no scenario starts. With long election timeouts, the final recovery check needs the
+/// rest.
 const LAST_SCENARIO: std::time::Duration = std::time::Duration::from_secs(55);
 
-/// The round by which the faults of the heal test are named, above the number of any scenario.
+/// The round number under which the shrinker tracks the faults of the final recovery check. It is above all scenario
+/// numbers.
 const HEAL_ROUND: u64 = 0xfe;
 
-/// Plays the plan of this run's seed, by which the lab was set up, or one scenario of the plan if
-/// the lab wants only that; and then the heal test.
+/// Runs the adversary: plays the fault scenarios that the seed draws from `recipe`, and then checks that the cluster
+/// recovers. `lab` must be set up for the same plan, and may select a single scenario.
 pub fn run(lab: &Lab, recipe: &Recipe) {
     let seed = labsim::seed().expect("a lab is in a world");
     let mut plan = Plan::draw_for(recipe, seed, lab.count());

@@ -7,36 +7,36 @@
 
 use super::scenarios::ScenarioKind::{self, *};
 
-/// The permissions of a part's adversary.
+/// The features that the adversary of a lab part may use: commands, crashes and snapshots.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Allowed {
-    /// Commands may be started.
+    /// Whether the adversary may offer commands to the servers.
     pub commands: bool,
-    /// Servers may crash. If not, they are isolated instead.
+    /// Whether the adversary may crash servers. If not, it isolates them instead.
     pub crashes: bool,
-    /// Services make snapshots.
+    /// Whether the services take snapshots.
     pub snapshots: bool,
 }
 
-/// The recipe for the adversary of one part.
+/// The configuration of one lab part's adversary: its allowed faults, cluster sizes and scenarios.
 #[derive(Clone, Copy, Debug)]
 pub struct Recipe {
     /// The faults that the adversary may cause.
     pub allowed: Allowed,
-    /// The number of servers: one of these.
+    /// The cluster sizes from which each run draws one.
     pub servers: &'static [usize],
     /// The scenarios, each with the number of times that it is played. The order is random.
     pub bag: &'static [(ScenarioKind, usize)],
 }
 
 impl Recipe {
-    /// Every scenario of a run, by its number.
+    /// Returns the scenarios of a run, with repeats, in the order of their numbers.
     pub fn scenarios(&self) -> impl Iterator<Item = ScenarioKind> {
         self.bag.iter().flat_map(|(kind, times)| std::iter::repeat_n(*kind, *times))
     }
 }
 
-/// Elections: cuts and delays, and no commands.
+/// The adversary of part 2A, which tests elections with link cuts and delays, and offers no commands.
 pub const RECIPE_2A: Recipe = Recipe {
     allowed: Allowed { commands: false, crashes: false, snapshots: false },
     servers: &[3, 5, 5, 7],
@@ -53,7 +53,7 @@ pub const RECIPE_2A: Recipe = Recipe {
     ],
 };
 
-/// Logs: cuts and delays.
+/// The adversary of part 2B, which tests log replication with link cuts and delays.
 pub const RECIPE_2B: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: false, snapshots: false },
     servers: &[3, 5, 5, 5, 5],
@@ -71,7 +71,7 @@ pub const RECIPE_2B: Recipe = Recipe {
     ],
 };
 
-/// Logs: cuts, delays and crashes.
+/// The adversary of part 2C, which tests log replication and persistence with link cuts, delays and crashes.
 pub const RECIPE_2C: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },
     servers: &[3, 5, 5, 5, 5],
@@ -90,7 +90,7 @@ pub const RECIPE_2C: Recipe = Recipe {
     ],
 };
 
-/// Snapshots: cuts, delays and crashes.
+/// The adversary of part 2D, which tests snapshots with link cuts, delays and crashes.
 pub const RECIPE_2D: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[3, 3, 5],
@@ -106,21 +106,21 @@ pub const RECIPE_2D: Recipe = Recipe {
     ],
 };
 
-/// Changes of members: cuts, delays and crashes, with snapshots.
+/// The adversary of part 2E, which tests membership changes with link cuts, delays, crashes and snapshots.
 pub const RECIPE_2E: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[5, 6, 7],
     bag: &[(InterruptedChange, 5), (RivalChanges, 2), (AllCrash, 1), (Churn, 1), (Flap, 1)],
 };
 
-/// The key-value service: clients that call again, and leaders that cannot answer their calls.
+/// The adversary of part 3A, which tests the key-value service with clients that retry and leaders that cannot reply.
 pub const RECIPE_3A: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },
     servers: &[3, 3, 5],
     bag: &[(OldLeader, 2), (Flap, 1), (AllCrash, 1), (Churn, 1), (OneWay, 1)],
 };
 
-/// The key-value service with snapshots.
+/// The adversary of part 3B, which tests the key-value service with snapshots.
 pub const RECIPE_3B: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[3, 3, 5],

@@ -1,53 +1,53 @@
-//! Random numbers that become plain data.
+//! The seeded random number generator from which the adversary draws the plan of a run.
 
 use labsim::rand::Stream;
 
-/// Draws the numbers of one part of a plan, from a stream of its own.
+/// A random number generator with an independent stream for one piece of the adversary's plan.
 #[derive(Debug)]
 pub(super) struct Rng(Stream);
 
 impl Rng {
-    /// The random numbers of the `index`-th fault of a run.
+    /// Creates the generator for the episode (fault scenario) with number `index`.
     pub(super) fn of_fault(seed: u64, index: u64) -> Self {
         Self(Stream::new(seed, "faults", 0, index))
     }
 
-    /// The random numbers of the parts that a run has only once.
+    /// Creates the generator for the choices that apply to a whole run, such as the number of servers.
     pub(super) fn of_run(seed: u64) -> Self {
         Self(Stream::new(seed, "plan", 0, 0))
     }
 
-    /// The random numbers of a run's clients.
+    /// Creates the generator for the settings of a run's key-value clients.
     pub(super) fn of_clients(seed: u64) -> Self {
         Self(Stream::new(seed, "callers", 0, 0))
     }
 
-    /// The random numbers of one trigger's occurrences, which are drawn during the run.
+    /// Creates the generator that decides, during the run, whether trigger `index` of episode `fault` fires.
     pub(super) fn of_trigger(seed: u64, fault: u64, index: u64) -> Self {
         Self(Stream::new(seed, "trigger", fault, index))
     }
 
-    /// A number from `low` to `high`, both included.
+    /// Returns a random number from `low` to `high`, both included.
     pub(super) fn from(&mut self, low: u64, high: u64) -> u64 {
         low + self.0.below(high - low + 1)
     }
 
-    /// A count from `low` to `high`, both included.
+    /// Returns a random `usize` from `low` to `high`, both included.
     pub(super) fn count(&mut self, low: usize, high: usize) -> usize {
         usize::try_from(self.from(low as u64, high as u64)).expect("a small number")
     }
 
-    /// One of several, each equally likely.
+    /// Returns a random element of `choices`, each with equal probability.
     pub(super) fn one_of<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[self.count(0, choices.len() - 1)]
     }
 
-    /// True with probability `p`.
+    /// Returns true with probability `p`.
     pub(super) fn chance(&mut self, p: f64) -> bool {
         self.0.chance(p)
     }
 
-    /// Shuffles them, each order equally likely.
+    /// Shuffles `things`, so that each order is equally likely.
     pub(super) fn shuffle<T>(&mut self, things: &mut [T]) {
         for last in (1..things.len()).rev() {
             things.swap(last, self.count(0, last));

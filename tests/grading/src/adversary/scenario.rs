@@ -1,4 +1,4 @@
-//! What a scenario is: numbers that are drawn from the seed, and the actions that use them.
+//! Defines `Scenario`, a script of faults and commands whose parameters are drawn from the seed.
 //!
 //! The scenarios themselves are in `scenarios`.
 
@@ -10,25 +10,25 @@ use super::recipes::Allowed;
 use super::rng::Rng;
 use super::triggers::Trigger;
 
-/// A short sequence of faults and commands that one family of bugs cannot survive, with its numbers.
+/// A short script of faults and commands that exposes one family of bugs, with its randomly drawn parameters.
 ///
 /// Numbers of commands are counts; all other numbers are milliseconds. A server is chosen by its
 /// role, or by a number of any size that is reduced to one of the available servers.
 #[derive(Clone)]
 pub(super) struct Scenario {
-    /// The scenario's actions, with their numbers, in one line of a report.
+    /// A one-line description of the scenario's actions and parameters, for reports.
     pub(super) text: String,
-    /// The triggers that belong to it. More triggers may be drawn.
+    /// The event-driven faults that are part of this scenario. An episode may add random ones.
     pub(super) triggers: Vec<Trigger>,
     pub(super) play: Arc<Play>,
 }
 
-/// Plays a scenario, with the leader at the beginning, which its text calls L1. If a wait times out, `?` ends the
-/// scenario, but not the run.
+/// The function that plays a scenario. It gets the initial leader, which descriptions call L1. If a wait times out, `?`
+/// ends the scenario, but not the run.
 type Play = dyn Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync;
 
 impl Scenario {
-    /// A scenario without triggers.
+    /// Creates a scenario from its description and the function that plays it, without triggers.
     pub(super) fn new(
         text: String,
         play: impl Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync + 'static,
@@ -43,7 +43,7 @@ impl fmt::Debug for Scenario {
     }
 }
 
-/// The facts on which the numbers of a scenario depend, besides chance.
+/// The settings of a run that a scenario's random parameters depend on.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ScenarioContext {
     pub(super) allowed: Allowed,
@@ -53,17 +53,18 @@ pub(super) struct ScenarioContext {
 }
 
 impl ScenarioContext {
-    /// A number of commands; none if the part has no commands.
+    /// Draws a number of commands from `low` to `high`, or returns 0 if the lab part allows no commands.
     pub(super) fn commands(&self, rng: &mut Rng, low: usize, high: usize) -> usize {
         if self.allowed.commands { rng.count(low, high) } else { 0 }
     }
 
-    /// How a server is taken down.
+    /// Draws whether to take a server down by a crash or by isolation. It is always isolation if crashes are not
+    /// allowed.
     pub(super) fn down(&self, rng: &mut Rng) -> Down {
         if self.allowed.crashes && rng.chance(0.6) { Down::Crash } else { Down::Isolate }
     }
 
-    /// A crash, or isolation if servers may not crash.
+    /// Returns `Down::Crash` if crashes are allowed, and `Down::Isolate` otherwise.
     pub(super) fn crash(&self) -> Down {
         if self.allowed.crashes { Down::Crash } else { Down::Isolate }
     }
@@ -72,9 +73,9 @@ impl ScenarioContext {
 /// How a server is taken down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Down {
-    /// The server loses the data that it had not synced.
+    /// The server crashes, and loses the data that it has not synced.
     Crash,
-    /// The server goes on, isolated.
+    /// The server keeps running, but is cut off from all others.
     Isolate,
 }
 

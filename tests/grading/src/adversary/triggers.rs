@@ -1,14 +1,14 @@
-//! Triggers: a fault at the very moment that a server does something.
+//! Triggers, which inject a fault at the exact moment when a server does something, such as voting.
 //!
 //! A random crash nearly always falls between two interesting moments: a step takes a microsecond,
 //! and a run seventeen seconds. So a trigger waits for its moment, as it is visible from outside
 //! the server, and causes the fault then: before a vote leaves, after a disk write, as the first
 //! command is applied.
 //!
-//! Each occurrence is used with the trigger's probability, and a trigger causes only a few faults.
-//! It has a stream of its own, so it does not change the random numbers of others.
+//! A trigger fires with a given probability each time its moment occurs, and only a few times in all. It has its own
+//! random stream, so it does not change other random numbers.
 //!
-//! `director.rs` performs them.
+//! `director.rs` injects the faults.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -20,12 +20,12 @@ use super::rng::Rng;
 use crate::harness::ServerEvent;
 use crate::watch::{MessageEvent, RaftMessage};
 
-/// A moment of one server that is visible from outside.
+/// An event of a server that is visible from outside, and at which a trigger can inject a fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Moment {
-    /// The server's vote is about to leave.
+    /// The server is about to send a reply that grants its vote.
     VoteLeaves,
-    /// The server's vote has arrived.
+    /// The server's granted vote has reached the candidate.
     VoteLeft,
     /// The server has asked all others but one for their votes.
     AsksForVotes,
@@ -35,7 +35,7 @@ pub enum Moment {
     Takes,
     /// The server is about to confirm that it has stored entries.
     AckLeaves,
-    /// The server's confirmation has arrived.
+    /// The server's confirmation that it has stored entries has reached the leader.
     AckLeft,
     /// The server has written to its disk, or synced it.
     Writes,
@@ -49,7 +49,7 @@ pub enum Moment {
     SnapshotTold,
     /// The server has saved a snapshot of its service.
     SnapshotSaved,
-    /// The server has made a file shorter.
+    /// The server has truncated a file.
     Cuts,
 }
 
@@ -81,22 +81,22 @@ pub enum FaultAction {
     Crash(u64),
     /// The server crashes after the first number of milliseconds, and is started again after the second.
     CrashLater(u64, u64),
-    /// All its links are cut.
+    /// All links of the server are cut for this many milliseconds.
     Isolate(u64),
     /// The server keeps links to less than a majority, itself included.
     Minority(u64),
-    /// The messages that it sends are lost.
+    /// The messages that the server sends are lost for this many milliseconds.
     Mute(u64),
-    /// The messages to it are lost.
+    /// The messages to the server are lost for this many milliseconds.
     Deaf(u64),
-    /// The messages that it sends are held back, and come late.
+    /// The messages that the server sends are held back for up to this many milliseconds.
     Hold(u64),
     /// All messages that are held back anywhere are delivered now.
     ReleaseAll,
 }
 
 impl FaultAction {
-    /// What the action does to the server of this name, as a sentence.
+    /// Returns a sentence that describes what this fault does to the named server.
     pub(super) fn of(self, server: &str) -> String {
         match self {
             Self::Crash(ms) => format!("{server} crashes, and is down for {ms} ms"),
@@ -126,16 +126,16 @@ impl fmt::Display for FaultAction {
     }
 }
 
-/// A fault that waits for its moment.
+/// A fault that is injected when a server does a certain thing, such as voting or writing to its disk.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Trigger {
-    /// The moment.
+    /// The server event at which the trigger can fire.
     pub at: Moment,
-    /// The fault of the server whose moment it is.
+    /// The fault to inject into the server that caused the event.
     pub deed: FaultAction,
-    /// The probability that an occurrence is used.
+    /// The probability that the trigger fires each time its event occurs.
     pub p: f64,
-    /// The most faults that it causes.
+    /// The maximum number of times that the trigger fires.
     pub times: u32,
 }
 
@@ -147,7 +147,7 @@ impl fmt::Display for Trigger {
 }
 
 impl Trigger {
-    /// Draws a trigger that the permissions of its part allow.
+    /// Draws a random trigger that uses only what the lab part allows (commands, crashes, snapshots).
     pub(super) fn draw(rng: &mut Rng, allowed: Allowed) -> Self {
         use Moment as M;
         let mut moments = vec![M::VoteLeaves, M::VoteLeft, M::AsksForVotes, M::Leads, M::TermRises];
@@ -212,7 +212,7 @@ impl Trigger {
     }
 }
 
-/// If nothing is on disk yet, isolation replaces a crash.
+/// Replaces a crash with an isolation of the same length, for lab parts in which servers persist nothing yet.
 pub(super) fn without_crash(deed: FaultAction) -> FaultAction {
     match deed {
         FaultAction::Crash(ms) | FaultAction::CrashLater(_, ms) => FaultAction::Isolate(ms),
@@ -220,17 +220,17 @@ pub(super) fn without_crash(deed: FaultAction) -> FaultAction {
     }
 }
 
-/// The triggers of the present episode, and the data that is needed to recognise their moments.
+/// The triggers that can fire now, and the state that is needed to recognise the events that they wait for.
 #[derive(Debug, Default)]
 pub(super) struct Armed {
     triggers: Vec<(Trigger, Rng)>,
     servers: usize,
-    /// The last term in which each server was a candidate, and how many servers it asked.
+    /// For each server, the last term in which it was a candidate, and how many servers it asked for votes then.
     asked: Vec<(Term, usize)>,
     /// The highest term that each server has led.
     led: Vec<Term>,
     highest_term: Term,
-    /// Calls that had entries and are not answered.
+    /// The ids of the AppendEntries calls that have delivered entries, as opposed to heartbeats.
     with_entries: BTreeSet<u64>,
 }
 
@@ -239,13 +239,13 @@ impl Armed {
         Self { servers, asked: vec![(0, 0); servers], led: vec![0; servers], ..Self::default() }
     }
 
-    /// Arms these triggers in place of the earlier ones.
+    /// Replaces the active triggers with `triggers`.
     pub(super) fn arm(&mut self, triggers: Vec<(Trigger, Rng)>) {
         self.triggers = triggers;
         self.with_entries.clear();
     }
 
-    /// The faults that are due at this event, with their servers.
+    /// Returns the faults of the triggers that fire at this event, each with the server that it hits.
     pub(super) fn due(&mut self, event: &ServerEvent<'_>) -> Vec<(usize, FaultAction)> {
         let mut deeds = Vec::new();
         for (moment, server) in self.read(event).into_iter().flatten() {
@@ -260,7 +260,7 @@ impl Armed {
         deeds
     }
 
-    /// The moments of this event, with their servers.
+    /// Returns the trigger moments that this event stands for, each with its server.
     fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let one = |moment, server| [Some((moment, server)), None, None];
@@ -325,7 +325,7 @@ mod tests {
         MessageEvent { at: Duration::ZERO, call: 7, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
     }
 
-    /// The moments that a message causes, if this is the first message that was seen in term 1.
+    /// Feeds a message to `armed`, and returns the trigger moments that it recognises, each with its server.
     fn moments(armed: &mut Armed, event: &MessageEvent<'_>) -> Vec<(Moment, usize)> {
         armed.read(&ServerEvent::Message(event)).into_iter().flatten().collect()
     }

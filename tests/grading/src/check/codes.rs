@@ -7,22 +7,22 @@ use serde::{Deserialize, Serialize};
 use super::rule::PAGE;
 use super::{Kind, Rule};
 
-/// How much harm a finding stands for. The worst class comes first.
+/// The severity of a finding. The most severe class comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Class {
-    /// In some program that is otherwise correct, the mistake leads to two leaders, a lost or changed committed entry, a wrong
-    /// apply or a wrong answer. It ends the run.
+    /// A mistake that can cause two leaders, a lost or changed committed entry, a wrong apply or a wrong answer, even
+    /// if the rest of the program is correct. It ends the run.
     Safety,
-    /// The test's goal is missed, or there is a panic, a deadlock, or a limit is exceeded. It ends the run.
+    /// A missed goal of the test, a panic, a deadlock or an exceeded limit. It ends the run.
     Failure,
-    /// Anything else. The run goes on.
+    /// A finding that is neither a safety violation nor a failure. The run goes on.
     Warning,
 }
 
 impl Class {
-    /// The name of the class in JSON and on the page of rules.
+    /// Returns the name of the class, as JSON and `tests/docs/rules.md` spell it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Safety => "safety",
@@ -42,8 +42,8 @@ struct Row {
 
 macro_rules! codes {
     ($($variant:ident = $name:literal, $rule:expr, $class:ident, $kind:ident, $text:expr;)*) => {
-        /// The check that has made a [`Finding`](super::Finding). A rule can be broken in several ways, which differ in
-        /// their harm, and each way has a code.
+        /// Identifies the check that reported a [`Finding`](super::Finding). A rule can be broken in several ways that
+        /// differ in severity, and each way has its own code.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
         #[non_exhaustive]
         pub enum Code {
@@ -81,12 +81,12 @@ impl Code {
         self.row().rule
     }
 
-    /// The kind of failure, and so the exit code, if it ends a run.
+    /// Returns the kind of failure, which decides the exit code when a finding with this code ends a run.
     pub fn kind(self) -> Kind {
         self.row().kind
     }
 
-    /// Why such a finding matters, and so why it has its class: the last column of its row on the page of rules.
+    /// Returns why findings with this code matter and have their class, from the code's row in `tests/docs/rules.md`.
     pub fn reason(self) -> &'static str {
         self.cells_on_page().last().unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! The figures of thrift, as a card names them. A finding has one of them as its `figure`.
+//! The descriptions of the efficiency measures that a failure report can name. A finding holds one in `figure`.
 //!
 //! `harness/soft_limits.rs` measures the figures.
 

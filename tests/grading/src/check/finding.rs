@@ -1,6 +1,6 @@
-//! A finding: what a watcher or a test has seen, as data.
+//! The `Finding` type, which describes as data a problem that a check or a test has detected.
 //!
-//! `text.rs` puts it into words; nothing reads those words again.
+//! `text.rs` turns a finding into a message. No code parses that message.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -20,11 +20,11 @@ use crate::topology::Topology;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The check that has made the finding.
+    /// The check that reported the finding.
     pub code: Code,
     /// The rule that is violated.
     pub rule: Option<Rule>,
-    /// The kind of failure, and so the exit code, if it ends the run.
+    /// The kind of failure, which decides the exit code if the finding ends the run.
     pub kind: Kind,
     /// The name of the group of servers that the finding is about, if that group has a name. The servers in all other
     /// fields, and in the finding's text, are those of this group.
@@ -38,41 +38,41 @@ pub struct Finding {
     pub term: Option<Term>,
     /// The index of the entry that the finding is about.
     pub index: Option<Index>,
-    /// The value that was seen.
+    /// The value that the check observed.
     pub actual: Option<u64>,
-    /// The value that was due, or the limit.
+    /// The value that the check expected, or the limit that was exceeded.
     pub expected: Option<u64>,
     /// The name of what `actual` measures, if the code is used for several things.
     pub figure: Option<String>,
-    /// When the finding was made.
+    /// The simulated time at which the finding was reported.
     pub at: Duration,
-    /// When the earlier fact that it contradicts was seen, or when the wait began.
+    /// The time of the earlier event that the finding contradicts, or the time at which a wait began.
     pub since: Option<Duration>,
     /// The name of the thread at fault.
     pub thread: Option<String>,
     /// The source line at fault, as `file:line:column`: where a thread waits, or where its critical section began.
     pub place: Option<String>,
-    /// The events of the run's record at these moments are the evidence.
+    /// The times of the recorded events that are the evidence for the finding.
     pub moments: Vec<Duration>,
     /// The start of a period in which too much was sent, if no single message is to blame.
     pub sent_since: Option<Duration>,
-    /// The moment from which a test waited in vain.
+    /// The time at which the test began to wait for something that never happened.
     pub waited_since: Option<Duration>,
-    /// Something was not done in time: the thread that noticed it is not to blame.
+    /// True if the finding is that something was not done in time. The thread that noticed it is then not blamed.
     pub is_omission: bool,
-    /// Words for the reader that the code's text leaves room for.
+    /// The text that fills the `{subject}` placeholder in the message template of the code.
     pub subject: String,
-    /// Words for the reader that continue the message's first line.
+    /// Extra text that is appended to the first line of the finding's message.
     pub detail: String,
     /// Further facts for the reader, one per line.
     pub notes: Vec<String>,
-    /// A line for each server, as the test saw it. A recorded run has a better table.
+    /// One line of status for each server, as the test saw it. The report of a recorded run has a fuller table.
     pub servers: Vec<String>,
-    /// The message of another program, such as labsim, which stands in for the code's text.
+    /// A message from another component, such as labsim, that is shown in place of the code's message template.
     pub quoted: Option<String>,
 }
 
-/// What two findings have in common that show the same mistake, whichever servers, terms and indexes they name.
+/// A key that is equal for findings of the same mistake, whichever servers, terms and indexes they name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Signature {
     code: Code,
@@ -82,7 +82,7 @@ pub struct Signature {
 }
 
 impl Finding {
-    /// A finding with this code, of which nothing more is known than the present time.
+    /// Creates a finding with this code at the current simulated time, with no details yet.
     pub fn new(code: Code) -> Self {
         Self {
             code,
@@ -112,14 +112,14 @@ impl Finding {
         }
     }
 
-    /// A finding whose message comes from elsewhere. Its first line is the subject.
+    /// Creates a finding that quotes a ready-made message. The message's first line becomes the `subject`.
     pub fn quoting(code: Code, message: impl Into<String>) -> Self {
         let message = message.into();
         let subject = message.lines().next().unwrap_or_default().to_owned();
         Self { subject, quoted: Some(message), ..Self::new(code) }
     }
 
-    /// A failure that labsim has found, or that was raised with a [`Violation`].
+    /// Creates a finding from a failure that labsim detected, or that was raised with a [`Violation`].
     pub fn from_failure(failure: &Failure) -> Self {
         let code = match failure.kind {
             FailureKind::Panic => Code::Panic,
@@ -142,7 +142,7 @@ impl Finding {
         Self { at: failure.at, figure, thread, place, ..finding }
     }
 
-    /// A mistake of a thread that labsim has noticed.
+    /// Creates a finding from a threading hazard that labsim noticed: a wait under a lock, or a missed notification.
     pub(crate) fn from_hazard(hazard: &Hazard) -> Self {
         let code =
             if hazard.kind == HazardKind::WaitUnderLock { Code::WaitUnderLock } else { Code::MissedNotification };
@@ -150,7 +150,7 @@ impl Finding {
         finding.on_node(hazard.node).place(Some(hazard.place))
     }
 
-    /// Blames a node of the calling thread's world.
+    /// Sets the server at fault and its group from the id of a node in the current simulation.
     pub(crate) fn on_node(self, node: Option<NodeId>) -> Self {
         match node.and_then(|node| Topology::current().locate(node).map(|(group, id)| (group.name.clone(), id))) {
             Some((group, server)) => Self { group, node: Some(server.0), ..self },
@@ -158,21 +158,21 @@ impl Finding {
         }
     }
 
-    /// How much harm the finding stands for.
+    /// Returns the severity of the finding.
     pub fn class(&self) -> Class {
         self.code.class()
     }
 
-    /// What this finding has in common with other findings of the same mistake.
+    /// Returns a key that is equal for all findings of the same mistake.
     pub fn signature(&self) -> Signature {
         Signature { code: self.code, rule: self.rule, place: self.place.clone(), figure: self.figure.clone() }
     }
 }
 
-/// The setters of the fields, for the watchers and for the tests of stories.
+/// Builder methods that set a finding's fields, for the rule checks and for the tests of failure reports.
 #[doc(hidden)]
 impl Finding {
-    /// A finding about a server at a moment.
+    /// Creates a finding about `server` at the time `at`.
     pub fn of(code: Code, server: ServerId, at: Duration) -> Self {
         Self { node: Some(server.0), at, ..Self::new(code) }
     }
@@ -201,12 +201,12 @@ impl Finding {
         Self { expected: Some(expected), ..self }
     }
 
-    /// The entry that is due: its index, and its term as the expected value.
+    /// Sets `index` and `expected` to the index and the term of the entry that should be there.
     pub fn due_entry(self, id: EntryId) -> Self {
         self.index(id.index).expected(id.term)
     }
 
-    /// The entry that was seen: its index, and its term as the actual value.
+    /// Sets `index` and `actual` to the index and the term of the entry that was observed.
     pub fn seen_entry(self, id: EntryId) -> Self {
         self.index(id.index).actual(id.term)
     }
@@ -231,7 +231,7 @@ impl Finding {
         Self { moments: moments.into_iter().collect(), ..self }
     }
 
-    /// A place in the framework is of no use to a student, and is left out.
+    /// Sets the source location at fault. A location inside the framework is left out, as it does not help a student.
     pub fn place(self, place: Option<&Location<'_>>) -> Self {
         const FRAMEWORK: [&str; 4] = ["labsim", "labrpc", "tests/grading", "tests/src"];
         let is_given = |place: &&Location<'_>| {
@@ -245,7 +245,7 @@ impl Finding {
     }
 }
 
-/// The verdict of a test that was written with [`Violation`]. It has no facts but its message.
+/// Converts a [`Violation`] that a test raised into a finding, which has a message but no structured details.
 impl From<&Violation> for Finding {
     fn from(violation: &Violation) -> Self {
         let code = match violation.kind {

@@ -1,4 +1,4 @@
-//! Findings: what a watcher or a test has seen, which rule that breaks, and how much harm it does.
+//! The types that describe a problem found in a run: what was observed, which rule it breaks, and how severe it is.
 //!
 //! A [`Finding`] is data. Its [`Code`] names the check that made it, and has a [`Class`] and a [`Rule`]. All text about
 //! a finding is made from its fields. `tests/docs/rules.md` explains each rule and each code.
@@ -21,8 +21,8 @@ pub(crate) use self::text::at;
 pub use self::violation::{Id, Violation};
 pub use crate::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};
 
-/// The sort of failure. Each has a name in JSON and an exit code; if a command finds several, it
-/// ends with the lowest.
+/// The category of a failure, with a name in JSON and an exit code. A command that finds several exits with the lowest
+/// code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -30,7 +30,7 @@ pub enum Kind {
     Safety = 10,
     /// Clients saw results that no single store could have given.
     NotLinearizable = 11,
-    /// A message promised something that was not on disk.
+    /// A server sent a message that relies on state (term, vote or entries) that was not on its disk yet.
     PromisedBeforePersisted = 12,
     /// A thread panicked, or broke a rule of the labs about threads.
     Panic = 13,
@@ -40,7 +40,7 @@ pub enum Kind {
     Stuck = 15,
     /// Something that had to happen did not happen in time.
     Liveness = 16,
-    /// Too many steps or threads, too much memory or output.
+    /// The run exceeded a limit on steps, threads, memory or output.
     Limit = 17,
     /// One seed gave two different runs.
     NotDeterministic = 18,
@@ -85,20 +85,20 @@ impl Kind {
     }
 }
 
-/// How much a run used of something that has a limit ([`Rule::Economy`]).
+/// The amount of a limited resource that a run used, together with the limit ([`Rule::Economy`]).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ResourceUsage {
-    /// The most that the run has used.
+    /// The peak amount that the run has used.
     pub most: u64,
-    /// The most that is allowed.
+    /// The limit on the amount.
     pub allowed: u64,
-    /// The limit is only the usual amount: more is a warning, and fails no run.
+    /// True if the limit is soft, so that exceeding it gives a warning and does not fail the run.
     #[serde(default)]
     pub is_usual: bool,
 }
 
 impl ResourceUsage {
-    /// Keeps the greater amount of two runs.
+    /// Merges in the usage of another run, keeping the higher peak.
     pub fn merge(&mut self, other: Self) {
         self.most = self.most.max(other.most);
     }

@@ -4,17 +4,17 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The page of rules: for each rule a heading, with its text below.
+/// The text of `tests/docs/rules.md`, which has a heading and an explanation for each rule.
 pub(super) const PAGE: &str = include_str!("../../../docs/rules.md");
 
-/// Where a rule comes from.
+/// The part of the Raft paper that a rule comes from.
 #[derive(Clone, Copy)]
 pub(crate) enum Group {
-    /// Figures 2 and 13, and what they take for granted.
+    /// The rules of the algorithm in Figures 2 and 13, and those that the figures take for granted.
     Algorithm,
-    /// Figure 3, and what follows from it.
+    /// The properties in Figure 3, and those that follow from them.
     Property,
-    /// Section 6.
+    /// The rules for membership changes in section 6.
     Membership,
 }
 
@@ -30,7 +30,7 @@ macro_rules! rules {
         const TABLE: &[(&str, Group, &str)] = &[$(($id, Group::$group, $place),)*];
 
         impl Rule {
-            /// All rules, in the order of their page.
+            /// All rules, in the order of `tests/docs/rules.md`.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
         }
     };
@@ -108,20 +108,20 @@ impl Rule {
         Self::ALL.iter().copied().find(|rule| rule.id() == id)
     }
 
-    /// The place of the rule in the paper. None if the paper does not cover it.
+    /// Returns the figure and section of the paper that state the rule, or `None` if the paper does not cover it.
     pub fn place(self) -> Option<&'static str> {
         Some(TABLE[self as usize].2).filter(|place| !place.is_empty())
     }
 
-    /// The rule in one sentence, which continues a line.
+    /// Returns a one-sentence summary of the rule, with a lower-case start and no full stop, for use inside a line.
     pub fn summary(self) -> String {
         let first = self.paragraphs().next().unwrap_or_default();
         let mut letters = first.trim_end_matches('.').chars();
         letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
     }
 
-    /// The mistakes that usually break the rule, if its page lists some. Nothing is known of whether a given program
-    /// makes one of them.
+    /// Returns the mistakes that commonly break the rule, if `tests/docs/rules.md` lists any. They are general hints,
+    /// not a diagnosis of a given program.
     pub fn common_mistakes(self) -> Option<String> {
         let listed =
             |paragraph: String| Some(paragraph.strip_prefix("Common mistakes: ")?.trim_end_matches('.').to_owned());
@@ -140,7 +140,7 @@ impl std::fmt::Display for Rule {
     }
 }
 
-/// The id of each rule on the page, with its text.
+/// Returns the id and the text of each rule in `tests/docs/rules.md`.
 pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
     let section = |section: &'static str| section.split_once('\n').unwrap_or((section, ""));
     PAGE.split("\n## ").skip(1).map(section).map(|(rule, text)| (rule, text.trim()))

@@ -1,4 +1,4 @@
-//! A finding in words.
+//! Formats a finding as text, by filling in the message template of its code.
 //!
 //! Each code has one text in `codes.rs`, from which the message, the headline and the two contradicting facts are made:
 //!
@@ -14,7 +14,7 @@ use std::time::Duration;
 use super::Finding;
 
 impl Finding {
-    /// The finding in one sentence, without times. It continues a line.
+    /// Returns the finding as one sentence without times, for use inside a line.
     pub fn headline(&self) -> String {
         self.in_its_group(self.filled(self.code.text(), false))
     }
@@ -27,7 +27,7 @@ impl Finding {
         })
     }
 
-    /// Every group has an S0, so a sentence begins with the group whose servers it names.
+    /// Prefixes a sentence with the name of the finding's server group, if any, because every group has its own S0.
     fn in_its_group(&self, sentence: String) -> String {
         match &self.group {
             Some(group) => format!("in group {group}: {sentence}"),
@@ -35,18 +35,18 @@ impl Finding {
         }
     }
 
-    /// The lines that follow the [sentence](Self::sentence), without those about each server.
+    /// Returns the lines of the message after its first [sentence](Self::sentence), without the servers' status lines.
     pub fn further_lines(&self) -> impl Iterator<Item = &str> {
         self.quoted.iter().flat_map(|quoted| quoted.lines().skip(1)).chain(self.notes.iter().map(String::as_str))
     }
 
-    /// All that is known of the finding, as lines.
+    /// Returns the full message: the sentence, the further lines, and a status line for each server.
     pub fn message(&self) -> String {
         let further = self.further_lines().chain(self.servers.iter().map(String::as_str));
         further.fold(self.sentence(), |message, line| message + "\n" + line)
     }
 
-    /// The two facts that contradict each other, if the code has two.
+    /// Returns the two facts that contradict each other, if the code's message template has two.
     pub fn facts(&self) -> Option<[String; 2]> {
         let parts: Vec<&str> = self.code.text().split('|').collect();
         let [one, _, other] = parts[..] else { return None };
@@ -93,7 +93,7 @@ impl Finding {
     }
 }
 
-/// A moment as reports show it. Most moments are never shown, so no text is made yet.
+/// Displays a simulated time as reports do, such as `2.500s`. It formats lazily, as most times are never shown.
 pub(crate) fn at(moment: Duration) -> impl std::fmt::Display {
     struct Millis(u128);
     impl std::fmt::Display for Millis {

@@ -7,38 +7,37 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{Finding, Kind, Rule};
 
-/// The id of a promise or rule, such as `Figure3.ElectionSafety`.
+/// The id of a rule, such as `Figure3.ElectionSafety`.
 pub type Id = &'static str;
 
-/// A [`Finding`] as a message, with the id of its rule.
+/// A failure that ends a run, as a message with the id of the broken rule. It is the plain form of a [`Finding`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Violation {
-    /// The sort of failure.
+    /// The category of the failure, which decides the exit code.
     pub kind: Kind,
-    /// The id of the promise or rule.
+    /// The id of the broken rule, if there is one.
     #[serde(deserialize_with = "known_id")]
     pub rule: Option<Id>,
-    /// The facts that contradict each other.
+    /// The message for the user, which states the facts that contradict each other.
     pub message: String,
-    /// The moments of those facts, to the nanosecond: the events in the run's record at these
-    /// moments are the evidence. May be empty.
+    /// The times, to the nanosecond, of the recorded events that are the evidence for the violation. May be empty.
     pub moments: Vec<Duration>,
     /// The start of a period in which too much was sent, if no single message is to blame.
     pub sent_since: Option<Duration>,
-    /// The moment from which a test waited in vain.
+    /// The time at which the test began to wait for something that never happened.
     pub waited_since: Option<Duration>,
-    /// Something was not done in time: the thread that ran when this was noticed is not to blame.
+    /// True if the violation is that something was not done in time. The thread that noticed it is then not blamed.
     pub is_omission: bool,
 }
 
-/// An id that comes from another process of this program.
+/// Deserializes a rule id from another process of this program. An unknown id becomes `None`.
 fn known_id<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Id>, D::Error> {
     let id = Option::<String>::deserialize(from)?;
     Ok(id.and_then(|id| Rule::from_id(&id).map(Rule::id)))
 }
 
 impl Violation {
-    /// A violation of `rule`.
+    /// Creates a violation of the rule whose id is `rule`.
     ///
     /// # Panics
     ///
@@ -48,7 +47,7 @@ impl Violation {
         Self { rule: Some(rule), ..Self::unnamed(kind, message) }
     }
 
-    /// A failure that has no id.
+    /// Creates a violation that cites no rule.
     pub fn unnamed(kind: Kind, message: impl Into<String>) -> Self {
         Self {
             kind,
@@ -61,7 +60,7 @@ impl Violation {
         }
     }
 
-    /// Adds the moments of the facts that contradict each other.
+    /// Sets the times of the events that are the evidence for the violation.
     #[must_use]
     pub fn since(self, moments: impl IntoIterator<Item = Duration>) -> Self {
         Self { moments: moments.into_iter().collect(), ..self }
@@ -73,7 +72,7 @@ impl Violation {
         Self { is_omission: true, ..self }
     }
 
-    /// A failure that labsim or a watcher found, in the words of the labs.
+    /// Converts a failure that labsim or a rule check detected into a violation.
     pub fn from_failure(failure: &Failure) -> Self {
         Finding::from_failure(failure).into()
     }

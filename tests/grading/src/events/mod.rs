@@ -1,4 +1,4 @@
-//! Writes the part of a run's record that is about Raft.
+//! Writes the Raft-specific events into the record (event log) of a run.
 //!
 //! labsim and labrpc record what threads, machines and messages do. The recorder adds the contents of messages, and
 //! the changes of each server's state since its last view. The crate `story` reads these events.

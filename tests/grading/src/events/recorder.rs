@@ -1,4 +1,4 @@
-//! Views and messages into events.
+//! Turns the servers' published states and their messages into events in the record of a run.
 
 use labrpc::ObservedMessage;
 use std::time::Duration;
@@ -15,33 +15,33 @@ use crate::model::Log;
 use crate::student::Contents;
 use crate::topology::GroupLayout;
 
-/// After this number of events, the whole state of each server is recorded; later if the states are
-/// large, so that this costs less than the events in between.
+/// The minimum number of events between two dumps of all servers' full state. Large states are dumped less often, so
+/// that the dumps cost less than the events in between.
 const STATE_EVERY_MIN: u64 = 500;
-/// How many characters are kept of a message or a value that is not one of Raft's.
+/// The most characters that an event keeps of a non-Raft message or value.
 const SAYS_CHARS_MAX: usize = 160;
-/// How many bytes of a command are shown.
+/// The most bytes of a command that an event shows.
 const COMMAND_BYTES_SHOWN: usize = 24;
 
-/// Remembers the last view of each server.
+/// Records the changes of each server's state as events, by comparing each published view with the last one.
 #[derive(Debug)]
 pub struct Recorder {
     /// Each server's last view without its entries, and its log.
     last: Vec<Option<(View, Log)>>,
-    /// The nodes of the servers. The field `server` of an event has the number of the node.
+    /// The mapping from the group's servers to simulator nodes. An event's `server` field holds the node's number.
     pub(crate) group: GroupLayout,
     /// The number of servers in the first configuration.
     pub(crate) first_members: usize,
-    /// The servers whose disk was synced since their last view.
+    /// For each server, whether its disk was synced since it last published its state.
     synced: Vec<bool>,
     /// For each server, what was last recorded as saved on its disk: the last index, the term, and the vote.
     saved: Vec<(Index, Term, Option<ServerId>)>,
-    /// The number of the last event at which all states were recorded.
+    /// The number of the event at which the full state of all servers was last recorded.
     states_at: u64,
 }
 
 impl Recorder {
-    /// A recorder for this number of servers. None if the run is not recorded.
+    /// Creates a recorder for this number of servers. Returns `None` if the run is not recorded.
     pub fn new(servers: usize) -> Option<Self> {
         record::is_on().then(|| Self {
             last: vec![None; servers],
@@ -53,12 +53,12 @@ impl Recorder {
         })
     }
 
-    /// A server starts: its next view is the first since then.
+    /// Forgets a server's last view when the server starts, so that its next view is recorded as a `boot` event.
     pub fn begin_life(&mut self, server: ServerId) {
         self.last[server.0 as usize] = None;
     }
 
-    /// A server publishes.
+    /// Records what has changed in the view (state) that a server has just published.
     pub fn observe(&mut self, view: &View) {
         let (slot, node) = (view.server.0 as usize, self.group.node(view.server));
         let is_synced = std::mem::take(&mut self.synced[slot]);
@@ -95,7 +95,7 @@ impl Recorder {
         }
     }
 
-    /// A server's disk was synced.
+    /// Notes that a server's disk was synced, and records what is saved now.
     pub fn synced(&mut self, server: ServerId) {
         let slot = server.0 as usize;
         self.synced[slot] = true;
@@ -114,7 +114,7 @@ impl Recorder {
     }
 }
 
-/// The parts of a view that a server must save.
+/// Returns the persistent part of a server's state: its last log index, its term and its vote.
 fn on_disk(view: &View) -> (Index, Term, Option<ServerId>) {
     (view.last.index, view.term, view.voted_for)
 }
@@ -161,7 +161,7 @@ fn changes(node: NodeId, before: &View, view: &View) {
     }
 }
 
-/// All of a server's state.
+/// Returns the event fields that describe a server's full state.
 fn state(node: NodeId, view: &View, log: &Log) -> Vec<Field> {
     let mut fields = vec![
         ("server", node.0.into()),
@@ -179,8 +179,7 @@ fn state(node: NodeId, view: &View, log: &Log) -> Vec<Field> {
     fields
 }
 
-/// A server's state has changed. The thread may not be its own: a client's thread may be running
-/// its code.
+/// Emits an event for a change of a server's state. It names the server, as a client's thread may be running its code.
 fn shows(class: Class, kind: &'static str, node: NodeId, mut fields: Vec<Field>) {
     // The place where the critical section began that is ending now.
     let place = labsim::sync::locks_held().last().map(|place| record::place(place)).into();
@@ -192,7 +191,7 @@ fn vote(view: &View) -> Value {
     view.voted_for.map(|candidate| candidate.0).into()
 }
 
-/// When a server's election timer fires; nothing if it is off, or not published.
+/// Returns the time at which a server's election timer fires, or no value if the timer is off or not published.
 fn due(view: &View) -> Value {
     view.election_deadline.and_then(Instant::since_start).map(micros).into()
 }
@@ -209,7 +208,7 @@ fn entries(from: Index, entries: &[Shown]) -> Vec<Field> {
     ]
 }
 
-/// A digest in 53 bits: a web page reads numbers as floating-point numbers, which are exact only up to that size.
+/// Shortens a digest to 53 bits, because a web page reads numbers as floats, which are exact only up to that size.
 pub fn short_digest(digest: u64) -> u64 {
     digest >> 11
 }
@@ -264,7 +263,7 @@ fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> Vec<Fiel
     fields.map(|(name, number)| (name, number.into())).into()
 }
 
-/// A message that is not one of Raft's.
+/// Returns the event fields of a non-Raft message: its `Debug` text, shortened.
 fn other(observed: &ObservedMessage<'_>) -> Vec<Field> {
     vec![("says", clipped(format!("{:?}", observed.value)).into())]
 }
@@ -277,17 +276,17 @@ fn clipped(mut text: String) -> String {
     text
 }
 
-/// A service receives a command to execute.
+/// Records that a service receives a command to execute.
 pub fn applies(index: Index, command: &Bytes) {
     record::emit("apply", || vec![("index", index.into()), ("command", shown(command)), digested(command)]);
 }
 
-/// A service has installed a snapshot.
+/// Records that a service has installed a snapshot.
 pub fn installs(index: Index) {
     record::emit("installed", || vec![("index", index.into())]);
 }
 
-/// Another configuration is the latest in a server's log.
+/// Records that the latest membership configuration in a server's log has changed.
 pub(crate) fn members(node: NodeId, index: Index, configuration: &Configuration) {
     let stage = match configuration {
         Configuration::Stable(_) => "stable",
@@ -301,14 +300,14 @@ pub(crate) fn members(node: NodeId, index: Index, configuration: &Configuration)
     shows(Class::Milestone, "members", node, fields);
 }
 
-/// The test adds a group. The group without a name is not recorded: the header of a record has its size.
+/// Records that the test adds a named group of servers. The size of the unnamed group is in the record's header.
 pub(crate) fn group(layout: &GroupLayout) {
     let Some(name) = layout.name.clone() else { return };
     let size = [("first", layout.first.into()), ("servers", layout.servers.into()), ("is_raft", layout.is_raft.into())];
     record::emit_as(Class::Milestone, "group", || [&[("name", name.into())], &size[..]].concat());
 }
 
-/// A server has published values for a watcher of the test's own, and some have changed.
+/// Records a change in the custom values that a server publishes for a test's own watcher.
 pub(crate) fn published(node: NodeId, all: &serde_json::Map<String, serde_json::Value>, changes: String) {
     let names = all.keys().map(|name| name.clone().into()).collect();
     let values = all.values().map(|value| clipped(value.to_string()).into()).collect();
@@ -317,12 +316,12 @@ pub(crate) fn published(node: NodeId, all: &serde_json::Map<String, serde_json::
     shows(Class::Normal, "values", node, fields);
 }
 
-/// A client offers a command. Returns the event, for [`returns`].
+/// Records that a client offers a command to a server. Returns the event's number, for [`returns`].
 pub fn calls(server: usize, command: &Bytes) -> u64 {
     record::emit("call", || vec![("server", server.into()), ("command", shown(command)), digested(command)])
 }
 
-/// The server has accepted the offered command, or has not.
+/// Records whether the server accepted the command of the event `call`, and at which index and term.
 pub fn returns(call: u64, taken: Option<(Index, Term)>) {
     record::emit_caused_by("return", &[call, record::last()], || match taken {
         Some((index, term)) => vec![("call", call.into()), ("index", index.into()), ("term", term.into())],
@@ -330,13 +329,13 @@ pub fn returns(call: u64, taken: Option<(Index, Term)>) {
     });
 }
 
-/// A client of the service makes a call.
+/// Records that a client calls the service, and returns the event's number.
 pub fn invokes(client: u64, call: impl FnOnce() -> String) -> u64 {
     // Without its first calls, a history cannot explain the last.
     record::emit_as(Class::Milestone, "invoke", || vec![("client", client.into()), ("what", call().into())])
 }
 
-/// The result of a call.
+/// Records the result of the client call that began with the event `invoked`.
 pub fn results(invoked: u64, outcome: impl FnOnce() -> String) {
     let event = record::emit_caused_by("result", &[invoked, record::last()], || {
         vec![("invoke", invoked.into()), ("outcome", outcome().into())]
@@ -344,34 +343,34 @@ pub fn results(invoked: u64, outcome: impl FnOnce() -> String) {
     record::set_class(event, Class::Milestone);
 }
 
-/// An order of clients' calls, by their numbers, that explains as many of them as possible.
+/// Records an order of the clients' calls, by number, that linearizes as many of them as possible.
 pub fn explains(order: &[usize]) {
     record::emit_as(Class::Milestone, "order", || {
         vec![("calls", order.iter().map(|call| *call as u64).collect::<Vec<_>>().into())]
     });
 }
 
-/// The test is over, and calls `Raft::kill` on a server.
+/// Records that the test is over and calls `Raft::kill` on a server.
 pub fn kills(server: usize) {
     record::emit("kill", || vec![("server", server.into())]);
 }
 
-/// The test has made a check, and found nothing wrong.
+/// Records that a check of the test has passed.
 pub fn checks(what: impl FnOnce() -> String) {
     record::emit("check", || vec![("what", what().into())]);
 }
 
-/// A violation ends the run.
+/// Records the violation that ends the run.
 pub fn violation(violation: &Violation) {
     finding(&violation.into());
 }
 
-/// A finding ends the run.
+/// Records the finding that ends the run.
 pub fn finding(finding: &Finding) {
     record::emit_as(Class::Milestone, "violation", || finding_fields(finding));
 }
 
-/// A warning is given for the first time, and the run goes on.
+/// Records the first occurrence of a warning. The run goes on.
 pub fn warning(finding: &Finding) {
     record::emit_as(Class::Milestone, "warning", || finding_fields(finding));
 }
@@ -391,18 +390,18 @@ fn finding_fields(finding: &Finding) -> Vec<Field> {
     ]
 }
 
-/// Microseconds, as in events.
+/// Converts a time to an event value in microseconds.
 fn micros(moment: Duration) -> Value {
     Value::Fraction(moment.as_nanos() as f64 / 1000.0)
 }
 
-/// The digest that a command has in `append` events.
+/// Returns the `digest` field for a command, with the same value as in `append` events.
 fn digested(command: &Bytes) -> Field {
     let entry = Entry { term: 0, command: command.clone() };
     ("digest", short_digest(Shown::of(&entry).digest).into())
 }
 
-/// The beginning of a command, as text if it is text.
+/// Returns a short preview of a command for an event: text if the command is text, else hexadecimal bytes.
 fn shown(command: &Bytes) -> Value {
     if let Some(configuration) = Configuration::from_command(command) {
         return configuration.to_string().into();

@@ -1,4 +1,4 @@
-//! The values in events, and the names of roles and servers, which the recorder and the readers of a record share.
+//! Helpers that the writer and the readers of a run's record share: event values, and names of roles and servers.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -8,7 +8,8 @@ use parking_lot::Mutex;
 use raft_interface::{RoleName, ServerId};
 use serde_json::Value as Json;
 
-/// The limit of counts, times and indexes. Their sums cannot overflow, and a web page reads them exactly.
+/// The largest count, time or index in an event. Sums of such numbers cannot overflow, and a web page reads them
+/// exactly.
 const NUMBER_MAX: u64 = 1 << 53;
 
 /// Converts JSON to the value of an event's field.
@@ -31,7 +32,7 @@ pub fn from_json(value: Json) -> Value {
     }
 }
 
-/// Keeps the name of a kind or a field for as long as the program runs. There are only a few hundred such names.
+/// Interns the name of an event kind or field, by leaking it once. There are only a few hundred such names.
 pub fn intern(name: String) -> &'static str {
     static ALL: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut all = ALL.lock();
@@ -52,12 +53,12 @@ pub fn role_name(role: RoleName) -> &'static str {
     }
 }
 
-/// The names of the servers, with a separator between them.
+/// Joins the names of the servers, with `between` as the separator.
 pub fn names(servers: &[ServerId], between: &str) -> String {
     servers.iter().map(ServerId::to_string).collect::<Vec<_>>().join(between)
 }
 
-/// Servers in a sentence: `S0, S1 and S2`.
+/// Lists servers for use in a sentence, such as `S0, S1 and S2`.
 pub fn listed(servers: &[ServerId]) -> String {
     match servers {
         [others @ .., last] if !others.is_empty() => format!("{} and {last}", names(others, ", ")),

@@ -1,4 +1,4 @@
-//! Commands, and whether they are committed, as far as a client can see.
+//! Test helpers that submit commands to a Raft group and check, as a client would, whether they are committed.
 
 use labsim::time::{Duration, Instant};
 use raft_interface::{Bytes, Index, ServerId, Term};
@@ -8,7 +8,7 @@ use crate::check::{Code, Finding};
 use crate::events;
 use crate::watch::show;
 
-/// The total time that [`RaftGroup::one`] has.
+/// The total time that [`RaftGroup::one`] waits for its command to be applied.
 const ONE_BUDGET: Duration = Duration::from_secs(10);
 /// The time in which an accepted command must be committed.
 const COMMIT_BUDGET: Duration = Duration::from_secs(2);
@@ -16,7 +16,7 @@ const COMMIT_BUDGET: Duration = Duration::from_secs(2);
 const COMMIT_POLL: Duration = Duration::from_millis(20);
 /// How long [`RaftGroup::one`] waits before it offers the command again.
 const NO_LEADER_WAIT: Duration = Duration::from_millis(50);
-/// How often [`RaftGroup::wait`] checks, and its first and longest pause.
+/// The number of times that [`RaftGroup::wait`] polls before it gives up.
 const WAIT_POLLS: u32 = 30;
 const WAIT_MIN: Duration = Duration::from_millis(10);
 const WAIT_MAX: Duration = Duration::from_millis(1280);
@@ -24,9 +24,9 @@ const WAIT_MAX: Duration = Duration::from_millis(1280);
 /// How to treat a command that was accepted and is not committed in time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Retry {
-    /// Offer it again, perhaps to another server.
+    /// Offers the command again, perhaps to another server.
     Yes,
-    /// Fail: nothing has happened that would excuse it.
+    /// Fails the test, because no fault has happened that would excuse the delay.
     No,
 }
 
@@ -42,12 +42,12 @@ impl RaftGroup {
         self.shared.applies.lock().at(index).1.cloned()
     }
 
-    /// The last index that a server's service has received since its last start.
+    /// Returns the last index that a server's service has received since the server last started.
     pub fn applied(&self, server: usize) -> Index {
         self.shared.applies.lock().last(ServerId(server as u32))
     }
 
-    /// The commit index in a server's last view. None if it shows no views.
+    /// Returns the commit index that a server last published, or `None` if it does not publish its state.
     pub(crate) fn shown_commit_index(&self, server: usize) -> Option<Index> {
         self.shared.watchers.lock().commit_index_of(ServerId(server as u32))
     }
@@ -65,8 +65,8 @@ impl RaftGroup {
         self.shared.applies.lock().agreed().cloned().collect()
     }
 
-    /// A remark about an index that has no client's command, but an entry that a leader has
-    /// appended by itself. Empty for any other index.
+    /// Returns a note for a failure message if the entry at `index` is a leader's own and not a client's command.
+    /// Otherwise returns an empty string.
     pub fn explain_index(&self, index: Index) -> String {
         self.shared.applies.lock().explain(index)
     }
@@ -79,8 +79,8 @@ impl RaftGroup {
         }
     }
 
-    /// Gets `command` agreed upon: offers it until a server accepts it, and waits until `expected`
-    /// servers have applied it. Returns its index.
+    /// Offers `command` until a server accepts it, waits until `expected` servers have applied it, and returns its
+    /// index.
     ///
     /// Fails after 10 seconds, or without retry if the command was not applied 2 seconds after it
     /// was accepted. Both times grow while followers catch up in full batches.
@@ -145,9 +145,8 @@ impl RaftGroup {
         false
     }
 
-    /// Waits until `expected` servers have applied `index`, and returns the command. None if a
-    /// server has gone beyond `term` first: then it is uncertain whether the index will ever be
-    /// applied.
+    /// Waits until `expected` servers have applied `index`, and returns the command there. Returns `None` if a server
+    /// moves past `term` first, because the index may then never be applied.
     pub fn wait(&self, index: Index, expected: usize, term: Option<Term>) -> Option<Bytes> {
         let since = labsim::elapsed();
         let mut pause = WAIT_MIN;

@@ -1,4 +1,4 @@
-//! The clients of the key-value service and their calls, as decisions that shrinking may leave out.
+//! Lets the shrinker, which minimises a failing run, leave out key-value clients and single calls.
 
 use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;
@@ -6,16 +6,16 @@ use labsim::time::Duration;
 use super::Client;
 use crate::testbed::LANES;
 
-/// The owner of the decisions of client 0, above those of any round.
+/// The owner id in the names of client 0's shrinkable decisions. It is above the owner ids of all rounds.
 const CLIENT_OWNERS: u64 = 0xc00_0000;
 
 impl Client {
-    /// True unless shrinking leaves out all calls of this client.
+    /// Returns true unless the shrinker has removed this client from the run.
     pub fn takes_part(&self) -> bool {
         decision::keeps(Name(Kind::Size, 1, self.number()), || format!("client C{} takes part", self.number()))
     }
 
-    /// True unless shrinking leaves out the client's call with this number.
+    /// Returns true unless the shrinker has removed this client's call number `count` from the run.
     pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
         let name = Name(Kind::Operation, CLIENT_OWNERS + self.number(), count);
         decision::keeps(name, || self.describe_call(method, key))
@@ -26,8 +26,8 @@ impl Client {
     }
 }
 
-/// The calls of a client that calls as fast as it can. The name of each call has its time: so a call that shrinking keeps
-/// meets the same fault, though the calls before it are gone.
+/// The call schedule of a client that calls as fast as it can. Each call is identified with its time, so that it still
+/// meets the same fault after the shrinker has removed earlier calls.
 pub(crate) struct Timetable {
     owner: u64,
     begun: Duration,
@@ -35,22 +35,23 @@ pub(crate) struct Timetable {
 }
 
 impl Timetable {
-    /// An index is the number of a call times this, plus its time in milliseconds.
+    /// The factor that packs a call into a decision index: `number * CALL + time`, with the time in milliseconds.
     const CALL: u64 = 1_000_000;
-    /// About the time of a quick call.
+    /// The approximate duration of a quick call in milliseconds, used to pace a client that nothing else slows down.
     const PACE_MS: u64 = 5;
 
-    /// The timetable of a client in a round, which begins now.
+    /// Creates the call schedule of a client for a test round that begins now.
     pub(crate) fn new(round: u32, client: u64) -> Self {
         Self { owner: u64::from(round + 1) * LANES + client, begun: labsim::elapsed(), count: 0 }
     }
 
-    /// True unless shrinking leaves the whole client out.
+    /// Returns true unless the shrinker has removed this client from the run.
     pub(crate) fn is_kept(&self, client: &Client) -> bool {
         decision::keeps(Name(Kind::Size, self.owner, 0), || format!("client C{} takes part", client.number()))
     }
 
-    /// Whether the next call is made; if so, waits for its time. None if no further one is.
+    /// Returns whether the shrinker keeps the client's next call, after waiting until it is due. `None` if no call is
+    /// left.
     pub(crate) fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
         let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
         self.count += 1;

@@ -1,4 +1,4 @@
-//! Clients of the key-value service, and the outcome of each of their calls.
+//! The test's clients of the key-value service, whose calls and results are recorded and checked.
 //!
 //! Every client runs on a node of its own, and the network treats it as any other. Its calls and
 //! their results are recorded. That is the history, which must be one that a single store, handling
@@ -22,28 +22,28 @@ use crate::student::{Clerk, student};
 use crate::testbed::{CHECK_INTERVAL, ClientHandle, Host, TIME_LIMIT};
 use linear::{self, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
 
-/// How many steps of its search the checker may make for a run: ten times as many as the longest
-/// histories need.
+/// The most search steps that the linearizability checker may take for a run: ten times what the longest histories
+/// need.
 const JUDGE_STEPS: u64 = 20_000_000;
 
-/// How long a client may wait for one answer while a majority of servers is well: the time of some
-/// elections, and of as many calls without an answer.
+/// How long a client may wait for one reply while a majority of servers is healthy. It allows for several elections,
+/// and as many calls that get no reply.
 const ANSWER_TIME: Duration = Duration::from_secs(20);
 
-/// How many of the last calls are timed for a client that is not done in time.
+/// The number of recent calls whose mean duration is reported when a client does not finish in time.
 const CALLS_TIMED: usize = 20;
 
-/// The calls that clients have made of one group.
+/// The history of the calls that clients have made to one group of servers.
 #[derive(Default)]
 pub(super) struct Clients {
-    /// In the order in which they were made. A call that has not returned is Unknown.
+    /// The clients' calls, in the order in which they began. A call that has not returned has the outcome `Unknown`.
     history: Mutex<Vec<Operation>>,
-    /// The methods of servers that they have called.
+    /// The names of the RPC methods that clients have called.
     methods: Arc<Mutex<BTreeSet<&'static str>>>,
 }
 
 impl Clients {
-    /// The mean duration of a call, if several clients have called.
+    /// Returns the mean duration of the completed calls, or `None` unless at least two clients have called.
     pub(super) fn mean_of_several(&self) -> Option<Duration> {
         let history = self.history.lock();
         let is_several = history.iter().any(|call| call.client != history[0].client);
@@ -53,12 +53,12 @@ impl Clients {
     }
 }
 
-/// A client at work: a clerk whose calls are recorded.
+/// A client of the key-value service in a test. It wraps a clerk, and records each call and its result.
 pub struct Client {
     lab: RaftGroup,
     number: u64,
     clerk: Box<dyn Clerk>,
-    /// The client's own random numbers.
+    /// The client's own stream of random numbers.
     pub draws: Stream,
 }
 
@@ -95,8 +95,8 @@ impl RaftGroup {
         self.finish(self.client(&all, body))
     }
 
-    /// Waits for a client whose servers are well now. Ends the run if one of its calls takes long;
-    /// the total time of its calls is for the test to judge.
+    /// Waits for a client to finish, and returns its result. The servers must be healthy by now: one slow call ends the
+    /// run. The total time of the calls is left for the test to check.
     pub fn finish<T>(&self, client: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         loop {
@@ -121,19 +121,19 @@ impl RaftGroup {
         }
     }
 
-    /// The call that a client waits for, and when it was made.
+    /// Returns the start time and the description of a client's pending call, if it has one.
     fn open_call(&self, client: u64) -> Option<(Duration, String)> {
         let history = self.shared.clients.history.lock();
         let last = history.iter().rev().find(|call| call.client == client)?;
         (last.returned_at == 0).then(|| (Duration::from_nanos(last.called_at), last.call.to_string()))
     }
 
-    /// True if clients have called a method of this name.
+    /// Returns true if a client has called the RPC method with this name.
     pub(super) fn is_served_method(&self, name: &str) -> bool {
         self.shared.clients.methods.lock().contains(name)
     }
 
-    /// Records the methods that clients call: a thread that serves them has the method's name.
+    /// Starts to record which RPC methods clients call. A thread that serves such a call is named after the method.
     pub(super) fn note_methods(&self) {
         let (methods, group) = (Arc::clone(&self.shared.clients.methods), self.layout().clone());
         self.network().observe(move |message| {
@@ -143,7 +143,7 @@ impl RaftGroup {
         });
     }
 
-    /// What a client has done so far, and the duration of its latest calls.
+    /// Describes, for a failure message, how many calls a client has made and how long the latest ones took.
     fn last_calls(&self, client: u64) -> String {
         let history = self.shared.clients.history.lock();
         let is_done = |call: &&Operation| call.client == client && call.returned_at > 0;
@@ -160,13 +160,12 @@ impl RaftGroup {
         }
     }
 
-    /// How many calls have returned.
+    /// Returns the number of client calls that have completed.
     pub fn calls_returned(&self) -> usize {
         self.shared.clients.history.lock().iter().filter(|call| call.outcome != Outcome::Unknown).count()
     }
 
-    /// Ends the run unless a single store that handles one call at a time could have given the same
-    /// answers to all calls so far.
+    /// Checks that the clients' calls so far are linearizable, and ends the run if they are not.
     pub fn judge_history(&self) {
         let history = self.shared.clients.history.lock().clone();
         let limits = Limits { steps: Some(JUDGE_STEPS), threads: 1, ..Limits::default() };
@@ -200,26 +199,26 @@ impl Client {
         &self.lab
     }
 
-    /// A key's value.
+    /// Reads the value of a key, and records the call.
     pub fn get(&mut self, key: &str) -> String {
         let outcome = |value: &String| Outcome::Value(Some(value.as_str().into()));
         self.call(Call::Get { key: key.into() }, |clerk| clerk.get(key), outcome)
     }
 
-    /// Gives a key a value.
+    /// Sets the value of a key, and records the call.
     pub fn put(&mut self, key: &str, value: &str) {
         let call = Call::Put { key: key.into(), value: value.into() };
         self.call(call, |clerk| clerk.put(key, value), |()| Outcome::Done);
     }
 
-    /// Adds to a key's value.
+    /// Appends to the value of a key, and records the call.
     pub fn append(&mut self, key: &str, value: &str) {
         let call = Call::Append { key: key.into(), value: value.into() };
         self.call(call, |clerk| clerk.append(key, value), |()| Outcome::Done);
     }
 
-    /// Reads a key. If it does not have that value, the history is judged at once. No other client
-    /// may be writing the key at the same time.
+    /// Reads a key, and ends the run with a linearizability report unless it has `value`. No other client may be
+    /// writing the key at the same time.
     pub fn expect(&mut self, key: &str, value: &str) {
         let got = self.get(key);
         if got != value {
@@ -234,8 +233,8 @@ impl Client {
         }
     }
 
-    /// Makes a call, and records it. A clerk without a time limit tries until it has an answer, and the tests are about
-    /// that: an error ends the run.
+    /// Makes a call through the clerk, and records it. An error ends the run, because a clerk without a time limit must
+    /// retry until it has a reply.
     fn call<T>(
         &mut self,
         call: Call,

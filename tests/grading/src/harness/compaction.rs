@@ -1,4 +1,4 @@
-//! The snapshots of a key-value service, as far as disks and messages show them.
+//! Checks the log compaction of a key-value service from outside, by looking at disks and messages.
 //!
 //! A service encodes its commands as it likes, and estimates the size of its log. So no number of calls is sure to
 //! cause a snapshot. A test writes until the log on a disk is shorter than the values that it has written: then some of
@@ -15,14 +15,14 @@ use crate::check::{Code, Finding};
 use crate::testbed::server_id;
 use crate::watch::Goal;
 
-/// The log may reach this many times the requested size between two snapshots.
+/// The factor by which the log may exceed the requested size (`max_raft_state`) between two snapshots.
 const SLACK: usize = 8;
 
 /// The servers that have answered an InstallSnapshot.
 pub(super) type Receivers = Arc<Mutex<BTreeSet<usize>>>;
 
 impl RaftGroup {
-    /// Records which servers get a snapshot from a leader.
+    /// Starts to record which servers receive a snapshot from a leader.
     pub(super) fn note_snapshots(&self) {
         let (receivers, group) = (Arc::clone(&self.shared.snapshot_receivers), self.layout().clone());
         let coverage = Arc::clone(&self.artifacts().sights);
@@ -37,13 +37,14 @@ impl RaftGroup {
         });
     }
 
-    /// True if the log of a running server is too short to hold values of this many bytes.
+    /// Returns true if a server is up and its log on disk is smaller than `value_bytes`, so it must have dropped
+    /// entries.
     pub(crate) fn has_dropped(&self, server: usize, value_bytes: usize) -> bool {
         self.is_up(server) && self.state_bytes(server) < value_bytes
     }
 
-    /// Ends the run unless the server has got a snapshot from a leader, and has a snapshot on its disk. The test has
-    /// seen that the other servers have dropped entries which it lacked.
+    /// Ends the run unless the server has received a snapshot from a leader and has one on its disk. Call it once the
+    /// other servers have dropped entries that this server lacked.
     pub(crate) fn check_snapshot_installed(&self, server: usize) {
         let has_received = self.shared.snapshot_receivers.lock().contains(&server);
         if !has_received || self.snapshot_bytes(server) == 0 {
@@ -54,7 +55,7 @@ impl RaftGroup {
         }
     }
 
-    /// Ends the run unless the logs are short. If the service is to make no snapshots, there must be none instead.
+    /// Ends the run if a log on disk is too large or, when snapshots are turned off, if there is a snapshot.
     pub(crate) fn check_sizes(&self) {
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         let Some(max) = max_raft_state else {
@@ -82,7 +83,7 @@ mod tests {
     use crate::watch::FindingLog;
     use labsim::{Config, simulate};
 
-    /// The code with which `check` ends a run, if S1 has further files of these sizes.
+    /// Adds files of these sizes to S1's disk, runs `check`, and returns the code of the failure, if any.
     fn verdict(files: &'static [(&str, usize)], check: fn(&Lab)) -> Option<Code> {
         let findings = FindingLog::default();
         let installed = findings.clone();

@@ -1,4 +1,4 @@
-//! How much longer a test waits for a program that is slow for a reason that the tests allow, or have caused.
+//! Extends a test's deadlines for a Raft with long election timeouts, or with many small batches to send.
 //!
 //! A program chooses its election timeouts, and the tests choose how many entries one AppendEntries may have. A Raft that
 //! sends one batch with each heartbeat is right, and needs a heartbeat interval for each full batch.
@@ -8,34 +8,35 @@ use labsim::time::Duration;
 use super::Lab;
 use crate::student::student;
 
-/// The longest election timeout for which the adversary's limits are written.
+/// The longest election timeout that the adversary's unscaled time limits assume.
 const USUAL_TIMEOUT: Duration = Duration::from_millis(500);
-/// The longest election timeout that is allowed for. With it, the Go course's tests can still find a leader.
+/// The longest election timeout for which time limits are extended. With it, the Go course's tests can still find a
+/// leader.
 const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
-/// The heartbeat intervals that are allowed for.
+/// The least extra time that a wait gets for each full batch, however short the program's heartbeat interval is.
 const HEARTBEAT_MIN: Duration = Duration::from_millis(100);
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 
-/// A limit in milliseconds that counts election timeouts, for the timeouts that the program declares.
+/// Scales a time limit in milliseconds up in proportion to the election timeout that the program declares.
 pub(crate) fn for_declared_timeouts(limit_ms: u64) -> u64 {
     let longest = student().election_timeout().end.clamp(USUAL_TIMEOUT, TIMEOUT_MAX);
     (u128::from(limit_ms) * longest.as_millis() / USUAL_TIMEOUT.as_millis()) as u64
 }
 
-/// The time that a wait gains while followers catch up in full batches.
+/// Tracks the extra time that a test's wait is given while followers catch up in full batches of entries.
 pub(crate) struct BatchAllowance {
-    /// How many full batches each server had taken when the wait began.
+    /// For each server, the number of full batches of entries that it had accepted when the wait began.
     before: Vec<u32>,
 }
 
 impl BatchAllowance {
-    /// For a wait that begins now.
+    /// Starts to count full batches for a wait that begins now.
     pub(crate) fn begin(lab: &Lab) -> Self {
         Self { before: lab.shared.watchers.lock().full_batches().to_vec() }
     }
 
-    /// A heartbeat interval for each full batch with new entries that one server has taken since. A Raft that makes no
-    /// progress gains nothing.
+    /// Returns the extra time earned since the wait began: one heartbeat interval for each full batch of new entries,
+    /// at the server that accepted the most. A Raft that makes no progress earns nothing.
     pub(crate) fn gained(&self, lab: &Lab) -> Duration {
         let most =
             lab.shared.watchers.lock().full_batches().iter().zip(&self.before).map(|(now, before)| now - before).max();

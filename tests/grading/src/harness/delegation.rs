@@ -1,4 +1,4 @@
-//! The methods of a [`Group`] and of a [`Testbed`] as methods of a [`RaftGroup`] itself.
+//! Forwards the methods of [`Group`] and [`Testbed`] from [`RaftGroup`].
 //!
 //! `Deref` is enough for a call such as `lab.crash(0)`, and not for a path such as `Lab::crash`, which tests pass as a
 //! function.

@@ -1,4 +1,4 @@
-//! Leaders, as far as a client can see.
+//! Test helpers that check, as a client would, which servers lead and which terms they are in.
 
 use labsim::time::Duration;
 use raft_interface::Term;
@@ -8,9 +8,9 @@ use crate::check::{Code, Finding, Rule};
 use crate::events;
 use crate::testbed::server_id;
 
-/// How often [`RaftGroup::check_one_leader`] checks before it gives up.
+/// The number of times that [`RaftGroup::check_one_leader`] polls before it gives up.
 const LEADER_POLLS: u32 = 10;
-/// The pause before each check for a leader, in milliseconds, and the most that is added at random.
+/// The shortest pause before each poll for a leader, in milliseconds. A random amount is added to it.
 const LEADER_POLL_MS: u64 = 450;
 const LEADER_POLL_MS_MORE: u64 = 100;
 
@@ -61,8 +61,8 @@ impl RaftGroup {
         term
     }
 
-    /// Fails if a connected server claims to lead: without a quorum no server can have been
-    /// elected, and the former leader was replaced.
+    /// Fails if a connected server claims to lead. Tests call it when the connected servers are no quorum, and the
+    /// former leader was replaced.
     pub fn check_no_leader(&self) {
         if let Some((term, server)) = self.connected_leaders().first().copied() {
             let terms = (0..self.count()).filter_map(|other| Some((self.status(other)?.0, other)));

@@ -1,4 +1,4 @@
-//! Changes of members (§6), as an operator asks for them.
+//! Test helpers that request membership changes (§6), as an operator would.
 
 use labsim::time::Duration;
 use raft_config::Configuration;
@@ -9,33 +9,34 @@ use crate::events;
 use crate::testbed::server_id;
 use crate::watch::servers_of;
 
-/// The time that [`RaftGroup::change_members`] has.
+/// The time that [`RaftGroup::change_members`] waits for its change to be committed.
 const CHANGE_BUDGET: Duration = Duration::from_secs(15);
 /// How often a test looks at the configuration, and asks for the change again.
 const CHANGE_POLL: Duration = Duration::from_millis(200);
 
 impl RaftGroup {
-    /// The last configuration that any service has received, or else the first one.
+    /// Returns the last membership configuration that any server has applied, or else the initial one.
     pub fn configuration(&self) -> Configuration {
         let applied =
             self.shared.applies.lock().agreed().filter_map(|command| Configuration::from_command(command)).last();
         applied.unwrap_or_else(|| Configuration::Stable(servers_of(0..self.shared.first_members)))
     }
 
-    /// The latest configuration in a server's log. If it does not show its log, [`configuration`](Self::configuration).
+    /// Returns the latest configuration in a server's log, or [`configuration`](Self::configuration) if the server does
+    /// not publish its log.
     pub fn configuration_of(&self, server: usize) -> Configuration {
         let shown = self.shared.watchers.lock().configuration_of(server_id(server));
         shown.unwrap_or_else(|| self.configuration())
     }
 
-    /// Asks one server to change the members to these. Returns what [`start`](Self::start) does.
+    /// Asks one server to change the membership to `members`. Returns the same as [`start`](Self::start).
     pub fn offer_members(&self, server: usize, members: &[usize]) -> Option<(Index, Term)> {
         self.disturb();
         let old = self.configuration_of(server).old_and_new().0.clone();
         self.start(server, Configuration::CatchingUp { old, new: servers_of(members.iter().copied()) }.to_command())
     }
 
-    /// Changes the members to these, and waits until that is committed. Fails after 15 seconds.
+    /// Changes the membership to `members`, and waits until the change is committed. Fails after 15 seconds.
     pub fn change_members(&self, members: &[usize]) {
         let (since, new) = (labsim::elapsed(), servers_of(members.iter().copied()));
         let wanted = Configuration::Stable(new.clone());
@@ -67,7 +68,7 @@ impl RaftGroup {
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
 
-    /// True if some server may be no member.
+    /// Returns true if some server may be outside the cluster's membership.
     pub(crate) fn has_spare_servers(&self) -> bool {
         self.shared.first_members < self.count() || self.shared.watchers.lock().has_changes()
     }

@@ -1,4 +1,4 @@
-//! Commands that show whether they are still in memory.
+//! Counts the test's commands that are still in memory, to check that a snapshot frees the log.
 //!
 //! A log that has made a snapshot must remove the commands in it, in memory as well as on disk.
 //! From outside only the disk can be read. But a leader's log has the very command that a test
@@ -12,11 +12,11 @@ use raft_interface::Bytes;
 
 use super::RaftGroup;
 
-/// Makes the commands of a lab. Each has a clone of this until it is dropped.
+/// Creates test commands and counts those still in memory. Each command holds a clone of the `Arc` until it is dropped.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Memory(Arc<()>);
 
-/// The bytes of one command.
+/// The bytes of one command, with a handle that keeps the command counted until it is dropped.
 struct Counted {
     bytes: Vec<u8>,
     _held: Memory,
@@ -39,8 +39,8 @@ impl Memory {
 }
 
 impl RaftGroup {
-    /// How many commands that came from [`RaftGroup::any_command`] are still in memory: in a log, in a
-    /// message that is being sent, or with the caller.
+    /// Returns how many commands from [`RaftGroup::any_command`] are still in memory, in a log, a message or the
+    /// caller.
     pub fn commands_held(&self) -> u64 {
         self.shared.memory.held()
     }

@@ -49,12 +49,11 @@ pub use self::setup::{Service, Setup};
 pub use self::soft_limits::advice;
 pub use crate::testbed::{ClientHandle, RunArtifacts, TIME_LIMIT, Watching};
 
-/// A generous time for an election (RET in the course).
+/// A generous allowance for one election (`RaftElectionTimeout` in the Go course).
 pub const ELECTION_TIME: Duration = Duration::from_millis(1000);
 
-/// The latest start in the labs of the key-value service. A client calls again as soon as it has an
-/// answer: with threads that start at once it would make thousands of calls a second, which is
-/// impossible over a real network.
+/// The choices for the longest start delay of a thread in the key-value labs, in microseconds. Without a delay, a
+/// client would make thousands of calls a second, which is impossible over a real network.
 const KV_THREAD_START_US: [u64; 3] = [3000, 6000, 10000];
 
 /// The file in which servers keep their snapshot; all other files have Raft's state.
@@ -71,20 +70,21 @@ pub struct RaftGroup {
     shared: Arc<Shared>,
 }
 
-/// Makes a server that has a service of the test's choice on its Raft.
+/// A function that builds a server with a custom service on top of its Raft.
 type Constructor = Arc<dyn Fn(&Host, Start) -> Arc<dyn student::Server> + Send + Sync>;
 
 struct Shared {
-    /// None while a server is down. Never locked during a call to a server.
+    /// The running instance of each server, or `None` while it is down. The lock is never held during a call to a
+    /// server.
     servers: Mutex<Vec<Option<Arc<dyn student::Server>>>>,
-    /// How many of the servers are the first configuration.
+    /// The number of servers in the initial membership, counted from `S0`.
     first_members: usize,
     settings: Settings,
     service: Service,
-    /// Replaces the constructor of the key-value service.
+    /// A custom server constructor, which is used in place of that of the key-value service.
     constructor: Option<Constructor>,
     only: Option<u64>,
-    /// The key-value service answers reads without an entry in the log, if it can.
+    /// Whether the key-value service may answer reads without a log entry (ReadIndex), if it supports that.
     reads_by_index: bool,
     clients: Clients,
     snapshot_receivers: compaction::Receivers,
@@ -104,8 +104,8 @@ impl Deref for RaftGroup {
 }
 
 impl Testbed {
-    /// Adds a Raft group with watchers of its own, and starts its servers, which are called `name/S0`, `name/S1` and so on.
-    /// Whether the network is reliable, and how closely the run is watched, stay as the test's own setup has them.
+    /// Adds a Raft group with its own rule checks, and starts its servers, which are named `name/S0`, `name/S1` and so
+    /// on. The network's reliability and the level of checking stay as in the test's own setup.
     ///
     /// # Panics
     ///
@@ -115,8 +115,8 @@ impl Testbed {
         RaftGroup::launch(self, Some(name), setup.servers, &setup, None)
     }
 
-    /// Adds a Raft group whose servers are made by `constructor`: for another service on Raft than the key-value store,
-    /// such as a part of a sharded store. The group is treated as one of [`Setup::key_value`] is.
+    /// Adds a Raft group whose servers `constructor` builds, for a custom service such as one shard of a store. The
+    /// group is otherwise treated like one set up with [`Setup::key_value`].
     ///
     /// # Panics
     ///
@@ -135,13 +135,13 @@ impl Testbed {
 }
 
 impl RaftGroup {
-    /// Makes a testbed with the servers of `setup`, starts them and connects them all. Must be called in a world.
+    /// Creates a testbed with the servers of `setup`, and starts and connects them. Must be called inside a simulation.
     pub fn new(setup: &Setup, artifacts: RunArtifacts) -> Self {
         Self::with_first_members(setup.servers, setup, artifacts)
     }
 
-    /// Makes a testbed as [`new`](Self::new) does, where only the first servers are members (§6). The others wait until
-    /// they are added.
+    /// Creates a testbed as [`new`](Self::new) does, but with only the first `first_members` servers as members (§6).
+    /// The others wait until they are added.
     pub fn with_first_members(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
         let _ = artifacts.servers.set(setup.servers);
         let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts);
@@ -213,12 +213,12 @@ impl RaftGroup {
         }
     }
 
-    /// The watchers expect threads and disks to be this late.
+    /// Tells the rule checks to tolerate delays of threads and disks of up to `slack`.
     pub fn allow_slack(&self, slack: Duration) {
         self.shared.watchers.lock().allow(slack);
     }
 
-    /// A random command: in practice a different one each time.
+    /// Returns a random command, which in practice differs from all earlier ones.
     pub fn any_command(&self) -> Bytes {
         self.shared.memory.command(decimal(self.any_number()))
     }
@@ -227,13 +227,14 @@ impl RaftGroup {
         self.shared.servers.lock()[server].clone()
     }
 
-    /// Calls a server on the current thread, which acts for the server's node meanwhile. None if it is down, or crashes meanwhile.
+    /// Runs `call` on a server, with the current thread acting as a thread of its node. Returns `None` if the server is
+    /// down or crashes during the call.
     fn ask<T>(&self, server: usize, call: impl FnOnce(&dyn student::Server) -> T) -> Option<T> {
         let raft = self.raft(server)?;
         self.node(server).visit(move || call(&*raft)).ok()
     }
 
-    /// The term of a server that is up, and whether it claims to lead.
+    /// Returns a server's term and whether it claims to lead, or `None` if it is down.
     pub fn status(&self, server: usize) -> Option<(Term, bool)> {
         self.ask(server, |raft| raft.status())
     }
@@ -271,17 +272,17 @@ impl RaftGroup {
         files.iter().filter(|(name, _)| name == SNAPSHOT_FILE).map(|(_, bytes)| bytes).sum()
     }
 
-    /// The service on each server.
+    /// Returns which service runs on top of Raft on each server.
     pub fn service(&self) -> Service {
         self.shared.service
     }
 
-    /// The one scenario that an adversary is to play; None if it is to play all.
+    /// Returns the number of the only scenario that the adversary is to run, or `None` if it runs all.
     pub fn only(&self) -> Option<u64> {
         self.shared.only
     }
 
-    /// A line for each server, as the test sees it.
+    /// Returns one line of status for each server: its term, whether it leads, and its last applied index.
     pub fn describe(&self) -> String {
         let line = |id: usize| {
             let (name, cut) = (self.name_of(id), if self.is_connected(id) { "" } else { ", disconnected" });
@@ -296,7 +297,7 @@ impl RaftGroup {
     }
 }
 
-/// A number as a command: its decimal digits, so that a report can show it.
+/// Returns a command that holds the decimal digits of `number`, so that a report can show it.
 pub fn command(number: u64) -> Bytes {
     decimal(number).into()
 }

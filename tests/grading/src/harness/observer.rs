@@ -1,4 +1,4 @@
-//! Events of servers that are visible from outside, as they happen.
+//! Lets a test observe the externally visible events of servers at the moment when they happen.
 //!
 //! An observer is called on the very thread that causes the event, before that thread goes on. So a
 //! fault can occur at a moment that no clock could hit.
@@ -12,7 +12,7 @@ use super::{Lab, Shared};
 use crate::testbed::{GroupState, WeakTestbed};
 use crate::watch::MessageEvent;
 
-/// Something that a server does; `server` is its number.
+/// An event of a server that is visible from outside. In each variant, `server` is the server's number.
 #[derive(Clone, Copy, Debug)]
 #[expect(missing_docs, reason = "`server` means the same in all of them")]
 pub enum ServerEvent<'a> {
@@ -23,7 +23,7 @@ pub enum ServerEvent<'a> {
     /// A server's service has applied a command.
     Applies {
         server: usize,
-        /// No server has applied that index before.
+        /// True if no server has applied this index before.
         is_first: bool,
     },
     /// A server's service has received a snapshot to install.
@@ -33,27 +33,27 @@ pub enum ServerEvent<'a> {
     /// A server has written to its disk, or synced it.
     Writes {
         server: usize,
-        /// A file has become shorter.
+        /// True if the write has truncated a file.
         is_cut: bool,
     },
 }
 
-/// The events as a test of one's own receives them: with the types of the Raft under test.
+/// Converts server events into a form with the message types of the Raft under test, for a student's own tests.
 pub trait Events: 'static {
-    /// An event.
+    /// The event type that the test's callback receives.
     type Event<'a>;
 
-    /// Calls `callback` with this event, if there is a form of it.
+    /// Converts `event` to the test's event type and passes it to `callback`, if it can be converted.
     fn report(event: &ServerEvent<'_>, callback: &dyn Fn(&Self::Event<'_>));
 }
 
-/// Implemented for [`Lab`] once in a program, so that the compiler infers `E`, and with it the type of a closure's
-/// argument.
+/// A marker that a program implements once for [`Lab`], so that the compiler can infer `E` and with it the argument
+/// type of an observer closure.
 pub trait Reports<E: Events> {}
 
 type Callback = Box<dyn Fn(&ServerEvent<'_>) + Send + Sync>;
 
-/// The observer, if there is one.
+/// The slot for the callback that a test sets to observe server events.
 #[derive(Default)]
 pub(super) struct Observer(OnceLock<Callback>);
 
@@ -64,14 +64,14 @@ impl Observer {
         }
     }
 
-    /// Reports a step of a server on its disk.
+    /// Reports a server's disk write or sync to the observer.
     pub(super) fn show_written(&self, server: ServerId, change: &Change<'_>) {
         let is_cut = matches!(change, Change::File { before, after, .. } if after < before);
         self.show(&ServerEvent::Writes { server: server.0 as usize, is_cut });
     }
 }
 
-/// A lab that may no longer exist: for data that the lab itself owns.
+/// A weak reference to a `Lab`, for use in callbacks and other data that the lab itself owns.
 #[derive(Clone)]
 pub struct WeakLab {
     testbed: WeakTestbed,
@@ -80,7 +80,7 @@ pub struct WeakLab {
 }
 
 impl WeakLab {
-    /// The lab, unless the run is over.
+    /// Upgrades the weak reference to the lab. Returns `None` once the run is over.
     pub fn get(&self) -> Option<Lab> {
         Some(Lab { group: self.testbed.get()?.group_of(self.group.upgrade()?), shared: self.shared.upgrade()? })
     }
@@ -92,9 +92,8 @@ impl Lab {
         WeakLab { testbed: self.weak(), group: Arc::downgrade(self.state()), shared: Arc::downgrade(&self.shared) }
     }
 
-    /// Calls `callback` for all events from now on, after the watchers have judged them. It must not
-    /// wait, and must own no lab. It may crash servers, even the one whose event it is, and change
-    /// links; during a disk write it may only crash.
+    /// Calls `callback` for each server event from now on, after the rule checks. The callback must not block or own a
+    /// `Lab`. It may crash servers, even the event's own, and change links. During a disk write it may only crash.
     ///
     /// # Panics
     ///
@@ -106,7 +105,7 @@ impl Lab {
         self.on_event(move |event| E::report(event, &callback));
     }
 
-    /// Sets the observer, which gets messages in the types of `raft_interface`.
+    /// Sets the callback that observes server events. It gets messages in the types of `raft_interface`.
     pub(crate) fn on_event(&self, callback: impl Fn(&ServerEvent<'_>) + Send + Sync + 'static) {
         let set = self.shared.observer.0.set(Box::new(callback));
         assert!(set.is_ok(), "there is an observer already");

@@ -1,4 +1,4 @@
-//! How the servers of a Raft group start, stop, and serve.
+//! Starts and stops the servers of a Raft group, and runs the test's service on each of them.
 //!
 //! Each server has a service, which records the commands that it receives, and makes a snapshot of
 //! them now and then.
@@ -16,7 +16,7 @@ use crate::student::{Server, Start, Unstarted, student};
 use crate::testbed::{Group, Program, server_id};
 use crate::watch::{Goal, threads};
 
-/// Calls of a server that was killed may take this long to end.
+/// The time that the RPCs of a killed server are given to end.
 const LAST_CALL: Duration = Duration::from_secs(8);
 
 impl Program for Shared {
@@ -38,8 +38,8 @@ impl Program for Shared {
 }
 
 impl RaftGroup {
-    /// Kills all servers that are up, and warns of each of their threads that waits for ever afterwards. This is for the
-    /// end of a test: afterwards a panic of any node is forgiven.
+    /// Calls `kill` on all running servers at the end of a test, and warns of each thread that does not end. After
+    /// this, a panic on any node is ignored.
     pub fn kill_all(&self) {
         let begun = labsim::elapsed();
         self.note_fault(format!("{:.3}s all servers are killed, and their threads should end", begun.as_secs_f64()));
@@ -108,14 +108,14 @@ impl RaftGroup {
         }
     }
 
-    /// Lets a service read its snapshot by itself if its server has restarted, and counts the snapshot as applied without
-    /// having sent it. Does so for all servers.
+    /// Restores each service from its snapshot if its restarted server counts that snapshot as applied but never
+    /// delivered it.
     pub(crate) fn restore_snapshots(&self) {
         (0..self.count()).for_each(|server| self.restore_snapshot(server_id(server), None));
     }
 
-    /// Lets a service read its snapshot by itself, with a warning, if its server has restarted and goes on behind that
-    /// snapshot without sending it. `before` is the index before a command that the service receives now.
+    /// Restores a service from its snapshot, with a warning, if its restarted server continues without delivering that
+    /// snapshot. `before` is the index before the command that the service is receiving now.
     fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
         if self.snapshot_every().is_none() || self.shared.applies.lock().last(me) > 0 {
             return; // Nearly always.
@@ -136,8 +136,7 @@ impl RaftGroup {
         }
     }
 
-    /// The service on a server: it records what it receives, and makes a snapshot of that now and
-    /// then.
+    /// Handles one `ApplyMsg` as the test's service: records and checks it, and takes a snapshot when one is due.
     fn serve(&self, me: ServerId, raft: &dyn Server, message: &ApplyMsg) {
         let (at, server) = (labsim::elapsed(), me.0 as usize);
         let (judged, event) = match message {

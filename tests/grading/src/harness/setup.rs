@@ -1,14 +1,15 @@
-//! The Raft group that a test asks for.
+//! The `Setup` of a test, which describes its Raft group: the servers, the network and the service.
 
 use labsim::decision::{self, Kind, Name};
 use raft_interface::Index;
 
 use crate::testbed::Watching;
 
-/// The owner of the decisions about the size of the first added group, above the owners of any client.
+/// The spacing of the owner ids that name each added group's size decisions for shrinking. It is above all clients'
+/// ids.
 const GROUP_OWNERS: u64 = 0x1000_0000;
 
-/// The setup of a test, or of one Raft group in it.
+/// The description of the cluster that a test runs on, or of one Raft group in it.
 #[derive(Clone, Copy, Debug)]
 pub struct Setup {
     /// The number of servers.
@@ -17,17 +18,17 @@ pub struct Setup {
     pub reliable: bool,
     /// The service on each server, on top of Raft.
     pub service: Service,
-    /// The most entries in an AppendEntries: one of these numbers, drawn for each run.
+    /// The choices for the maximum number of entries in one AppendEntries. Each run draws one of them.
     pub batches: &'static [usize],
-    /// The setup under a given seed, if the seed decides more than random numbers.
+    /// A function that derives the setup from the run's seed, for a test whose setup varies with the seed.
     pub drawn: Option<fn(u64) -> Setup>,
-    /// No server crashes, and nothing need be on a disk.
+    /// True if no server crashes in the test, so that nothing has to be saved on disk.
     pub volatile: bool,
-    /// How closely the run is watched.
+    /// How thoroughly the rules are checked during the run.
     pub watching: Watching,
-    /// If given, the only scenario that an adversary plays.
+    /// The number of the only scenario that the adversary runs. `None` runs them all.
     pub only: Option<u64>,
-    /// The fewest servers of a shrunk run, if the test is [flexible](Self::flexible).
+    /// The fewest servers that shrinking may reduce a failing run to, if the test is [flexible](Self::flexible).
     pub fewest_servers: Option<usize>,
 }
 
@@ -48,7 +49,7 @@ impl Setup {
         }
     }
 
-    /// No servers, and a network that loses nothing: for a test that adds groups of its own to the testbed.
+    /// Returns a setup with no servers and a reliable network, for a test that adds its own groups to the testbed.
     pub const fn empty() -> Self {
         Self::reliable(0)
     }
@@ -58,34 +59,34 @@ impl Setup {
         Self { reliable: false, ..Self::reliable(servers) }
     }
 
-    /// This setup without crashes: what a server promises need not be on its disk.
+    /// Marks the test as free of crashes, so that servers need not save their state on disk.
     pub const fn volatile(self) -> Self {
         Self { volatile: true, ..self }
     }
 
-    /// This setup with the key-value service, which makes a snapshot when the log has this number of
-    /// bytes.
+    /// Selects the key-value service, which takes a snapshot when its log reaches `max_raft_state` bytes.
     pub const fn key_value(self, max_raft_state: Option<usize>) -> Self {
         Self { service: Service::KeyValue { max_raft_state }, ..self }
     }
 
-    /// This setup with a service that makes a snapshot at every index for which `index + 1` is a
-    /// multiple of `every`.
+    /// Selects a recording service that takes a snapshot whenever `index + 1` is a multiple of `every`.
     pub const fn snapshot_every(self, every: Index) -> Self {
         Self { service: Service::Recorder { snapshot_every: Some(every) }, ..self }
     }
 
-    /// This setup for a test whose verdicts hold whichever of its faults are left out, and with as few servers as this.
+    /// Allows shrinking to drop any of the test's faults, and to use as few as `fewest_servers`. The test's checks must
+    /// stay valid then.
     pub const fn flexible(self, fewest_servers: usize) -> Self {
         Self { fewest_servers: Some(fewest_servers), ..self }
     }
 
-    /// This setup with the servers that the calling thread's run keeps. They go two at a time.
+    /// Returns this setup with the number of servers that shrinking keeps in the current run. They are removed in
+    /// pairs.
     pub(crate) fn kept(&self) -> Self {
         self.kept_in_group(0)
     }
 
-    /// This setup with the servers that the run keeps of a group. The groups that a test adds count from 1.
+    /// Returns this setup with the number of servers that shrinking keeps in a group. Added groups are numbered from 1.
     pub(super) fn kept_in_group(&self, group: u64) -> Self {
         let fewest = self.fewest_servers.unwrap_or(self.servers).min(self.servers);
         let mut servers = fewest;
@@ -101,23 +102,23 @@ impl Setup {
         Self { servers, ..*self }
     }
 
-    /// The setup under this seed.
+    /// Returns the setup that a run with this seed uses.
     pub fn under(&self, seed: u64) -> Self {
         self.drawn.map_or(*self, |draw| Self { only: self.only, ..draw(seed) })
     }
 }
 
-/// The service on each server, on top of Raft.
+/// The service that runs on top of Raft on each server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Service {
     /// A service that records the commands that it receives, and compares them with those that the others received.
     Recorder {
-        /// The service makes a snapshot at every index for which `index + 1` is a multiple of this.
+        /// If set, the service takes a snapshot whenever `index + 1` is a multiple of this number.
         snapshot_every: Option<Index>,
     },
     /// The key-value service.
     KeyValue {
-        /// The service makes a snapshot when the log has this number of bytes. None: never.
+        /// The log size in bytes at which the service takes a snapshot. `None` turns snapshots off.
         max_raft_state: Option<usize>,
     },
 }

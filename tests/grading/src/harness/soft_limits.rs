@@ -1,4 +1,4 @@
-//! Thrift: resources that a run used although a frugal program does not need them. No rule forbids it.
+//! Soft limits, which warn when a run uses more resources than an efficient program needs. No rule forbids that.
 //!
 //! Each figure has a usual amount: more is a warning, and the run goes on. A
 //! figure is only recorded if nothing but the program explains it. So leaders and the speed of
@@ -13,21 +13,20 @@ use super::{RaftGroup, Service};
 use crate::check::{Code, Finding, ResourceUsage, figures};
 use crate::student::student;
 
-/// The leaders in a run whose network only loses messages: one is expected. Several lost heartbeats in a row may cost
-/// another.
+/// The soft limit on the number of leaders in a run whose only faults are lost messages. One leader is expected, but
+/// several lost heartbeats in a row may cause another election.
 const LEADERS: u64 = 6;
-/// The mean time from a client's call to its answer in milliseconds, if several clients call at
-/// once and the network loses nothing.
+/// The soft limit on the mean duration of a call in milliseconds, with concurrent clients on a reliable network.
 const CALL_MS: u64 = 30;
-/// The snapshots that a server makes for a hundred commands, if its log has to stay short.
+/// The soft limit on a server's snapshots per hundred commands, when its log has to stay short.
 const SNAPSHOTS: u64 = 10;
-/// The bytes that a server writes to its disk for each command, if it makes snapshots.
+/// The soft limit on the bytes that a server writes to its disk per command, when it takes snapshots.
 const DISK_BYTES: u64 = 2000;
 
-/// The name of the figure that counts by how much a batch was too long.
+/// The name of the measure of how many entries an AppendEntries had beyond the batch limit.
 const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendEntries";
 
-/// Advice for a program that uses more than the usual amount of `what`.
+/// Returns advice for a program that exceeds the soft limit on the measure named `what`, if there is any.
 pub fn advice(what: &str) -> Option<String> {
     let helps = match what {
         figures::LEADERS => {
@@ -53,8 +52,8 @@ pub fn advice(what: &str) -> Option<String> {
 }
 
 impl RaftGroup {
-    /// Records how much a run used of something that has only a usual amount. `what` continues the sentence after a
-    /// number. Of several runs, the highest amount counts.
+    /// Records that a run used `most` of a resource, and warns if that exceeds the soft limit `usual`. `what` is the
+    /// text after the number in the warning. Of several runs, the highest amount counts.
     pub fn thrift(&self, most: u64, usual: u64, what: &str) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
@@ -65,7 +64,7 @@ impl RaftGroup {
         }
     }
 
-    /// Records the figures of all groups of a run whose test has finished.
+    /// Records the resource usage and the coverage of all groups, after the test has finished.
     pub fn sum_up(&self) {
         self.sum_up_groups();
     }

@@ -1,4 +1,4 @@
-//! How a test ends a run in which it has waited in vain: with the watchers' diagnosis, and the threads that are blocked.
+//! Builds the failure for a test whose wait has timed out, with a diagnosis and the threads that are blocked.
 //!
 //! `watch/diagnosis.rs` says what the servers did meanwhile.
 
@@ -15,19 +15,18 @@ use crate::watch::{self, Diagnosis};
 
 /// A thread counts as blocked if it has waited this long.
 const BLOCKED_MIN: Duration = Duration::from_secs(1);
-/// How many blocked threads a finding names.
+/// The most blocked threads that a finding lists.
 const THREADS_NAMED: usize = 3;
 
 impl RaftGroup {
-    /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`,
-    /// and `message` is what the test waited for. The watchers add what `servers` have been doing
-    /// instead since that moment.
+    /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`, and `message` says
+    /// what the test waited for. The report adds what `servers` did from the time `since` on.
     pub fn fail_waiting(&self, rule: &'static str, since: Duration, servers: &[usize], message: &str) -> ! {
         self.end(self.waited_in_vain(rule == Rule::NoLeader.id(), since, servers, message, None))
     }
 
-    /// The finding of [`fail_waiting`](Self::fail_waiting). `called_at` is the start of a client's call that has no
-    /// answer.
+    /// Builds the finding that [`fail_waiting`](Self::fail_waiting) reports. `called_at` is the start of a client's
+    /// unanswered call, if any.
     pub(super) fn waited_in_vain(
         &self,
         for_leader: bool,
@@ -77,8 +76,8 @@ impl RaftGroup {
         finding
     }
 
-    /// The threads of these servers that have long waited in a send or for a lock; if a client waits, also the threads
-    /// that serve a call and wait for anything. Of several at one place only the first counts.
+    /// Returns the threads of these servers that are long blocked in a send or on a lock, one for each source line. If
+    /// a client is waiting, RPC handlers that are blocked on anything count too.
     ///
     /// The threads of the diagnosed server come first, and of those a thread in a send: others may be waiting for it.
     fn blocked_threads(

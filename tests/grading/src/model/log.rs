@@ -1,8 +1,8 @@
-//! A mirror of a server's log, which follows the server's views or the events of a record.
+//! A copy of a server's log, rebuilt from the states that the server publishes or from the events of a recorded run.
 
 use raft_interface::{EntryId, Index, Shown, Term, View};
 
-/// A server's log, from the entry after its snapshot on.
+/// A copy of a server's log after its snapshot, with the term and the digest of each entry.
 #[derive(Clone, Default, Debug)]
 pub struct Log {
     /// The last entry in the snapshot.
@@ -12,7 +12,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// The last entry.
+    /// Returns the term and index of the last entry, which is the snapshot's last if the log is empty.
     pub fn last(&self) -> EntryId {
         EntryId {
             term: self.entries.last().map_or(self.base.term, |(term, _)| *term),
@@ -20,7 +20,7 @@ impl Log {
         }
     }
 
-    /// The entry at an index that is after the snapshot.
+    /// Returns the entry at `index`, or `None` if it is in the snapshot or beyond the end of the log.
     pub fn at(&self, index: Index) -> Option<Shown> {
         item_after(&self.entries, self.base.index, index).map(shown)
     }
@@ -40,7 +40,8 @@ impl Log {
         (self.base.index + 1..).zip(self.entries.iter().map(shown))
     }
 
-    /// Applies a view. Returns the entries that were removed, other than into a snapshot, and the first one's index.
+    /// Updates the log from a server's published view. Returns the first truncated index and the truncated entries, if
+    /// any. Entries that went into a snapshot do not count.
     pub fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
         let from = view.changed_from.max(view.base.index + 1).max(self.base.index + 1);
         let removed = self.truncate(from);
@@ -75,7 +76,7 @@ fn shown(&(term, digest): &(Term, u64)) -> Shown {
     Shown { term, digest }
 }
 
-/// The item of an index in a list that begins after the index `base`.
+/// Returns the item for a log index from a list whose first item has the index `base + 1`.
 pub fn item_after<T>(items: &[T], base: Index, index: Index) -> Option<&T> {
     items.get(usize::try_from(index.checked_sub(base + 1)?).ok()?)
 }

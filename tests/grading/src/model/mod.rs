@@ -1,4 +1,4 @@
-//! The parts of Raft that the watchers, the recorder and the stories all have to know, each written once.
+//! The Raft concepts that the rule checks, the recorder and the failure reports share: a log copy, and majorities.
 //!
 //! | file | has |
 //! |---|---|

@@ -1,9 +1,9 @@
-//! Majorities. While the members change, a decision may need a majority of each of two sets (§6).
+//! Computes majorities. During a membership change, a decision may need a majority of each of two sets (§6).
 
 use raft_config::{Configuration, Servers};
 use raft_interface::ServerId;
 
-/// These servers of a lab, with their addresses.
+/// Builds a membership set from server numbers, with the addresses `S0`, `S1` and so on.
 pub fn servers_of(ids: impl IntoIterator<Item = usize>) -> Servers {
     ids.into_iter().map(|id| (id as u32, format!("S{id}"))).collect()
 }
@@ -13,7 +13,8 @@ pub fn majority_of(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// The highest value that a majority of each set of voters has reached; for a yes or no, whether they say yes.
+/// Returns the highest value that a majority of each voter set has reached. For a `bool`, that is whether all those
+/// majorities say true.
 pub fn by_majority<T: Ord + Default>(configuration: &Configuration, value: impl Fn(ServerId) -> T) -> T {
     let reached = |voters: &Servers| {
         let mut values: Vec<T> = voters.keys().map(|id| value(ServerId(*id))).collect();

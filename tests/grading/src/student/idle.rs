@@ -1,4 +1,5 @@
-//! The student of this crate's unit tests, whose servers do nothing. Tests that need a Raft are in `tests/course`.
+//! A stub `Student` for this crate's unit tests, whose servers do nothing. Tests that need a Raft are in
+//! `tests/course`.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The adversary's test of each part.
+//! Lists the adversary tests, one for each lab part, which inject randomly drawn fault scenarios.
 
 use super::part_3b::MAX_RAFT_STATE;
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};
@@ -32,21 +32,21 @@ pub(super) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::LeaderDeposed, Goal::SnapshotInstalled]),
 ];
 
-/// The recipe of each test in [`TESTS`].
+/// The adversary's recipe (its choice of faults) for each test in [`TESTS`], in the same order.
 const RECIPES: [&Recipe; 7] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_2E, &RECIPE_3A, &RECIPE_3B];
 
-/// The recipe of the test with this name, if it is a test of the adversary.
+/// Returns the recipe (choice of faults) of the adversary test with this name, or `None` for any other test.
 pub(super) fn recipe(name: &str) -> Option<&'static Recipe> {
     let number = TESTS.iter().position(|test| test.name == name)?;
     Some(RECIPES[number])
 }
 
-/// A setup that depends on the seed.
+/// Returns a setup that `draw` derives from the seed of each run.
 const fn drawn(draw: fn(u64) -> Setup) -> Setup {
     Setup { drawn: Some(draw), ..Setup::reliable(5) }
 }
 
-/// The setup of a run with that seed.
+/// Returns the cluster setup that the adversary's recipe yields for this seed.
 fn setup(recipe: &Recipe, seed: u64) -> Setup {
     let plan = Plan::draw(recipe, seed);
     let batches: &[usize] = match plan.batch_entries {
@@ -62,7 +62,7 @@ fn setup(recipe: &Recipe, seed: u64) -> Setup {
     Setup { batches, service, volatile, ..Setup::reliable(plan.servers).flexible(fewest) }
 }
 
-/// The setup of a run of the key-value service with this seed.
+/// Returns the cluster setup that the recipe yields for this seed, with the key-value service on each server.
 fn key_value(recipe: &Recipe, seed: u64) -> Setup {
     setup(recipe, seed).key_value(if recipe.allowed.snapshots { MAX_RAFT_STATE } else { None })
 }

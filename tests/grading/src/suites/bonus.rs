@@ -1,4 +1,4 @@
-//! Finds out from a student's sources whether a bonus is begun.
+//! Detects from a student's source code whether they have started a bonus part.
 
 use std::fs;
 use std::path::Path;

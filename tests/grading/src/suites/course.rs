@@ -1,4 +1,4 @@
-//! Joins the compiled tests with the workspace's course, which gives them their points and chooses the parts.
+//! Combines the compiled tests with the workspace's course configuration, which sets their points and picks the parts.
 //!
 //! The course is read once for each process. If it has a mistake, the registry has the default course, and
 //! [`check_course`] returns the mistake, which a command has to report before it grades anything.
@@ -11,10 +11,10 @@ use course_config::{COURSE_FILE, Course, Metadata, workspace_around};
 
 use super::{LabTest, Part, bonus, compiled_tests};
 
-/// The course as this workspace has it.
+/// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
     pub(super) course: Course,
-    /// The number of the student's handout. It is None outside of a workspace too.
+    /// The number of the handout that the student's workspace came from. `None` if it has none, or outside a workspace.
     pub(super) handout: Option<i64>,
     pub(super) parts: Vec<Part>,
     /// The tests of `parts`, with their points.
@@ -23,7 +23,7 @@ pub(super) struct Workspace {
     mistake: Option<String>,
 }
 
-/// The workspace around the working folder, or else the workspace in which this program was built.
+/// Returns the workspace that contains the working directory, or else the one in which this program was built.
 pub(super) fn workspace() -> &'static Workspace {
     static WORKSPACE: LazyLock<Workspace> = LazyLock::new(|| {
         let around = workspace_around(&std::env::current_dir().unwrap_or_default());
@@ -46,7 +46,7 @@ pub fn check_course() -> Result<(), String> {
     workspace().mistake.clone().map_or(Ok(()), Err)
 }
 
-/// A digest of the points of all tests and of the weights. Cards with different digests count differently.
+/// Returns a digest of all tests' points and of the weights. Score cards with different digests are not comparable.
 pub fn points_digest() -> String {
     let (course, mut hasher) = (&workspace().course, DefaultHasher::new());
     course.parts.iter().for_each(|part| part.tests.hash(&mut hasher));
@@ -92,7 +92,7 @@ impl Workspace {
     }
 }
 
-/// Refuses a part or a test that the course lists and that is not compiled in.
+/// Returns an error if the course lists a part or a test that is not compiled into this program.
 fn check_names(part: &course_config::Part) -> Result<(), String> {
     let name = &part.name;
     let known: Vec<&str> = compiled_tests().filter(|test| test.part.name == name).map(|test| test.name).collect();

@@ -4,7 +4,7 @@ use super::{LabTest, PART_2E, Setup, part_2e};
 use crate::harness::{Lab, RunArtifacts};
 
 impl LabTest {
-    /// Starts its cluster, with its setup under the seed of this world.
+    /// Starts the cluster for this test. `setup` is the test's setup for the seed of the current simulation.
     pub fn lab(&self, setup: &Setup, artifacts: RunArtifacts) -> Lab {
         let setup = &setup.kept();
         if self.part.name != PART_2E.name {

@@ -1,4 +1,4 @@
-//! The registry: every lab test, its part, its points, and its body.
+//! The registry of all lab tests, with the part, the points and the body of each.
 //!
 //! `cargo test` and `cargo lab` read this one list. A test's full name is its name in the course,
 //! followed by `_` and its part. Points and seeds come from `tests/course.toml`.
@@ -34,29 +34,29 @@ use crate::watch::Goal;
 pub struct Part {
     /// The part's name in lower case, which also ends the names of its tests: `2a`.
     pub name: &'static str,
-    /// The part's subject.
+    /// The part's title, such as `leader election`.
     pub title: &'static str,
 }
 
-/// Leader election and heartbeats.
+/// Lab part 2A, which covers leader election and heartbeats.
 pub const PART_2A: Part = Part { name: "2a", title: "leader election" };
 
-/// Replication and agreement.
+/// Lab part 2B, which covers log replication and agreement.
 pub const PART_2B: Part = Part { name: "2b", title: "log agreement" };
 
-/// Crashes and bad networks.
+/// Lab part 2C, which covers persistence under crashes and unreliable networks.
 pub const PART_2C: Part = Part { name: "2c", title: "persistence" };
 
-/// Snapshots.
+/// Lab part 2D, which covers snapshots.
 pub const PART_2D: Part = Part { name: "2d", title: "log compaction" };
 
-/// Membership changes: a bonus.
+/// Lab part 2E, a bonus that covers membership changes.
 pub const PART_2E: Part = Part { name: "2e", title: "membership changes" };
 
-/// A key-value service on Raft.
+/// Lab part 3A, which covers a key-value service on Raft.
 pub const PART_3A: Part = Part { name: "3a", title: "key-value service" };
 
-/// The key-value service with snapshots.
+/// Lab part 3B, which adds snapshots to the key-value service.
 pub const PART_3B: Part = Part { name: "3b", title: "key-value service with snapshots" };
 
 /// One graded test.
@@ -64,42 +64,43 @@ pub const PART_3B: Part = Part { name: "3b", title: "key-value service with snap
 pub struct LabTest {
     /// The test's full name: `initial_election_2a`.
     pub name: &'static str,
-    /// The part that it grades.
+    /// The lab part that the test belongs to.
     pub part: Part,
     /// What the test shows, in one line.
     pub title: &'static str,
-    /// The points for passing it.
+    /// The points for passing the test.
     pub points: u32,
     /// The cluster that the test runs on.
     pub setup: Setup,
-    /// The coverage goals that a sweep over seeds must reach.
+    /// The situations, such as a split vote, that the test must reach at least once when it is run with many seeds.
     pub must_see: &'static [Goal],
-    /// The test itself.
+    /// The function that runs the test.
     pub body: fn(&Lab),
 }
 
-/// An entry in a part's list of tests. The registry adds the points that the course gives it.
+/// Creates an entry for a part's list of tests. The registry adds its points from the course configuration.
 const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> LabTest {
     LabTest { name, part, title: "", points: 0, setup, must_see: &[], body }
 }
 
 impl LabTest {
-    /// This test with a title.
+    /// Sets the test's title, which says in one line what it shows.
     const fn shows(self, title: &'static str) -> Self {
         Self { title, ..self }
     }
 
-    /// This test with coverage goals.
+    /// Sets the coverage goals that the test must reach over many seeds.
     const fn must_see(self, must_see: &'static [Goal]) -> Self {
         Self { must_see, ..self }
     }
 
-    /// False for a test of a bonus that the student has not begun. Such a test runs only when it is named.
+    /// Returns false if the test belongs to a bonus part that the student has not started. It then runs only when
+    /// named.
     pub fn is_expected(&self) -> bool {
         !course::is_untouched_bonus(self.part.name)
     }
 
-    /// The number of seeds that this test has in a graded run.
+    /// Returns the number of seeds with which this test is run for grading.
     pub fn seeds(&self) -> u64 {
         let seeds = &workspace().course.seeds;
         let usual = if self.setup.drawn.is_some() { &seeds.adversary } else { &seeds.default };
@@ -152,7 +153,7 @@ impl Registry {
         self.tests.iter().copied()
     }
 
-    /// The test with this full name, which may be one scenario of an adversary.
+    /// Returns the test with this full name. The name may also select a single scenario of an adversary test.
     pub fn find(&self, name: &str) -> Option<&'static LabTest> {
         self.all().find(|test| test.name == name).or_else(|| self.find_only(name))
     }

@@ -18,8 +18,7 @@ pub(super) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
 ];
 
-/// How many calls three servers may make in a second without events. A leader's heartbeats are
-/// twenty: ten to each of the others.
+/// The most RPCs that three idle servers may make in a second. A leader's heartbeats account for twenty of them.
 pub(super) const IDLE_CALLS_MAX: u64 = 3 * 20;
 
 /// 2A. A leader is elected, and its heartbeats keep it in that role (§5.2). The course's

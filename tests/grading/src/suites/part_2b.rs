@@ -1,4 +1,4 @@
-//! Part 2B: the log, and agreement on it (§5.3, §5.4.1).
+//! The tests of lab part 2B, on log replication and agreement (§5.3, §5.4.1).
 
 use super::part_2a::IDLE_CALLS_MAX;
 use super::{LabTest, PART_2B, Setup, test};
@@ -33,19 +33,19 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_2B, "count_2b", THREE, count).shows("no more calls than agreement needs"),
 ];
 
-/// Fails unless a command was committed at the index where it had to be.
+/// Fails unless `index`, where a command was committed, is the expected index `due`.
 fn expect_index(lab: &Lab, index: u64, due: u64) {
     lab.expect(index == due, "Leaders.2", || {
         format!("a command was committed at index {index}, and {due} comes next{}", lab.explain_index(due))
     });
 }
 
-/// The server that comes `steps` after another, in a circle.
+/// Returns the number of the server that is `steps` after `server`, wrapping around at the end.
 fn after(lab: &Lab, server: usize, steps: usize) -> usize {
     (server + steps) % lab.count()
 }
 
-/// 2B. Three commands, one by one, take the first three indexes.
+/// 2B. Shows that three commands, submitted one after another, are committed at indexes 1, 2 and 3.
 fn basic_agree(lab: &Lab) {
     for index in 1..=3 {
         lab.check_not_committed(index);
@@ -57,8 +57,8 @@ fn basic_agree(lab: &Lab) {
 fn rpc_bytes(lab: &Lab) {
     const COMMANDS: u64 = 10;
     const COMMAND_BYTES: u64 = 5000;
-    /// Ten commands to two peers are 100,000 bytes. Twice that is allowed: a Raft may not know at
-    /// once that a peer has received them.
+    /// The limit on the bytes sent: twice the 100,000 that ten commands to two peers need, because a leader may resend
+    /// entries before it learns that they have arrived.
     const BYTES_MAX: u64 = 4 * COMMANDS * COMMAND_BYTES;
 
     lab.one(command(99), 3, Retry::No);
@@ -128,8 +128,8 @@ fn fail_agree(lab: &Lab) {
     lab.one(command(107), 3, Retry::Yes);
 }
 
-/// 2B. A leader that keeps one of four peers commits nothing; when the others return, the commands
-/// that it accepted alone may be replaced.
+/// 2B. Shows that a leader that reaches only one of its four peers commits nothing. When the others return, the
+/// commands that it accepted meanwhile may be replaced.
 fn fail_no_agree(lab: &Lab) {
     lab.one(command(10), 5, Retry::No);
     let leader = lab.check_one_leader();
@@ -156,8 +156,8 @@ fn fail_no_agree(lab: &Lab) {
     lab.one(command(1000), 5, Retry::Yes);
 }
 
-/// Calls `body` with a leader. Repeats that if it returns None, since the term has moved on: then commands that were
-/// accepted may be lost.
+/// Calls `body` with the current leader, and retries if it returns `None`. That means that the term has changed, so
+/// accepted commands may be lost.
 fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     const TRIES: u32 = 5;
     const PAUSE: Duration = Duration::from_secs(3);
@@ -178,7 +178,7 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
 }
 
-/// 2B. Five threads offer commands to one leader at once.
+/// 2B. Shows that the commands that five threads offer to one leader concurrently are all committed.
 fn concurrent_starts(lab: &Lab) {
     const THREADS: u64 = 5;
 
@@ -205,8 +205,8 @@ fn concurrent_starts(lab: &Lab) {
     });
 }
 
-/// 2B. A leader that was cut off accepted commands that no other server has. They are replaced; so
-/// are those of the next leader.
+/// 2B. Shows that the uncommitted entries of a leader that was cut off are replaced when it rejoins. The next leader is
+/// then cut off and rejoins too.
 fn rejoin(lab: &Lab) {
     lab.one(command(101), 3, Retry::Yes);
     let first = lab.check_one_leader();
@@ -276,7 +276,7 @@ fn backup(lab: &Lab) {
     lab.one(lab.any_command(), 5, Retry::Yes);
 }
 
-/// 2B. Elections, agreement and idleness cost no more calls than they need.
+/// 2B. Shows that an election, agreement on commands and an idle cluster each stay within a limit on RPCs.
 fn count(lab: &Lab) {
     const COMMANDS: u64 = 10;
     // The course allows 30. A candidate that has no answer may ask again (§5.1): with split votes, that took up to 48.

@@ -1,4 +1,4 @@
-//! Part 2C: the data that survives crashes, and bad networks (Figure 2's first box, §5.4).
+//! The tests of lab part 2C, on persistence across crashes and on unreliable networks (Figure 2's first box, §5.4).
 
 use super::{LabTest, PART_2C, Setup, test};
 use crate::check::Code;
@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// On a network as bad as that of `figure8_unreliable`, short messages make too little progress.
+/// The setup of `figure8_unreliable`. It allows large batches, as small ones make too little progress on its network.
 const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).flexible(3) };
 
 /// The tests of this part.
@@ -40,8 +40,8 @@ pub(super) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::LeaderDeposed]),
 ];
 
-/// 2C. Servers crash one at a time and all at once: the leader, a follower, and one that is cut
-/// off. The commands that they agreed on stay.
+/// 2C. Shows that committed commands survive crashes of all servers at once, of the leader, and of a server that is cut
+/// off.
 fn persist1(lab: &Lab) {
     lab.one(command(11), 3, Retry::Yes);
     lab.restart_all();
@@ -70,8 +70,8 @@ fn persist1(lab: &Lab) {
     lab.one(command(16), 3, Retry::Yes);
 }
 
-/// 2C. Of five servers, changing groups of three are up. Each majority shares a server with the one
-/// before, and that is enough.
+/// 2C. Shows that the log survives while changing groups of three of the five servers are up, because each majority
+/// shares a server with the one before.
 fn persist2(lab: &Lab) {
     const ROUNDS: u32 = 5;
 
@@ -106,8 +106,8 @@ fn persist2(lab: &Lab) {
     lab.one(command(1000), 5, Retry::Yes);
 }
 
-/// 2C. The leader and a follower crash. The leader comes back to a server that has missed some
-/// entries, and then the follower comes back.
+/// 2C. Shows that agreement continues after the leader and a follower crash, and the leader restarts next to a server
+/// that has missed entries. The follower restarts last.
 fn persist3(lab: &Lab) {
     lab.one(command(101), 3, Retry::Yes);
     let leader = lab.check_one_leader();
@@ -124,15 +124,15 @@ fn persist3(lab: &Lab) {
     lab.one(command(104), 3, Retry::Yes);
 }
 
-/// How a test named after Figure 8 loses servers.
+/// The way in which a Figure 8 test takes servers away and brings them back, by crashing or by disconnecting them.
 struct Losses {
     lose: fn(&Lab, usize),
     is_there: fn(&Lab, usize) -> bool,
     bring_back: fn(&Lab, usize),
 }
 
-/// Offers a command to each server, and loses the last one that accepted it soon afterwards, in each of these rounds.
-/// Servers come back if fewer than a majority are there.
+/// In each round, offers a command to every server, and soon takes away the last one that accepted it. A server is
+/// brought back when fewer than a majority are left.
 fn lose_leaders(lab: &Lab, rounds: Range<u64>, losses: &Losses) {
     const PAUSE_MS: u64 = 13;
     const LONG_PAUSE_MS: u64 = 500;
@@ -156,8 +156,8 @@ fn lose_leaders(lab: &Lab, rounds: Range<u64>, losses: &Losses) {
     }
 }
 
-/// 2C. A leader crashes soon after it accepted a command, a thousand times: logs end in entries of
-/// many terms, and committed entries must not be replaced (Figure 8, §5.4.2).
+/// 2C. Shows that no committed entry is replaced when leaders crash soon after accepting a command, a thousand times.
+/// The logs then end in entries of many terms (Figure 8, §5.4.2).
 fn figure8(lab: &Lab) {
     lab.one(lab.any_command(), 1, Retry::Yes);
     lose_leaders(lab, 0..1000, &Losses { lose: Lab::crash, is_there: Lab::is_up, bring_back: Lab::restart });
@@ -165,7 +165,7 @@ fn figure8(lab: &Lab) {
     lab.one(lab.any_command(), lab.count(), Retry::Yes);
 }
 
-/// 2C. Many clients at once, over a network that loses one message in ten.
+/// 2C. Shows that many concurrent clients get their commands committed on a network that loses one message in ten.
 fn unreliable_agree(lab: &Lab) {
     const ROUNDS: u32 = 49;
     const CLIENTS: u64 = 4;
@@ -187,12 +187,12 @@ fn unreliable_agree(lab: &Lab) {
     lab.one(command(100), lab.count(), Retry::Yes);
 }
 
-/// 2C. As `figure8`, with leaders that are cut off instead of crashed, and replies that come
-/// seconds late.
+/// 2C. Shows that no committed entry is replaced when leaders are cut off again and again, and replies come seconds
+/// late. It is `figure8` without crashes.
 fn figure8_unreliable(lab: &Lab) {
-    /// Two answers in three are late by 200 ms or more here. A leader that steps down if it does not hear from a
-    /// majority in time is right to do so, and is often deposed: within the course's 10 s, one such cluster in a
-    /// thousand does not agree.
+    /// The time allowed for the final agreement. Two replies in three are 200 ms or more late here, which often deposes
+    /// a leader that rightly steps down without a majority. With the course's 10 s, one such cluster in a thousand
+    /// would fail.
     const LAST_AGREEMENT: Duration = Duration::from_secs(30);
 
     let lose = |lab: &Lab, leader| {
@@ -209,8 +209,8 @@ fn figure8_unreliable(lab: &Lab) {
     lab.one_within(LAST_AGREEMENT, lab.any_command(), lab.count(), Retry::Yes);
 }
 
-/// 2C. Clients remember the commands that they saw committed. However many servers were cut off and
-/// crashed meanwhile, all of those commands are in the log at the end.
+/// 2C. Shows that every command that a client saw committed is in the final log, although servers are cut off and
+/// crashed at random.
 fn churn(lab: &Lab) {
     const CLIENTS: u64 = 3;
     const ROUNDS: u32 = 20;
@@ -263,7 +263,8 @@ fn churn(lab: &Lab) {
     }
 }
 
-/// Offers one command after the other, and records those that it saw committed.
+/// Runs one client of the churn test, which offers commands until `stop`, and adds those that it sees committed to
+/// `seen`.
 fn churn_client(lab: &Lab, number: u64, stop: &AtomicBool, seen: &Mutex<Vec<Bytes>>) {
     const POLLS_MS: [u64; 5] = [10, 20, 50, 100, 200];
     const PAUSE_MS: u64 = 80;

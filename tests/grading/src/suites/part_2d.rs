@@ -7,15 +7,14 @@ use crate::check::Code;
 use crate::harness::{Lab, Retry};
 use crate::watch::Goal;
 
-/// A service makes a snapshot after this number of commands.
+/// The number of commands after which the test's service takes a snapshot.
 const SNAPSHOT_EVERY: u64 = 10;
 
-/// The most that Raft's state may ever take on a disk, in bytes: the log after a
-/// snapshot, the term and the vote.
+/// The limit in bytes on Raft's persistent state without the snapshot: the remaining log, the term and the vote.
 const STATE_BYTES_MAX: u64 = 1999;
 
-/// The most commands that may be in memory while all servers are well: the commands since the last
-/// snapshot, and as many that are being removed.
+/// The most commands that may be in memory while all servers are healthy: those since the last snapshot, and as many
+/// again that are being discarded.
 const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
 
 const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
@@ -43,7 +42,7 @@ pub(super) const TESTS: &[LabTest] = &[
         .shows("a restart does not forget the snapshot of the one before"),
 ];
 
-/// The fault of a server while the others go on.
+/// What happens to one server in each round of a snapshot test, while the others continue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Fault {
     None,
@@ -51,8 +50,8 @@ enum Fault {
     Crash,
 }
 
-/// 2D. One server is away while the others make snapshots. When it returns, the entries that it
-/// lacks are no longer in any log.
+/// 2D. Shows that logs stay short, and that a server catches up after missing entries that the others have compacted
+/// into snapshots.
 fn snapshots(lab: &Lab, fault: Fault) {
     const ROUNDS: u32 = 30;
     const STARTS_MIN: u64 = 5;
@@ -122,8 +121,7 @@ fn snapshot_all_crash(lab: &Lab) {
     }
 }
 
-/// 2D. A restart reads the snapshot, and a second restart finds it again: the first one has changed
-/// next to nothing, and must not have lost it.
+/// 2D. Shows that a snapshot survives two restarts in a row: the little that is saved between them must not erase it.
 fn snapshot_init(lab: &Lab) {
     lab.one(lab.any_command(), 3, Retry::Yes);
     // Enough for a snapshot.

@@ -31,7 +31,7 @@ pub(super) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::SnapshotInstalled]),
 ];
 
-/// A lab of [`Lab::new`] begins with all its servers as members.
+/// Reduces the membership to the three `FIRST` servers, because [`Lab::new`] makes all servers members.
 fn begin(lab: &Lab) {
     if lab.configuration().members().count() > FIRST.len() {
         lab.change_members(&FIRST);
@@ -46,7 +46,7 @@ fn without(servers: &[usize], server: usize) -> Vec<usize> {
     servers.iter().copied().filter(|other| *other != server).collect()
 }
 
-/// Waits until a server's log has such a configuration, for an election's time at most.
+/// Waits, for at most `ELECTION_TIME`, until the latest configuration in a server's log satisfies `is_it`.
 fn reaches(lab: &Lab, server: usize, is_it: impl Fn(&Configuration) -> bool) {
     let deadline = labsim::elapsed() + ELECTION_TIME;
     while !is_it(&lab.configuration_of(server)) && labsim::elapsed() < deadline {
@@ -58,13 +58,13 @@ fn is_joint(configuration: &Configuration) -> bool {
     matches!(configuration, Configuration::Joint { .. })
 }
 
-/// Offers each server a command, and lets time pass. The watchers judge what is committed.
+/// Offers each server a command and waits, so that the rule checks catch any commit that should not happen.
 fn tempt(lab: &Lab) {
     (0..lab.count()).for_each(|server| _ = lab.start(server, lab.any_command()));
     lab.run_for(ELECTION_TIME);
 }
 
-/// 2E. Added servers get the whole log, count, and are remembered after a crash.
+/// 2E. Shows that added servers get the whole log, count towards the majority, and are still members after a crash.
 fn add_servers(lab: &Lab) {
     begin(lab);
     agree(lab, 3);
@@ -78,7 +78,8 @@ fn add_servers(lab: &Lab) {
     agree(lab, 5);
 }
 
-/// 2E. A leader that reaches only the new servers commits nothing. One that reaches only the old ones goes on.
+/// 2E. Shows that new servers do not count while they catch up: a leader that reaches only them commits nothing, and
+/// one that reaches only the old servers goes on.
 fn catch_up(lab: &Lab) {
     begin(lab);
     let all = [FIRST, SPARE].concat();
@@ -99,7 +100,8 @@ fn catch_up(lab: &Lab) {
     agree(lab, 4);
 }
 
-/// 2E. The cluster is split while the joint configuration is on its way, and then its leader restarts.
+/// 2E. Shows that the joint configuration needs both majorities, by splitting the cluster during the change and
+/// restarting its leader.
 fn both_majorities(lab: &Lab) {
     begin(lab);
     let (mut old, mut new) = (FIRST, SPARE);
@@ -127,7 +129,7 @@ fn both_majorities(lab: &Lab) {
     agree(lab, 3);
 }
 
-/// 2E. A leader goes on until its removal is committed, by the others alone.
+/// 2E. Shows that a leader that removes itself leads until the removal is committed, without counting itself.
 fn remove_leader(lab: &Lab) {
     let mut members = vec![0, 1, 2, 3];
     lab.change_members(&members);
@@ -154,7 +156,8 @@ fn remove_leader(lab: &Lab) {
     agree(lab, 3);
 }
 
-/// 2E. A server that has missed its removal asks for votes for ever.
+/// 2E. Shows that a removed server, which has missed its removal and keeps asking for votes, does not depose the
+/// leader.
 fn removed_server(lab: &Lab) {
     agree(lab, 3);
     let removed = (lab.check_one_leader() + 1) % 3;
@@ -175,7 +178,8 @@ fn removed_server(lab: &Lab) {
     agree(lab, 2);
 }
 
-/// 2E. Servers know the members from their own snapshots, and from those that they are sent.
+/// 2E. Shows that all servers can be replaced, and that servers learn the membership from their own and from received
+/// snapshots.
 fn replace_all(lab: &Lab) {
     let make_snapshot = |servers| (0..=SNAPSHOT_EVERY).for_each(|_| agree(lab, servers));
     make_snapshot(3);

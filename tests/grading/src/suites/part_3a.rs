@@ -10,8 +10,7 @@ use super::{LabTest, PART_3A, Setup, test};
 use crate::check::{Code, Finding};
 use crate::harness::{ELECTION_TIME, Lab};
 
-/// How long 1000 successive appends of one client may take: 33.3 ms each, a third of a heartbeat
-/// interval.
+/// The time limit for 1000 successive appends of one client. That is 33.3 ms each, a third of a heartbeat interval.
 const SPEED_LIMIT: Duration = Duration::from_millis(33_300);
 
 const RELIABLE: Setup = Setup::reliable(5).key_value(None).flexible(3);
@@ -47,7 +46,7 @@ pub(super) const TESTS: &[LabTest] = &[
         .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
 ];
 
-/// A client that appends repeatedly waits for a majority each time, and for nothing else.
+/// Shows that successive appends are fast, because each waits only for a majority and not for the next heartbeat.
 pub(super) fn speed(lab: &Lab) {
     const APPENDS: u64 = 1000;
 
@@ -77,8 +76,7 @@ pub(super) fn speed(lab: &Lab) {
     }
 }
 
-/// Clients append to the same key. In the end it has every append, and those of each client in the
-/// order in which they were made.
+/// Shows that when several clients append to one key, each append is there once, and each client's are in order.
 fn unreliable_one_key(lab: &Lab) {
     const CLIENTS: u64 = 5;
     const APPENDS: u64 = 10;

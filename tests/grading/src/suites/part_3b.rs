@@ -8,10 +8,10 @@ use super::workload::{crashes_and_partitions, shared_keys, text, workload};
 use super::{LabTest, PART_3B, Setup, test};
 use crate::harness::{Client, ELECTION_TIME, Lab};
 
-/// A snapshot is due when the log has this number of bytes.
+/// The log size in bytes at which the key-value service has to take a snapshot.
 pub(super) const MAX_RAFT_STATE: Option<usize> = Some(1000);
 
-/// The allowed size of a snapshot with one key, a value of one digit, and a few clients.
+/// The size limit in bytes for a snapshot with one key, a value of one digit, and a few clients.
 const SMALL_SNAPSHOT: u64 = 500;
 
 const RELIABLE: Setup = Setup::reliable(5).key_value(MAX_RAFT_STATE).flexible(3);
@@ -39,10 +39,11 @@ pub(super) const TESTS: &[LabTest] = &[
         .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
 ];
 
-/// One server misses entries that the others have only in their snapshots. It gets a snapshot, and later it is the only
-/// server that can lead: then clients read the store that it has made of that snapshot.
+/// Shows that a lagging server is sent a snapshot and restores the store from it. The server is then made the leader,
+/// so that clients read that store.
 fn snapshot_rpc(lab: &Lab) {
-    /// The first puts have a key each. No later entry tells a server their values.
+    /// The number of initial puts that each have their own key, so that a server can learn their values only from the
+    /// snapshot.
     const KEYS: u64 = 50;
     let value = |number| text(0, 0, number);
 
@@ -99,14 +100,14 @@ fn snapshot_rpc(lab: &Lab) {
     lab.judge_history();
 }
 
-/// The appends of part 3A's test are too many for a log without snapshots.
+/// Runs the speed test of part 3A with snapshots, and checks that the logs stay short despite its many appends.
 fn speed_with_snapshots(lab: &Lab) {
     speed(lab);
     lab.run_for(ELECTION_TIME);
     lab.check_sizes();
 }
 
-/// One key is written again and again. The snapshot has its present value, and not the earlier ones.
+/// Shows that a snapshot stays small when one key is overwritten many times, as it keeps only the current value.
 fn snapshot_size(lab: &Lab) {
     const ROUNDS: u32 = 200;
 

@@ -1,4 +1,4 @@
-//! Which demands hold in a workspace: the demands of the handout that its student was given.
+//! Chooses the scoring rules of a workspace from the version of the handout that its student was given.
 //!
 //! A new demand would take points from a program that was right when it was written. So the workspace's `Cargo.toml`
 //! names its handout, and newer demands cost nothing there:
@@ -18,20 +18,20 @@ use course_config::Weights;
 
 use super::course::{check_course, workspace};
 
-/// What costs points besides failed runs.
+/// The scoring rules, which say what costs points besides failed runs.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub enum Scoring {
     /// Only failed runs cost points: handout 1.
     FailuresOnly,
-    /// Each figure above its usual limit costs a tenth of its test: handout 2.
+    /// Each exceeded soft limit on resources costs a tenth of the test's points (handout 2).
     Thrift,
     /// Warnings and safety violations cost points: handout 3.
     ByHarm(Weights),
 }
 
 impl Scoring {
-    /// The scoring of the workspace around the working folder.
+    /// Returns the scoring rules of the workspace that contains the working directory.
     ///
     /// # Errors
     ///
@@ -46,7 +46,7 @@ impl Scoring {
     }
 }
 
-/// True if waste costs points in the workspace around the working folder.
+/// Returns true if exceeding a soft limit on resources costs points in the current workspace.
 pub fn demands_thrift() -> bool {
     Scoring::of_workspace() != Ok(Scoring::FailuresOnly)
 }

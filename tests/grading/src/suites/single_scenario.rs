@@ -1,8 +1,8 @@
-//! One scenario of an adversary by itself.
+//! Runs a single scenario of an adversary test as a test of its own.
 //!
-//! It is a test of its own, with a name that chooses it on the command line: `adversary_2b --only
-//! 3`. So where runs are counted by the names of their tests, it is never mistaken for the whole
-//! test. It earns no points, and need not reach the whole test's coverage goals.
+//! Such a test has its own name, which selects it on the command line: `adversary_2b --only 3`. So where runs are
+//! counted by test name, it is never mistaken for the whole test. It earns no points, and need not reach the whole
+//! test's coverage goals.
 //!
 //! Scenarios are defined in `adversary`.
 
@@ -10,17 +10,17 @@ use parking_lot::Mutex;
 
 use super::{LabTest, Registry, Setup, adversary};
 
-/// The part of such a test's name between the name of the whole test and the number.
+/// The separator between the test's name and the scenario's number, as in `adversary_2b --only 3`.
 const ONLY: &str = " --only ";
 
 impl LabTest {
-    /// The names of the scenarios that this test plays, in the order of their numbers. Only an adversary has any.
+    /// Returns the names of this test's scenarios, in the order of their numbers. Only adversary tests have any.
     pub fn scenarios(&self) -> Vec<&'static str> {
         let recipe = adversary::recipe(self.name);
         recipe.map_or_else(Vec::new, |recipe| recipe.scenarios().map(|kind| kind.name()).collect())
     }
 
-    /// This test with only the scenario of this number.
+    /// Returns a variant of this adversary test that runs only the scenario with this number.
     ///
     /// # Errors
     ///
@@ -50,7 +50,7 @@ impl LabTest {
 }
 
 impl Registry {
-    /// The test with one scenario that has this name.
+    /// Returns the single-scenario test with a name such as `adversary_2b --only 3`.
     pub(super) fn find_only(&self, name: &str) -> Option<&'static LabTest> {
         let (whole, number) = name.split_once(ONLY)?;
         self.find(whole)?.only(number.parse().ok()?).ok()

@@ -1,6 +1,5 @@
-//! The work of clients in most tests of the key-value service: they write and read for a while, as
-//! fast as they get answers. Whatever happens to servers and network meanwhile, the answers are
-//! those of one store.
+//! The client workload of most key-value tests. Clients read and write as fast as they can while faults are injected,
+//! and their history must be linearizable.
 
 use std::sync::Arc;
 
@@ -13,10 +12,10 @@ use crate::harness::{Client, ELECTION_TIME, Lab, Timetable};
 /// How long the clients work in each round.
 const ROUND: Duration = Duration::from_secs(5);
 const ROUNDS: u32 = 3;
-/// How long they work before the first partition, if there are any.
+/// How long the clients work before the first partition, in a test that has partitions.
 const QUIET: Duration = Duration::from_secs(1);
 
-/// A complication of a workload.
+/// An option that makes a workload harder.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum With {
     /// The servers are split in two again and again.
@@ -27,7 +26,7 @@ pub(super) enum With {
     SharedKeys,
 }
 
-/// Lets this number of clients work at a time, and judges all answers.
+/// Runs this number of concurrent clients for several rounds, and checks that their history is linearizable.
 pub(super) fn workload(lab: &Lab, clients: u64, with: &[With]) {
     let shared_keys = with.contains(&With::SharedKeys).then_some(clients);
     for round in 0..ROUNDS {
@@ -77,17 +76,17 @@ pub(super) fn workload(lab: &Lab, clients: u64, with: &[With]) {
     lab.judge_history();
 }
 
-/// Five clients, while servers crash and are split.
+/// Runs a workload of five clients, with crashes and partitions.
 pub(super) fn crashes_and_partitions(lab: &Lab) {
     workload(lab, 5, &[With::Crashes, With::Partitions]);
 }
 
-/// Fifteen clients that write each other's keys, while servers crash and are split.
+/// Runs a workload of fifteen clients that write each other's keys, with crashes and partitions.
 pub(super) fn shared_keys(lab: &Lab) {
     workload(lab, 15, &[With::Crashes, With::Partitions, With::SharedKeys]);
 }
 
-/// One client's round. Returns how often it has appended to its own key; None if a smaller run leaves it out.
+/// Runs one client for one round. Returns its number of writes, or `None` if shrinking has removed the client.
 fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> Option<u64> {
     let mut timetable = Some(Timetable::new(round, number)).filter(|timetable| timetable.is_kept(client))?;
     let own = number.to_string();
@@ -129,12 +128,12 @@ fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, 
     Some(appends)
 }
 
-/// A text that only this client appends, and only in this round.
+/// Returns a value to append that is unique to this round, client and count.
 pub(super) fn text(round: u32, client: u64, count: u64) -> String {
     format!("x {client} {round}.{count} y")
 }
 
-/// A client's key has each of its appends once, in order, and nothing else.
+/// Checks that the key of client `of` holds exactly its `count` appends of this round, in order.
 pub(super) fn expect_appends(client: &mut Client, round: u32, of: u64, count: u64) {
     let expected: String = (0..count).map(|number| text(round, of, number)).collect();
     client.expect(&of.to_string(), &expected);

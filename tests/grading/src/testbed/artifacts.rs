@@ -1,4 +1,4 @@
-//! What a run leaves to the runner.
+//! The data that a run collects for the test runner, such as coverage, traffic, warnings and faults.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
@@ -18,20 +18,20 @@ pub struct RunArtifacts {
     pub sights: Arc<Mutex<Coverage>>,
     /// The messages that the network has carried.
     pub traffic: Arc<Mutex<Traffic>>,
-    /// Things worth a mention that are no failures.
+    /// The warnings of the run, which do not fail it.
     pub warnings: Arc<Mutex<Vec<String>>>,
-    /// The faults of the servers, one per line.
+    /// A line of description for each fault that was injected.
     pub faults: Arc<Mutex<Vec<String>>>,
-    /// How much the run used of things that have a limit, by their names.
+    /// The run's usage of each limited resource, by the resource's name.
     pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
-    /// When the servers were killed, if they were.
+    /// The time at which the test called `kill` on all servers, if it did.
     pub killed: Arc<Mutex<Option<Duration>>>,
     /// The number of servers that the test's setup has asked for. Groups that the test adds are not counted.
     pub servers: Arc<OnceLock<usize>>,
-    /// The run has left out a fault that the test may rely on.
+    /// True if shrinking has removed a fault that the test's own checks may rely on.
     pub is_off_script: Arc<AtomicBool>,
-    /// The failure does not count: the test's expectation needs a fault that the run has left out.
+    /// True if the run's failure does not count, because the failed check relies on a fault that shrinking has removed.
     pub is_excused: Arc<AtomicBool>,
-    /// The watchers of the first Raft group.
+    /// The rule checks (watchers) of the first Raft group.
     pub watchers: Arc<OnceLock<Arc<Mutex<Watchers>>>>,
 }

@@ -1,4 +1,4 @@
-//! What shrinking may leave out of a test: faults, rounds, commands and pauses.
+//! Marks the faults, rounds, commands and pauses of a test as decisions, which shrinking may remove from a failing run.
 //!
 //! Every crash and every cut is a [decision]. But most tests are scripts whose expectations need their
 //! faults: "there is no leader now" is wrong if the cut before it is left out. So once a fault is left out, the test's
@@ -13,23 +13,24 @@ use labsim::time::Duration;
 
 use super::Testbed;
 
-/// The number of lanes in a round. Each counts its decisions by itself, so that threads do not change each other's names.
+/// The number of lanes in a test round. A lane numbers the shrinkable decisions of one thread, so that threads do not
+/// change each other's numbering.
 pub(crate) const LANES: u64 = 0x100;
 
-/// The counters by which a run names its decisions.
+/// The counters that give each shrinkable decision of a run a stable name.
 #[derive(Default)]
 pub(super) struct DecisionCounts {
-    /// The present round, from 1 on.
+    /// The number of the current test round, counted from 1.
     round: u64,
-    /// By kind and owner.
+    /// The number of decisions so far, for each kind and owner (a round and a lane).
     counts: BTreeMap<(Kind, u64), u64>,
-    /// A fault was left out.
+    /// True once shrinking has removed a fault from this run.
     lacks_a_fault: bool,
 }
 
 impl Testbed {
-    /// Begins a part of the test that shrinking may leave out, and returns whether it is played. Each part has its own
-    /// number, by which its faults are named.
+    /// Begins a round of the test, and returns false if shrinking has removed it. Each round needs its own `number`,
+    /// which identifies its faults.
     pub fn plays(&self, number: u64, text: impl Fn() -> String) -> bool {
         self.begin_round(number);
         // The decision stores the generator's position, so removing earlier rounds does not change this round's draws.
@@ -41,7 +42,7 @@ impl Testbed {
         decision::keeps(name, text)
     }
 
-    /// True once the run has left out a fault.
+    /// Returns true once shrinking has removed a fault from this run.
     pub(super) fn lacks_a_fault(&self) -> bool {
         self.state.decisions.lock().lacks_a_fault
     }
@@ -50,12 +51,13 @@ impl Testbed {
         self.state.decisions.lock().round = number.wrapping_add(1);
     }
 
-    /// The rounds among `0..count` that are [played](Self::plays).
+    /// Iterates over the rounds in `0..count` that shrinking has not removed (see [`plays`](Self::plays)).
     pub fn rounds(&self, count: u32) -> impl Iterator<Item = u32> {
         (0..count).filter(|round| self.plays((*round).into(), || format!("the test plays round {round}")))
     }
 
-    /// True if the run keeps the next decision of this kind in this lane. Lane 0 is that of the test's own thread.
+    /// Returns true unless shrinking has removed the next decision of this kind in `lane`. Each thread counts its
+    /// decisions in its own lane, and lane 0 is the test's main thread.
     pub fn keeps(&self, kind: Kind, lane: u64, text: impl Fn() -> String) -> bool {
         !decision::may_calm() || self.keeps_next(kind, lane, &text)
     }
@@ -76,13 +78,13 @@ impl Testbed {
         is_kept
     }
 
-    /// True if the run keeps the test's next fault. For faults that are made with `change_link` or
-    /// `join`; all other functions ask by themselves.
+    /// Returns true unless shrinking has removed the test's next fault. Call it before a fault made with `change_link`
+    /// or `join`. The other fault functions call it themselves.
     pub fn keeps_fault(&self, text: impl Fn() -> String) -> bool {
         self.keeps(Kind::Fault, 0, text)
     }
 
-    /// What the run keeps of a pause that no verdict depends on.
+    /// Returns `pause`, or zero if shrinking has removed it. Use it only for pauses that no check depends on.
     pub(crate) fn kept_pause(&self, pause: Duration) -> Duration {
         let is_kept =
             !pause.is_zero() && self.keeps(Kind::Pause, 0, || format!("the test waits {} ms", pause.as_millis()));

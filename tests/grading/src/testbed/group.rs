@@ -15,14 +15,14 @@ use crate::check::{Code, Finding};
 use crate::events;
 use crate::topology::GroupLayout;
 
-/// The latest start of a new thread, in microseconds: drawn for each group of a run.
+/// The choices for the longest start delay of a new thread, in microseconds. One is drawn for each group of a run.
 ///
 /// On a busy machine threads start late. If all start at once, a vote is won before the next
 /// server's timer fires, and a Raft whose timeouts are all the same looks fine.
 pub(crate) const THREAD_START_US: [u64; 5] = [0, 0, 200, 1000, 5000];
 
-/// Servers that run one program, each on a node of its own, and are numbered from 0. A group has the methods of its
-/// [`Testbed`] too; a verdict that is given through a group names that group. Clones refer to the same group.
+/// A group of servers that run one program, each on its own node, numbered from 0. It has the methods of its
+/// [`Testbed`] too, and a failure reported through it names the group. Clones refer to the same group.
 #[derive(Clone)]
 pub struct Group {
     pub(super) testbed: Testbed,
@@ -31,7 +31,7 @@ pub struct Group {
 
 pub(crate) struct GroupState {
     layout: GroupLayout,
-    /// Never locked during a call to a server.
+    /// The node and the status of each server. The lock is never held during a call to a server.
     pub(super) servers: Mutex<Vec<Server>>,
     program: Arc<dyn Program>,
 }
@@ -40,25 +40,26 @@ pub(crate) struct GroupState {
 pub(super) struct Server {
     pub(super) node: Node,
     is_up: bool,
-    /// The test has not cut the server off. A link needs both of its ends connected.
+    /// False while the test has disconnected the server. A link works only if both of its ends are connected.
     pub(super) is_connected: bool,
 }
 
-/// What the servers of a group run.
+/// The program that the servers of a group run, with the hooks that start and stop one server.
 pub(crate) trait Program: Send + Sync {
     /// Starts a server whose node is up. Returns false if the node has crashed meanwhile.
     fn start(self: Arc<Self>, group: &Group, server: usize) -> bool;
 
-    /// Forgets a server, and calls `crash`. That does not return if the calling thread is the server's.
+    /// Drops a server's instance, and calls `crash`, which does not return if the calling thread belongs to that
+    /// server.
     fn stop(&self, _server: usize, crash: &dyn Fn()) {
         crash();
     }
 
-    /// Records the figures of a run whose test has finished.
+    /// Records the group's resource usage and coverage, after the test has finished.
     fn sum_up(self: Arc<Self>, _group: &Group) {}
 }
 
-/// A program that is given as the constructor of its service.
+/// A `Program` that consists only of a function that builds a server's RPC service.
 struct Constructor(Box<dyn Fn(&Host) -> Service + Send + Sync>);
 
 impl Program for Constructor {
@@ -71,8 +72,8 @@ impl Program for Constructor {
 }
 
 impl Testbed {
-    /// Adds a group of servers, and starts them. `constructor` runs on a server's node at each of its starts, and returns
-    /// the methods that others call. The servers are called `name/S0`, `name/S1` and so on.
+    /// Adds a group of servers named `name/S0`, `name/S1` and so on, and starts them. `constructor` runs on a server's
+    /// node at each of its starts, and returns its RPC service.
     ///
     /// # Panics
     ///
@@ -101,7 +102,7 @@ impl Testbed {
         Stream::new(self.state.seed, "weather", 0, self.next_group())
     }
 
-    /// Makes the nodes of a group, on which a thread starts up to `start_delay` late, and then the group's program.
+    /// Creates the nodes of a new group, and then its program. Threads on these nodes start up to `start_delay` late.
     pub(crate) fn add_group<P: Program + 'static>(
         &self,
         name: Option<&str>,
@@ -141,7 +142,7 @@ impl Testbed {
         Group { testbed: Self { state: Arc::clone(&self.state), scope: state.layout.name.clone() }, state }
     }
 
-    /// Records the figures of all groups, when the test has finished.
+    /// Records the resource usage and the coverage of all groups, after the test has finished.
     pub(crate) fn sum_up_groups(&self) {
         let groups = self.state.groups.lock().clone();
         for state in groups {
@@ -174,7 +175,7 @@ impl Group {
         self.state.layout.name_of(server_id(server))
     }
 
-    /// Servers of the group in a sentence.
+    /// Lists the names of these servers for use in a sentence, such as `S0, S1 and S2`.
     pub(crate) fn listed(&self, servers: impl IntoIterator<Item = usize>) -> String {
         let names: Vec<_> = servers.into_iter().map(|server| self.name_of(server)).collect();
         match &names[..] {
@@ -214,7 +215,7 @@ impl Group {
         }
     }
 
-    /// Crashes a server, without a decision that shrinking could leave out.
+    /// Crashes a server unconditionally, so that shrinking cannot remove this crash.
     pub(crate) fn stop(&self, server: usize) {
         self.disturb();
         let node = self.node(server);
@@ -226,8 +227,8 @@ impl Group {
         });
     }
 
-    /// Starts a server that is down from its disk. Its links stay as they are. It may be down again when this returns: an
-    /// observer may crash it.
+    /// Restarts a crashed server from its disk, leaving its links as they are. An observer may crash it again before
+    /// this returns.
     pub fn restart(&self, server: usize) {
         if self.is_up(server) && self.lacks_a_fault() {
             return; // Its crash was left out.
@@ -262,7 +263,7 @@ impl Group {
         }
     }
 
-    /// Runs the constructor of a server on the server's node. None if that life of the node ends meanwhile.
+    /// Runs a server's constructor on its node. Returns `None` if the node's incarnation `life` crashes meanwhile.
     pub(crate) fn construct<T: Send + 'static>(
         &self,
         server: usize,

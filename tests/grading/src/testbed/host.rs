@@ -1,4 +1,4 @@
-//! The node of a server or of a client as its program sees it, and the clients of a testbed.
+//! `Host`, the handle that a server or client has to its node, and the functions that run the clients of a testbed.
 
 use labrpc::ClientEnd;
 use labsim::channel::{self, Receiver, RecvTimeoutError};
@@ -9,7 +9,7 @@ use super::{Group, TIME_LIMIT, Testbed, WeakTestbed, server_id};
 use crate::check::{Code, Finding};
 use crate::topology::Topology;
 
-/// How often a test looks at a client that it waits for.
+/// The interval at which a test polls a client that it waits for.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The node on which a server or a client runs. A service may keep a clone, to reach groups that are added later.
@@ -20,7 +20,7 @@ pub struct Host {
     number: usize,
 }
 
-/// A client that has been given a task.
+/// A handle with which a test waits for the result of a client's task.
 pub struct ClientHandle<T> {
     pub(crate) number: u64,
     done: Receiver<T>,
@@ -32,12 +32,12 @@ impl Host {
         self.number
     }
 
-    /// The simulated machine, which has the disk.
+    /// Returns the simulated machine that this server or client runs on, which owns its disk.
     pub fn node(&self) -> Node {
         self.node
     }
 
-    /// An end for each server of the group with this name. The group of a test's setup has the empty name.
+    /// Returns an RPC client end for each server of the named group. The group of a test's setup has the empty name.
     ///
     /// # Panics
     ///
@@ -50,7 +50,8 @@ impl Host {
         servers.map(|server| testbed.network().end(self.node, server)).collect()
     }
 
-    /// Makes a client and runs its task, on a thread of its node. The result is sent before the client is dropped.
+    /// Builds a client with `make` and runs `task` on it, on a thread of this node. The result is sent before the
+    /// client is dropped.
     pub(crate) fn run<C, T: Send + 'static>(
         self,
         make: impl FnOnce(&Self) -> C + Send + 'static,

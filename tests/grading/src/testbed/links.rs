@@ -1,4 +1,4 @@
-//! Cuts, partitions, and other parts that can be slow or lossy.
+//! Injects and repairs network faults (cuts, partitions and held messages), and slows disks and threads down.
 //!
 //! A link is one direction between two nodes. A fault of one server, such as `disconnect` or `mute`, affects its links to
 //! the servers of all groups, and not its links to clients. Whether a test has a server connected is a setting beside the
@@ -59,8 +59,7 @@ impl Group {
         self.change_link(other, one, |link| link.up = up);
     }
 
-    /// Splits the group in two: the given servers can reach each other, and so can all
-    /// others. Clients can still reach the servers that they know.
+    /// Partitions the group into `side` and the remaining servers. Clients can still reach the servers that they know.
     pub fn split(&self, side: &[usize]) {
         let names = |is_in| self.listed((0..self.count()).filter(|server| side.contains(server) == is_in));
         // A split that is left out still ends the one before it.
@@ -76,28 +75,28 @@ impl Group {
         }
     }
 
-    /// Cuts the messages that a server sends: it still receives.
+    /// Drops all messages that a server sends to other servers. It still receives theirs.
     pub fn mute(&self, server: usize) {
         if self.keeps_fault(|| format!("all messages from {} are lost", self.name_of(server))) {
             self.change_links_from(server, |link| link.up = false);
         }
     }
 
-    /// Cuts the messages to a server: it can still send.
+    /// Drops all messages that other servers send to this server. It can still send.
     pub fn deafen(&self, server: usize) {
         if self.keeps_fault(|| format!("all messages to {} are lost", self.name_of(server))) {
             self.change_links_to(server, |link| link.up = false);
         }
     }
 
-    /// Holds back the messages that a server sends, or delivers all of them at once.
+    /// Holds back the messages that a server sends if `held` is true, and otherwise releases them all at once.
     pub fn hold_from(&self, server: usize, held: bool) {
         if !held || self.keeps_fault(|| format!("all messages from {} are held back", self.name_of(server))) {
             self.change_links_from(server, |link| link.held = held);
         }
     }
 
-    /// Holds back the messages to a server, or delivers all of them at once.
+    /// Holds back the messages to a server if `held` is true, and otherwise releases them all at once.
     pub fn hold_to(&self, server: usize, held: bool) {
         if !held || self.keeps_fault(|| format!("all messages to {} are held back", self.name_of(server))) {
             self.change_links_to(server, |link| link.held = held);
@@ -125,14 +124,14 @@ impl Group {
         }
     }
 
-    /// From now on every client can reach all servers of the group.
+    /// Connects every existing client to all servers of the group.
     pub fn connect_clients(&self) {
         for client in self.clients() {
             (0..self.count()).for_each(|server| join_nodes(client, self.node(server), true));
         }
     }
 
-    /// Changes the links from all present clients to all servers of the group.
+    /// Applies `change` to the link from each existing client to each server of the group.
     pub fn change_client_requests(&self, change: impl Fn(&mut Link)) {
         for client in self.clients() {
             (0..self.count()).for_each(|server| links::change(client, self.node(server), &change));
@@ -150,18 +149,18 @@ impl Group {
         (0..self.count()).for_each(|server| self.hold_from(server, false));
     }
 
-    /// From now on a sync of a server that is up takes up to this long.
+    /// Makes each later disk sync of a running server take a random time of up to `longest`.
     pub fn set_sync_delay(&self, server: usize, longest: Duration) {
         self.node(server).disk().set_sync_delay(Duration::ZERO..longest);
     }
 
-    /// From now on a thread of a server starts up to this late.
+    /// Makes each new thread of a server start after a random delay of up to `longest`.
     pub fn set_start_delay(&self, server: usize, longest: Duration) {
         self.node(server).set_start_delay(Duration::ZERO..longest);
     }
 
-    /// Makes the links between this group and all servers perfect, and so delivers the messages that are held back. Connects
-    /// the group's servers, and starts the servers that are down.
+    /// Removes all faults from the links of this group's servers, which releases the messages that are held back.
+    /// Reconnects the servers, and restarts those that are down.
     pub fn heal(&self) {
         self.connect_all();
         for server in 0..self.count() {
@@ -184,7 +183,7 @@ impl Group {
         self.network().set_long_reordering(false);
     }
 
-    /// The other servers of all groups.
+    /// Returns the servers of all groups, except for `server` itself.
     fn peers(&self, server: usize) -> Vec<Server> {
         let (own, groups) = (self.node(server), self.testbed.state.groups.lock());
         groups.iter().flat_map(|group| group.servers.lock().clone()).filter(|peer| peer.node != own).collect()

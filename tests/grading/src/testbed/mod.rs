@@ -1,4 +1,4 @@
-//! The world of a test, whatever its servers run: nodes, links, crashes, clients, decisions and verdicts.
+//! The environment of a test, for any server program: nodes, links, crashes, clients, shrinking and failure reporting.
 //!
 //! A [`Testbed`] has one network, and any number of [`Group`]s of servers and of clients on it.
 //!
@@ -43,18 +43,19 @@ pub use self::host::{ClientHandle, Host};
 use crate::topology::Topology;
 use crate::watch::{self, FindingLog};
 
-/// The time limit of every test: virtual time, or real time on OS threads.
+/// The time limit of every test, in simulated time, or in real time when the test runs on OS threads.
 pub const TIME_LIMIT: Duration = Duration::from_secs(120);
 
-/// How closely a run is watched.
+/// How thoroughly the rules are checked during a run.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Watching {
-    /// Not at all, to measure the cost of watching.
+    /// Nothing is checked. This serves to measure the cost of the checks.
     Nothing,
-    /// Every step; now and then a server is started from a copy of a disk.
+    /// Every step is checked, and now and then a server is started from a copy of its disk to check what it has saved.
     #[default]
     Steps,
-    /// Every step; a server is started from a copy of a disk for every promise.
+    /// Every step is checked, and each acknowledgement is checked by starting a server from a copy of the sender's
+    /// disk.
     Promises,
 }
 
@@ -63,7 +64,7 @@ pub enum Watching {
 #[derive(Clone)]
 pub struct Testbed {
     state: Arc<TestbedState>,
-    /// The name of the group through which the test uses the testbed: verdicts are about that group.
+    /// The name of the group that this handle belongs to. Failures reported through the handle name that group.
     scope: Option<String>,
 }
 
@@ -72,26 +73,26 @@ pub(crate) struct TestbedState {
     network: Network,
     groups: Mutex<Vec<Arc<GroupState>>>,
     topology: Arc<Mutex<Topology>>,
-    /// In the order in which they were made.
+    /// The nodes of the clients, in the order of their creation.
     clients: Mutex<Vec<Node>>,
     watching: Watching,
-    /// The test's verdicts hold whichever of its faults are left out.
+    /// True if the test's checks stay valid whichever of its faults shrinking removes.
     is_flexible: bool,
     decisions: Mutex<decisions::DecisionCounts>,
     recorded_values: Arc<Mutex<properties::RecordedValues>>,
     findings: FindingLog,
     draws: Mutex<Stream>,
-    /// The number of streams that were handed out.
+    /// The number of random streams that `stream` has handed out.
     streams: AtomicU64,
-    /// The network loses nothing at first.
+    /// True if the network starts out reliable.
     is_reliable: bool,
-    /// A server has crashed, or a link was changed.
+    /// True once a server has crashed, or a link was changed.
     is_disturbed: AtomicBool,
     artifacts: RunArtifacts,
 }
 
 impl Testbed {
-    /// A testbed without nodes. Must be called in a world.
+    /// Creates a testbed without nodes. Must be called inside a simulation.
     pub(crate) fn new(is_reliable: bool, is_flexible: bool, watching: Watching, artifacts: RunArtifacts) -> Self {
         let (network, topology) = (Network::new(), Arc::<Mutex<Topology>>::default());
         network.set_reliable(is_reliable);
@@ -145,22 +146,22 @@ impl Testbed {
         self.state.draws.lock().next_u64()
     }
 
-    /// A stream of random numbers for one thread of a test: if several threads shared one, each would disturb the others.
+    /// Returns a new random stream for one thread of a test, so that threads do not disturb each other's numbers.
     pub fn stream(&self) -> Stream {
         Stream::new(self.state.seed, "client", 0, self.state.streams.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Lets time pass.
+    /// Sleeps on the calling thread for `duration`, while the servers keep running.
     pub fn run_for(&self, duration: Duration) {
         labsim::thread::sleep(duration);
     }
 
-    /// Records something worth a mention that is no failure.
+    /// Records a warning, which does not fail the run.
     pub fn warn(&self, message: impl Into<String>) {
         self.artifacts().warnings.lock().push(message.into());
     }
 
-    /// Records a fault of the servers: a report shows the last of these.
+    /// Records the description of an injected fault. A failure report shows the last few of them.
     pub fn note_fault(&self, line: impl Into<String>) {
         self.artifacts().faults.lock().push(line.into());
     }
@@ -177,7 +178,7 @@ impl Testbed {
         self.state.watching
     }
 
-    /// True if the network has lost nothing from the start.
+    /// Returns true if the network started out reliable.
     pub(crate) fn is_reliable(&self) -> bool {
         self.state.is_reliable
     }
@@ -191,18 +192,18 @@ impl Testbed {
         self.state.is_disturbed.store(true, Ordering::Relaxed);
     }
 
-    /// A reference for data that the testbed itself owns.
+    /// Returns a weak reference to the testbed, for use in data that the testbed itself owns.
     pub(crate) fn weak(&self) -> WeakTestbed {
         WeakTestbed(Arc::downgrade(&self.state))
     }
 }
 
-/// A testbed that may no longer exist.
+/// A weak reference to a `Testbed`, which does not keep it alive.
 #[derive(Clone)]
 pub(crate) struct WeakTestbed(Weak<TestbedState>);
 
 impl WeakTestbed {
-    /// The testbed, unless the run is over.
+    /// Upgrades the weak reference to the testbed. Returns `None` once the run is over.
     pub(crate) fn get(&self) -> Option<Testbed> {
         Some(Testbed { state: self.0.upgrade()?, scope: None })
     }

@@ -1,4 +1,4 @@
-//! Watchers of a test's own, which judge each value that a server publishes, and put it into the record.
+//! Lets a test check its own properties on each value that a server publishes, and records those values as events.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,14 +11,13 @@ use super::{Testbed, Watching};
 use crate::check::{Code, Finding};
 use crate::{events, watch};
 
-/// The names and values that the record has of each server, since the server's last start.
+/// The last recorded value of each field that each server has published since its last start.
 #[derive(Default)]
 pub(super) struct RecordedValues(BTreeMap<NodeId, Map<String, Value>>);
 
 impl Testbed {
-    /// Judges each `V` that a server publishes from now on, at the end of the critical section that publishes it. An
-    /// error of `watcher` ends the run as a violation of `property`. If this is called on a named group, only the values
-    /// of that group are judged.
+    /// Checks each `V` that a server publishes from now on with `watcher`, when the publishing critical section ends.
+    /// An error ends the run as a violation of `property`. Called on a named group, it checks only that group's values.
     ///
     /// `watcher` gets the name of the server's group, the number of the server, and the value. It must not wait, and must
     /// own no testbed. The fields of `V` are the server's state in reports and on the page.
@@ -54,7 +53,7 @@ impl RecordedValues {
         self.0.remove(&node);
     }
 
-    /// Records the fields of `value` that have changed. A value without fields is called `value`.
+    /// Records the fields of `value` that have changed. A value without fields is recorded under the name `value`.
     fn record(&mut self, node: NodeId, value: &impl Serialize) {
         let fields = match serde_json::to_value(value).unwrap_or_else(|error| error.to_string().into()) {
             Value::Object(fields) => fields,

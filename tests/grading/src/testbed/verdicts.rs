@@ -1,4 +1,4 @@
-//! How a test ends a run that has failed.
+//! The assertions and limits with which a test fails a run.
 
 use std::sync::atomic::Ordering;
 
@@ -14,17 +14,18 @@ impl Testbed {
         self.end(Finding::from(&violation))
     }
 
-    /// Ends the run with `message` unless `holds`. For a claim that is no rule of Raft.
+    /// Ends the run with `message` unless `holds` is true. Use it for a condition that is not a rule of Raft.
     pub fn check(&self, holds: bool, message: impl FnOnce() -> String) {
         self.require(holds, Code::ExpectationMissed, message);
     }
 
-    /// Names the group through which the test gives a verdict.
+    /// Attributes a finding to this handle's group, unless it names a group already.
     fn in_scope(&self, finding: Finding) -> Finding {
         Finding { group: finding.group.or_else(|| self.scope.clone()), ..finding }
     }
 
-    /// Ends the run with a verdict of the test.
+    /// Ends the run with a finding of the test. It does not count as a failure if shrinking has removed a fault that
+    /// the test relies on.
     pub(crate) fn end(&self, finding: Finding) -> ! {
         if self.artifacts().is_off_script.load(Ordering::Relaxed) {
             self.artifacts().is_excused.store(true, Ordering::Relaxed);
@@ -37,32 +38,32 @@ impl Testbed {
         self.end_in_any_case(finding)
     }
 
-    /// Ends the run for a reason that holds whichever faults it had.
+    /// Fails the run with a finding that is valid even if shrinking has removed faults.
     pub(crate) fn end_in_any_case(&self, finding: Finding) -> ! {
         watch::end_run(self.in_scope(finding));
         unreachable!("the run is over")
     }
 
-    /// Gives a warning of the test, which ends the run only if that is strict.
+    /// Reports a finding of the test. If it is only a warning, it ends the run only in strict mode.
     pub(crate) fn report(&self, warning: Finding) {
         if let Err(denied) = self.findings().admit(self.in_scope(warning)) {
             self.end(denied);
         }
     }
 
-    /// Ends the run if it used more of something than is allowed; the report card shows the most
-    /// that any run used. `what` continues the sentence after a number.
+    /// Ends the run if the amount `most` exceeds the limit `allowed`. `what` is the text after the number in the
+    /// message. The report card shows the most that any run used.
     pub fn economy(&self, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, None, most, allowed, what);
     }
 
-    /// Ends the run if more messages were sent since `begun` than are allowed: the report lists them. `what`
-    /// continues the sentence after a number.
+    /// Ends the run if the traffic `most` since the time `begun` exceeds `allowed`, and lists the messages in the
+    /// report. `what` is the text after the number in the message.
     pub fn economy_since(&self, begun: Duration, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, Some(begun), most, allowed, what);
     }
 
-    /// Warns if a run exceeds a limit that the Go course's test does not have.
+    /// Warns if `most` exceeds `allowed`. It is for limits that the Go course's test does not have.
     pub(crate) fn soft_limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         self.limit(Code::SoftLimitExceeded, begun, most, allowed, what);
     }
@@ -78,8 +79,8 @@ impl Testbed {
         }
     }
 
-    /// Ends the run unless `holds`. `message` is the condition that does not hold, and `rule` the
-    /// id of the rule that is violated. For something that is only late, a Raft group has `fail_waiting`.
+    /// Ends the run as a violation of the rule with the id `rule` unless `holds` is true. `message` says what is wrong.
+    /// For something that is only late, a Raft group has `fail_waiting`.
     pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
         if !holds {
             let rule = Rule::from_id(rule).unwrap_or_else(|| panic!("{rule} is no id of a rule"));

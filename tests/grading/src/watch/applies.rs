@@ -1,4 +1,4 @@
-//! The commands that the services receive: ApplyOrder, Figure3.StateMachineSafety, and
+//! Checks the commands and snapshots that services receive, for the rules ApplyOrder, Figure3.StateMachineSafety and
 //! SnapshotMatches (§5.3, §5.4.3, §7).
 //!
 //! The first server that applies an index decides, as far as can be seen from outside, what is
@@ -20,35 +20,35 @@ pub struct Applies {
     /// The last index that each service has received since its last start, by a command or by a
     /// snapshot.
     last: Vec<Index>,
-    /// By index, from 1 on: the command that was applied there first, by which server, and when.
+    /// For each index from 1 on, the command that was first applied there, the server that applied it, and the time.
     agreed: Vec<(Bytes, ServerId, Duration)>,
-    /// The indexes of commands that clients have offered to leaders.
+    /// The log indexes at which leaders have accepted clients' commands.
     offered: BTreeSet<Index>,
     /// The last indexes of the snapshots that services have made.
     snapshots: BTreeSet<Index>,
-    /// The services that have read their snapshot by themselves, and received nothing since.
+    /// The servers whose service was restored from its own snapshot, and has received nothing since.
     restored: BTreeSet<ServerId>,
 }
 
 impl Applies {
-    /// For this number of servers.
+    /// Creates an empty history of applied commands for `count` servers.
     pub fn new(count: usize) -> Self {
         Self { last: vec![0; count], ..Self::default() }
     }
 
-    /// A service starts, and has forgotten everything.
+    /// Resets the last applied index of a server when it starts, because its service has forgotten everything.
     pub fn begin_life(&mut self, server: ServerId) {
         self.last[slot(server)] = 0;
         self.restored.remove(&server);
     }
 
-    /// A leader has accepted a client's command, for `index`.
+    /// Notes that a leader has accepted a client's command at `index`.
     pub fn offer(&mut self, index: Index) {
         self.offered.insert(index);
     }
 
-    /// An explanation for an index at which no client has offered a command: a leader has an entry
-    /// of its own there.
+    /// Returns a note for a failure message if no client offered a command at `index`, which means that a leader added
+    /// its own entry. Otherwise returns an empty string.
     pub fn explain(&self, index: Index) -> String {
         if self.offered.contains(&index) {
             return String::new();
@@ -59,7 +59,8 @@ impl Applies {
         )
     }
 
-    /// A service receives `command` to execute. It must be the next one, and the same that other services received.
+    /// Records that a service receives `command`, and checks that `index` is the next one and that other services got
+    /// the same command there.
     pub(crate) fn receive(
         &mut self,
         moment: Duration,
@@ -81,8 +82,8 @@ impl Applies {
         self.agree(moment, server, index, command)
     }
 
-    /// A service that has received nothing since its start reads its snapshot up to `index` by itself, as the services
-    /// of the Go labs do. False if no service has made such a snapshot.
+    /// Restores a newly started service from its snapshot up to `index`, as the services of the Go labs do by
+    /// themselves. Returns false if it has already received something, or if no service took such a snapshot.
     pub(crate) fn restore(&mut self, server: ServerId, index: Index) -> bool {
         let can_restore = self.last(server) == 0 && self.snapshots.contains(&index);
         if can_restore {
@@ -92,7 +93,7 @@ impl Applies {
         can_restore
     }
 
-    /// A service has made a snapshot of the commands that it has received.
+    /// Notes that a server's service has taken a snapshot at its last applied index.
     pub(crate) fn note_snapshot(&mut self, server: ServerId) {
         self.snapshots.insert(self.last(server));
     }
@@ -112,8 +113,8 @@ impl Applies {
         Err(finding.detail(format!(": {by} applied {first} at {then}, and {server} {second} at {now}")))
     }
 
-    /// A service forgets everything and installs `data`, the state as of `index`. That must not take the service back,
-    /// and must be the result of the commands that were applied up to there.
+    /// Records that a service installs the snapshot `data` taken at `index`. Checks that this moves the service
+    /// forward, and that the snapshot holds the commands applied up to there.
     pub(crate) fn install(
         &mut self,
         moment: Duration,
@@ -147,7 +148,7 @@ impl Applies {
         Ok(())
     }
 
-    /// The snapshot of a service: every command that it has received.
+    /// Encodes a snapshot of a server's service, which holds every command that it has received.
     pub fn write_snapshot(&self, server: ServerId) -> Vec<u8> {
         let last = self.last(server);
         let count = usize::try_from(last).expect("a log fits in memory");
@@ -164,7 +165,7 @@ impl Applies {
         }
     }
 
-    /// The last index that a server has applied in its present life.
+    /// Returns the last index that a server has applied since it last started.
     pub fn last(&self, server: ServerId) -> Index {
         self.last[slot(server)]
     }
@@ -184,7 +185,7 @@ fn slot(server: ServerId) -> usize {
     server.0 as usize
 }
 
-/// A command as a report shows it: those of the suites are text.
+/// Formats a command for a report: short text in backticks, or else its length and first bytes.
 pub fn show(command: &Bytes) -> String {
     const CHARS_MAX: usize = 24;
     const BYTES_MAX: usize = 8;
@@ -210,7 +211,7 @@ mod tests {
         Bytes::copy_from_slice(text.as_bytes())
     }
 
-    /// Two servers; the first has applied `x` and `y`.
+    /// Returns the history of two servers, of which the first has applied `x` and `y`.
     fn applied() -> Applies {
         let mut applies = Applies::new(2);
         for (index, text) in [(1, "x"), (2, "y")] {
@@ -252,7 +253,8 @@ mod tests {
         }
     }
 
-    /// Such an entry is no command, so the service does not receive it.
+    /// Shows that when a service skips an index at which no client offered a command, the report blames a leader's own
+    /// entry.
     #[test]
     fn a_gap_at_an_entry_that_a_leader_added_is_explained_2b() {
         let message = |offered: &[Index]| {

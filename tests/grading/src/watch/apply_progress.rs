@@ -1,5 +1,4 @@
-//! Stuck: a server soon hands the entries that it knows to be committed to its service (Figure 2,
-//! AllServers.1).
+//! Checks that a server delivers committed entries to its service promptly (rule Stuck; Figure 2, AllServers.1).
 //!
 //! An applier may miss a notification that came a moment too early, and wait for the next one. With
 //! a client that never pauses, this goes unnoticed.
@@ -13,15 +12,15 @@ use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff, threads};
 use crate::check::{Code, Finding};
 
-/// How long a service may be kept waiting. Handing over takes microseconds, and waits only for the
-/// state's lock, and so perhaps for a disk.
+/// How long a committed entry may wait to be delivered to the service. Delivery takes microseconds, unless it waits for
+/// the state's lock, and so perhaps for a disk.
 const PATIENCE: Duration = Duration::from_millis(1000);
 
-/// The extra time for each entry, if many are handed over at once: after a restart without a
-/// snapshot that is the whole log.
+/// The extra time allowed for each entry of the previous delivery. After a restart without a snapshot, one delivery is
+/// the whole log.
 const AN_ENTRY: Duration = Duration::from_micros(200);
 
-/// The entries that servers hand over.
+/// The watcher that reports a server whose committed entries wait too long to be delivered to its service.
 #[derive(Debug, Default)]
 pub struct ApplyProgress {
     servers: ServerMap<Handed>,
@@ -29,12 +28,12 @@ pub struct ApplyProgress {
 
 #[derive(Debug, Default)]
 struct Handed {
-    /// The last index that was handed over, and the number of entries that were handed over with it.
+    /// The last index that the server has delivered to its service.
     last: Index,
     entries: u32,
-    /// The end of the server's snapshot.
+    /// The last index in the server's snapshot.
     base: Index,
-    /// Since when there are entries to hand over after an index.
+    /// The time since which committed entries wait for delivery, and the last applied index at that time.
     waits: Option<(Duration, Index)>,
 }
 
@@ -100,7 +99,7 @@ mod tests {
         model
     }
 
-    /// The views of S1, by milliseconds: its commit index and last applied index.
+    /// Runs the check on a series of states of S1, each given as milliseconds, commit index and last applied index.
     fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Violation> {
         let mut applying = ApplyProgress::default();
         steps.iter().try_for_each(|(millis, commit, applied)| {
@@ -126,7 +125,7 @@ mod tests {
         );
     }
 
-    /// After a restart it begins at index 0, and hands the whole log over.
+    /// Shows that the check starts afresh after a restart, when the server delivers its whole log again from index 0.
     #[test]
     fn a_restarted_service_receives_the_whole_log_again_2c() {
         let mut applying = ApplyProgress::default();

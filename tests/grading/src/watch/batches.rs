@@ -1,10 +1,10 @@
-//! Economy: an AppendEntries has at most `Settings::batch_entries` entries.
+//! Checks that an AppendEntries has at most `Settings::batch_entries` entries (rule Economy).
 
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage};
 use crate::check::{Code, Finding};
 
-/// The most entries in one AppendEntries.
+/// The watcher that reports an AppendEntries with more entries than the limit that it holds.
 #[derive(Debug, Default)]
 pub(super) struct BatchLimit(pub(super) usize);
 

@@ -1,5 +1,5 @@
-//! The known state of all servers of a group, and how each view, message and sync changes it. The state of one server
-//! is in `server_model.rs`.
+//! The model of a group's servers that the rule checks use, updated by each published view, message and disk sync. The
+//! state of one server is in `server_model.rs`.
 //!
 //! Watchers judge by this model. In doubt it always favours the server. A disk *may* have data that was
 //! synced after it was published, or in the same critical section that created it. A request is
@@ -18,48 +18,48 @@ use super::server_map::PairMap;
 use super::server_model::Written;
 use super::{LastView, Log, MessageEvent, PendingRequest, RaftMessage, RequestSummary, Server, ViewDiff};
 
-/// How many AppendEntries that a server has refused are kept.
+/// The number of refused AppendEntries requests that the model remembers for each server.
 const REFUSED_KEPT: usize = 64;
 use crate::topology::GroupLayout;
 
-/// All servers of a group.
+/// What the rule checks know about all servers of a group, from their published views, messages and disk syncs.
 #[derive(Debug, Default)]
 pub struct ClusterModel {
     servers: Vec<Server>,
     /// The nodes and the names of the servers.
     pub(super) group: GroupLayout,
-    /// How late threads and disks may be. None: nothing is judged by its time.
+    /// The delay of threads and disks that timing checks tolerate. `None` turns the timing checks off.
     pub(super) slack: Option<Duration>,
-    /// No server crashes, so what a server knows need not be on its disk.
+    /// True if no server crashes in the test, so that nothing has to be saved on disk.
     pub(super) is_volatile: bool,
-    /// The request of each call, by its number, from 1 on, and when it left.
+    /// A summary of each RPC's request and the time when it was sent, indexed by the call's number from 1 on.
     calls: Vec<Option<(RequestSummary, Duration)>>,
-    /// The entries of each term as its leader has shown them.
+    /// The entries that each term's leader has created in that term, as its published views show them.
     pub(super) written: BTreeMap<EntryId, Shown>,
-    /// The first commit of each entry, by index, from 1 on, before the event that is judged now.
+    /// The first commit of each index from 1 on, not counting the event that is being checked.
     pub(super) commits: Vec<Commit>,
-    /// The leader of each term that has sent a message as such.
+    /// For each term, the first server that has sent a message as its leader.
     leaders: BTreeMap<Term, ServerId>,
     pub(super) members: Members,
-    /// When one server last made a call of another that is not in the paper.
+    /// For each pair of servers, the time when one last sent the other an RPC that is not in the paper.
     pub(super) other_calls: PairMap<Duration>,
-    /// The calls of InstallSnapshot whose reply left although the snapshot was not stored: it was declined, or is
-    /// installed later.
+    /// The ids of the InstallSnapshot calls that were answered without the snapshot being stored, because it was
+    /// declined or is installed later.
     unstored: BTreeSet<u64>,
 }
 
-/// The first commit of an entry: it decides which entry is committed at that index.
+/// The first commit of a log index by any server, which decides which entry is committed there.
 #[derive(Clone, Copy, Debug)]
 pub struct Commit {
     pub(super) entry: Shown,
     pub(super) by: ServerId,
-    /// The term that the server was in.
+    /// The term that the committing server was in.
     pub(super) in_term: Term,
     pub(super) at: Duration,
 }
 
 impl ClusterModel {
-    /// For a cluster of this number of servers that have published nothing yet.
+    /// Creates the model of a cluster with this number of servers, which have published nothing yet.
     pub fn new(servers: usize) -> Self {
         Self {
             servers: vec![Server::default(); servers],
@@ -70,22 +70,22 @@ impl ClusterModel {
         }
     }
 
-    /// Threads and disks may be this late from now on, if that is more than before.
+    /// Raises the delay of threads and disks that timing checks tolerate to at least `slack`.
     pub fn allow(&mut self, slack: Duration) {
         self.slack = self.slack.map(|before| before.max(slack));
     }
 
-    /// How late threads and disks may be.
+    /// Returns the delay of threads and disks that timing checks tolerate.
     pub fn slack(&self) -> Duration {
         self.slack.unwrap_or_default()
     }
 
-    /// False if nothing is judged by its time.
+    /// Returns true if the timing checks are turned on.
     pub(super) fn judges_time(&self) -> bool {
         self.slack.is_some()
     }
 
-    /// One of the servers.
+    /// Returns the model of one server.
     pub fn server(&self, server: ServerId) -> &Server {
         &self.servers[server.0 as usize]
     }
@@ -95,7 +95,7 @@ impl ClusterModel {
         (0..).map(ServerId).zip(&self.servers)
     }
 
-    /// The other members of that server's configuration.
+    /// Returns the members of the configuration that server `of` uses, except for itself.
     pub fn peers(&self, of: ServerId) -> impl Iterator<Item = ServerId> {
         self.in_force(of).configuration.members().map(|(id, _)| ServerId(id)).filter(move |peer| *peer != of)
     }
@@ -116,12 +116,12 @@ impl ClusterModel {
         crate::model::quorum::majority_of(self.servers.len())
     }
 
-    /// The request of a call, if it is one of Raft's.
+    /// Returns a summary of the request of the RPC with this number, if it is one of Raft's.
     pub fn asked(&self, call: u64) -> Option<RequestSummary> {
         self.call(call).map(|(asked, _)| asked)
     }
 
-    /// When the request of a call left, if it is one of Raft's.
+    /// Returns the time when the request of the RPC with this number was sent, if it is one of Raft's.
     pub fn asked_at(&self, call: u64) -> Option<Duration> {
         self.call(call).map(|(_, left)| left)
     }
@@ -138,13 +138,12 @@ impl ClusterModel {
         })
     }
 
-    /// True once any of Raft's messages was seen: a Raft with message types of its own is not judged
-    /// by its messages.
+    /// Returns true once any standard Raft request was seen. The message checks skip a Raft with its own message types.
     pub fn has_heard(&self) -> bool {
         !self.calls.is_empty()
     }
 
-    /// The most entries in one AppendEntries.
+    /// Returns the largest number of entries that any AppendEntries has carried so far.
     pub fn entries_max(&self) -> Index {
         let entries = self.calls.iter().flatten().map(|(asked, _)| match asked {
             RequestSummary::Append { prev, last, .. } => last.index - prev.index,
@@ -153,7 +152,7 @@ impl ClusterModel {
         entries.max().unwrap_or(0)
     }
 
-    /// The candidate that receives the sender's vote in a message, and the term: a vote belongs to
+    /// Returns the term and the candidate of the vote that a message shows its sender to have cast. A vote belongs to
     /// the term of its request, even if the reply leaves in a later one.
     pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
         match event.said {
@@ -165,48 +164,48 @@ impl ClusterModel {
         }
     }
 
-    /// A server has read the configuration as of `index` from a snapshot.
+    /// Notes the membership configuration that a server has read from a snapshot that ends at `index`.
     pub(super) fn note_base(&mut self, server: ServerId, index: Index, configuration: &Configuration) {
         if let Some(known) = self.servers.get_mut(server.0 as usize) {
             known.base_configuration = Some((index, configuration.clone()));
         }
     }
 
-    /// True if another server than `candidate` has won `term`. Its majority has no vote for the candidate in it, so a
-    /// server that forgets such a vote cannot help a second leader.
+    /// Returns true if a server other than `candidate` has won `term`. A server that forgets a vote for `candidate` in
+    /// that term then cannot cause a second leader, as the winner's majority has no such vote.
     pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
         self.leaders.get(&term).is_some_and(|leader| *leader != candidate)
     }
 
-    /// A server is about to crash.
+    /// Marks a server as down, just before it crashes.
     pub fn crashes(&mut self, server: ServerId) {
         self.servers[server.0 as usize].is_down = true;
     }
 
-    /// True if `peer` may have on its disk the same log as `leader` up to `index`: a leader may
-    /// count that copy, whichever way it learned of it.
+    /// Returns true if `peer`'s disk may hold `leader`'s log up to `index`. The leader may then count that copy,
+    /// however it learned of it.
     pub fn is_stored(&self, leader: ServerId, peer: ServerId, index: Index) -> bool {
         let Some(term) = self.server(leader).log.term_at(index) else { return false };
         let peer = self.server(peer);
         peer.last_view.is_some() && peer.has_on_disk(EntryId { term, index })
     }
 
-    /// A server starts, and knows what its disk has. The possible contents of the disk are kept;
-    /// all other knowledge is about its time before the restart.
+    /// Resets the model of a server when it starts, keeping only its log, its snapshot count and what its disk may
+    /// hold.
     pub fn begin_life(&mut self, server: ServerId) {
         let known = &mut self.servers[server.0 as usize];
         let Server { log, disk, snapshots_made, .. } = std::mem::take(known);
         *known = Server { log, disk, snapshots_made, ..Server::default() };
     }
 
-    /// A server's disk was written. `trims`: a file is shorter now.
+    /// Notes a write to a server's disk. `trims` is true if the write has truncated a file.
     pub fn written(&mut self, server: ServerId, trims: bool) {
         let written = &mut self.servers[server.0 as usize].written;
         (written.since_sync, written.since_change) = (true, true);
         written.trims |= trims;
     }
 
-    /// A server's disk was synced. If nothing was written to it, it has no new contents.
+    /// Notes a sync of a server's disk, and updates what the disk may hold if anything was written.
     pub fn synced(&mut self, server: ServerId) {
         let model = &mut self.servers[server.0 as usize];
         let Written { since_sync, since_change, before_change, trims } = model.written;
@@ -218,19 +217,19 @@ impl ClusterModel {
         }
     }
 
-    /// The highest index that was committed before the event that is judged now.
+    /// Returns the highest index that any server had committed before the event that is being checked.
     pub fn highest_commit(&self) -> Index {
         self.commits.len() as Index
     }
 
-    /// True if a view is the first to commit one of its entries. (The first view after a start has
-    /// the snapshot, which was committed earlier.)
+    /// Returns true if this view commits an index that no server has committed before. The snapshot in the first view
+    /// after a start does not count, as it was committed earlier.
     pub fn commits_first(&self, diff: &ViewDiff, view: &View) -> bool {
         let before = diff.before.map_or(view.base.index, |before| before.commit_index);
         view.commit_index > before.max(self.highest_commit())
     }
 
-    /// A server shows its commit index, in which no watcher has found anything wrong.
+    /// Records the entries that server `by` is the first to commit, once its commit index has passed all checks.
     pub fn commit(&mut self, by: ServerId, commit_index: Index, moment: Duration) {
         let Server { log, last_view, .. } = &self.servers[by.0 as usize];
         let in_term = last_view.map_or(0, |last_view| last_view.term);
@@ -241,8 +240,8 @@ impl ClusterModel {
         }
     }
 
-    /// The commit index in a leader's message, if it is higher than any that a server has shown: a
-    /// thread that was started in a critical section may send before the section is over.
+    /// Returns the commit index in a leader's message, if it is higher than any that a server has published. That
+    /// happens when a thread sends before the critical section that spawned it has ended.
     pub fn announces(&self, event: &MessageEvent<'_>) -> Option<Index> {
         let RaftMessage::AppendEntries(args) = event.said else { return None };
         let last_view = self.server(event.from).last_view.filter(|last_view| last_view.leads(args.term))?;
@@ -250,8 +249,8 @@ impl ClusterModel {
         is_news.then_some(args.leader_commit)
     }
 
-    /// A server publishes. Returns whether the view is the same as its last one: most critical
-    /// sections change nothing.
+    /// Notes a server's published view, and returns true if it equals the last one. Most critical sections change
+    /// nothing.
     pub fn is_repeated(&mut self, view: &View) -> bool {
         let known = &mut self.servers[view.server.0 as usize];
         if known.timer.is_some() || view.election_deadline.is_some() {
@@ -272,7 +271,7 @@ impl ClusterModel {
         is_same
     }
 
-    /// A server publishes a view that differs from its last one.
+    /// Updates the model from a server's view that differs from its last one, and returns the differences.
     pub fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
         let model = &mut self.servers[view.server.0 as usize];
         let (before, base_before) = (model.last_view, model.log.base);
@@ -326,7 +325,7 @@ impl ClusterModel {
         ViewDiff { before, base_before, removed, was_at_base, kept_to, progress_before }
     }
 
-    /// A message leaves or arrives. Call this before the watchers that judge the message, and
+    /// Updates the model for a message that is sent or delivered. Call this before the watchers check the message, and
     /// [`close`](Self::close) after them.
     pub fn hear(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = RequestSummary::read(&event.said) else {
@@ -373,7 +372,7 @@ impl ClusterModel {
         known.update_open();
     }
 
-    /// A reply arrives: its receiver now knows the entries that it confirms.
+    /// Updates the model for a reply. When it arrives, notes which entries it confirms to its receiver.
     fn hear_reply(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = self.asked(event.call) else { return };
         if event.leaves {
@@ -397,7 +396,8 @@ impl ClusterModel {
         }
     }
 
-    /// The reply to a snapshot leaves. It has no field that says "stored", so it confirms only what may be on the disk.
+    /// Notes whether the snapshot may be on disk when the InstallSnapshot reply is sent. The reply has no field for
+    /// that, so it confirms the snapshot only then.
     fn note_whether_stored(&mut self, event: &MessageEvent<'_>, last: EntryId) {
         let server = self.server(event.from);
         let was_committed = self.open(event.from, event.call).is_some_and(|open| open.was_committed);
@@ -408,12 +408,13 @@ impl ClusterModel {
         }
     }
 
-    /// The last entry that the sender of a reply confirms to have.
+    /// Returns the last entry that a reply confirms its sender to have, if it confirms any.
     pub(super) fn confirmed_by(&self, event: &MessageEvent<'_>) -> Option<EntryId> {
         self.asked(event.call)?.confirmed_by(&event.said).filter(|_| !self.unstored.contains(&event.call))
     }
 
-    /// A candidate that understates its last entry is warned of that. Its voters are judged by its true log.
+    /// Returns a RequestVote with the candidate's true last entry if it understated that, so that voters are checked
+    /// against its real log. The candidate itself gets a warning.
     fn corrected(&self, sender: ServerId, asked: RequestSummary) -> RequestSummary {
         let (RequestSummary::Vote { term, candidate, last }, server) = (asked, self.server(sender)) else {
             return asked;
@@ -422,12 +423,12 @@ impl ClusterModel {
         RequestSummary::Vote { term, candidate, last: if is_present { last.max(server.log.last()) } else { last } }
     }
 
-    /// The open request that a server's reply belongs to.
+    /// Returns the request with this call number, if it has reached `server` and is not answered yet.
     pub fn open(&self, server: ServerId, call: u64) -> Option<&PendingRequest> {
         self.server(server).open.iter().find(|open| open.call == call)
     }
 
-    /// A reply has left: its request is closed.
+    /// Removes a request from its server's pending requests, if `event` is the sending of its reply.
     pub fn close(&mut self, event: &MessageEvent<'_>) {
         if !event.leaves || RequestSummary::read(&event.said).is_some() {
             return;

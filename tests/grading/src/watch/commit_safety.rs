@@ -1,5 +1,5 @@
-//! Figure3.LeaderCompleteness, before it is broken (§5.4, Figure 8): when an entry is committed, no
-//! server without it can be elected any more.
+//! Checks at each commit that no server without the entry can be elected any more. This catches a violation of
+//! Figure3.LeaderCompleteness before it happens (§5.4, Figure 8).
 //!
 //! Durable: a majority has the entry on disk. Electable: no server that lacks it has a log that is
 //! at least as up to date as those of a majority. Both are judged by the possible contents of the
@@ -29,8 +29,8 @@ impl Watcher for Electable {
     }
 }
 
-/// A server is the first to commit entries: a crash of all servers and an election must not be able
-/// to take them back.
+/// Checks that a crash of all servers, followed by an election, cannot undo the entries that `by` is the first to
+/// commit.
 fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Finding> {
     // A server that has published nothing may have any entry.
     if model.servers().any(|(_, server)| server.views == 0 && server.disk.view == 0) {
@@ -81,7 +81,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, rule_id, view};
     use raft_interface::Term;
 
-    /// S0 commits index 2 in term 4, an entry of term 2; `others` are the logs on the other disks.
+    /// Returns the rule that is broken, if any, when S0 commits index 2 (of term 2) in term 4. `others` are the logs on
+    /// the other disks.
     fn judged(others: [&[Term]; 2]) -> Option<&'static str> {
         let mut cluster = Cluster::new(3);
         cluster.save(&view(S1, 3, others[0]));
@@ -91,8 +92,8 @@ mod tests {
         judge(&cluster.model, S0, 2, cluster.moment).err().and_then(rule_id)
     }
 
-    /// Figure 8 in two forms: (c), where a majority has the entry and it can still be replaced; and
-    /// the case where the leader has first replicated an entry of its own term.
+    /// Shows that a commit is reported if the entry can still be replaced, as in Figure 8 (c), or is not on a majority
+    /// of disks.
     #[test]
     fn a_committed_entry_can_no_longer_be_replaced_2c() {
         assert_eq!(judged([&[1, 2], &[1]]), None);

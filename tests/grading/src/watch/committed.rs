@@ -1,5 +1,5 @@
-//! The right to commit: Leaders.4, AppendEntries.5, and Figure3.StateMachineSafety as soon as it is
-//! broken (§5.3, §5.4.2, Figure 8).
+//! Checks that a server commits only what it may, by the rules Leaders.4, AppendEntries.5 and
+//! Figure3.StateMachineSafety (§5.3, §5.4.2, Figure 8).
 //!
 //! The first server that shows an index as committed must be a leader. At that index or after it,
 //! it must have an entry of its own term that a majority has confirmed to it in that term. All
@@ -18,7 +18,8 @@ use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDi
 use crate::check::{Code, Finding, Rule};
 use crate::model::item_after;
 
-/// Reports a server that commits an entry without the right to, or commits another entry than was committed before.
+/// The watcher that reports a commit that the rules do not allow, or of another entry than was committed before at that
+/// index.
 #[derive(Debug, Default)]
 pub struct Committed;
 
@@ -64,8 +65,8 @@ fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, ow
     finding.actual(own.term).expected(first.entry.term).detail(why).evidence([first.at, moment])
 }
 
-/// The rule that a follower breaks if it commits an entry that it should not: the narrowest that
-/// fits the message which it is answering.
+/// Returns the most specific code and an explanation for a follower's wrong commit, based on the AppendEntries that it
+/// is answering.
 fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     for open in model.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
         let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
@@ -83,7 +84,7 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     (Code::CommitOfOtherEntry, String::new())
 }
 
-/// Whether a server may be the first to commit the entries up to `index`.
+/// Checks that server `me` is allowed to be the first to commit the entries up to `index`.
 fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Finding> {
     let (before, now) = (model.in_force_before(me), model.in_force(me));
     // In one critical section it may commit a configuration, append the next, and count again.
@@ -94,7 +95,7 @@ fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Inde
     })
 }
 
-/// Judges a leader's commit by the majorities of one configuration.
+/// Checks a leader's commit of `index` against the majorities of one membership configuration.
 fn judge_by(
     members: &ActiveConfiguration,
     moment: Duration,
@@ -145,9 +146,8 @@ fn judge_by(
     Ok(())
 }
 
-/// The last entry that a leader rightly believes to be on a peer's disk, whichever way it learned
-/// that. A leader that does not publish its beliefs is assumed to know everything that is on that
-/// disk.
+/// Returns the leader's match index for `peer` if the peer's disk confirms it, however the leader learned it, or
+/// else 0. A leader that publishes no match indexes is assumed to know all that is on that disk.
 fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_index: Index) -> Index {
     let server = model.server(me);
     let is_stored = |index: &Index| model.is_stored(me, peer, *index);
@@ -158,7 +158,7 @@ fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_in
     believed.filter(is_stored).unwrap_or(0)
 }
 
-/// Which mistake in counting would give a leader a majority: the rule that it breaks.
+/// Guesses which counting mistake made a leader commit without a majority, and returns its code and an explanation.
 fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
     let server = model.server(me);
     let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {
@@ -191,8 +191,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
     use raft_interface::Term;
 
-    /// S0 leads term 2 among three servers, and has entries of terms 1, 2, 2. The first `saved` of them
-    /// are on its disk, and S1 has confirmed the entries up to `confirmed`.
+    /// Builds a cluster of three in which S0 leads term 2 with entries of terms 1, 2, 2. The first `saved` are on its
+    /// disk, and S1 has confirmed those up to `confirmed`.
     fn cluster(saved: usize, confirmed: Index) -> Cluster {
         let log = [1, 2, 2];
         let mut cluster = Cluster::new(3);
@@ -267,8 +267,8 @@ mod tests {
         assert!(other.1.starts_with("S1 commits index 2 with an entry of term 1"), "{}", other.1);
     }
 
-    /// A thread that the leader started while it held the lock may send a commit index to a
-    /// follower before the leader shows it.
+    /// Shows that a commit index in a message is checked even before the leader publishes it, as a thread spawned under
+    /// the lock may send it first.
     #[test]
     fn a_commit_index_in_a_message_is_judged_like_one_in_a_view_2b() {
         for (confirmed, expected) in [(3, None), (1, Some("Leaders.4"))] {
@@ -292,7 +292,8 @@ mod tests {
         }
     }
 
-    /// The narrower rule: the follower does not even have the entry before.
+    /// Shows that a follower that commits despite a gap or a conflict is reported under AppendEntries.2 or
+    /// AppendEntries.3, not the general rule.
     #[test]
     fn a_follower_that_lacks_entries_breaks_the_narrower_rule_2b() {
         let mut cluster = cluster(3, 3);
@@ -313,8 +314,7 @@ mod tests {
         assert_eq!(rule(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(4)), Some("Leaders.4"));
     }
 
-    /// S1 has the entries on its disk and has confirmed nothing: perhaps its reply was lost, and
-    /// the leader learned it in another way.
+    /// Shows that a leader may count entries on a follower's disk without its reply, which may have been lost.
     #[test]
     fn entries_on_a_followers_disk_count_without_its_answer_2b() {
         for (stored, believed, expected) in [(3, 3, None), (3, 0, Some("Leaders.4")), (2, 3, Some("Leaders.3"))] {

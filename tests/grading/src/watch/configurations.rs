@@ -1,4 +1,4 @@
-//! The configuration that holds for each server (§6).
+//! Tracks which membership configuration each server uses (§6).
 //!
 //! A view has only the digests of its entries. So the configurations are read from the commands that are offered and
 //! the entries that are sent, and are known again in each log by their digests.
@@ -16,7 +16,7 @@ use super::server_map::ServerMap;
 use crate::check::Rule;
 use crate::model::quorum::{self, majority_of, servers_of};
 
-/// A configuration, and the index of its entry: 0 for the first one.
+/// A membership configuration with the index of its log entry, which is 0 for the initial configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ActiveConfiguration {
     pub(crate) index: Index,
@@ -32,7 +32,7 @@ pub(super) struct Members {
 }
 
 impl Members {
-    /// The first configuration has this number of servers.
+    /// Starts with an initial configuration of `count` servers.
     pub(super) fn new(count: usize) -> Self {
         let first =
             ActiveConfiguration { index: 0, configuration: Arc::new(Configuration::Stable(servers_of(0..count))) };
@@ -55,15 +55,16 @@ impl ActiveConfiguration {
         self.configuration.is_voter(server.0)
     }
 
-    /// The highest value that a majority of each set of voters has reached; for a yes or no, whether they say yes.
+    /// Returns the highest value that a majority of each voter set has reached. For a `bool`, that is whether all those
+    /// majorities say true.
     pub(super) fn by_majority<T: Ord + Default>(&self, value: impl Fn(ServerId) -> T) -> T {
         quorum::by_majority(&self.configuration, value)
     }
 }
 
 impl ClusterModel {
-    /// Takes notice of a command. Of a configuration, the next steps are known too: a leader uses them before it sends
-    /// them.
+    /// Remembers a command if it is a configuration, so that it is recognised in logs by its digest. The later steps of
+    /// its change are remembered too, because a leader uses them before it sends them.
     pub(super) fn read_command(&mut self, command: &[u8]) {
         let is_of_this_lab = |read: &Configuration| read.members().all(|(id, _)| (id as usize) < self.count());
         let Some(read) = Configuration::from_command(command).filter(is_of_this_lab) else { return };
@@ -77,7 +78,7 @@ impl ClusterModel {
         }
     }
 
-    /// A server's log may have changed.
+    /// Updates which configuration a server uses, after its log may have changed.
     pub(super) fn find_configuration(&mut self, server: ServerId) {
         if self.has_changes() {
             let latest = self.configurations(server).next().expect("there is a first one");
@@ -85,7 +86,7 @@ impl ClusterModel {
         }
     }
 
-    /// True once a configuration was offered.
+    /// Returns true once any membership change was offered to a server or sent in an entry.
     pub(super) fn has_changes(&self) -> bool {
         !self.members.by_digest.is_empty()
     }
@@ -111,7 +112,7 @@ impl ClusterModel {
         self.members.of.get(server).map_or(&self.members.first, |[before, _]| before)
     }
 
-    /// The rule that a server breaks if it acts by another configuration than its own, and words that say so.
+    /// Returns the rule that a server breaks by acting on another configuration than its latest, with an explanation.
     pub(super) fn other_configuration(&self, server: ServerId) -> (Rule, String) {
         let ActiveConfiguration { index, configuration } = self.in_force(server);
         if (1..=self.server(server).log.base.index).contains(index) {
@@ -121,8 +122,8 @@ impl ClusterModel {
         }
     }
 
-    /// The rule of §6 that a server breaks if it takes those that `agree` for a majority of `own`, and the reason. None
-    /// if no configuration explains it.
+    /// Returns the rule of §6 that a server breaks by treating the servers that `agree` as a majority of `own`, with an
+    /// explanation. Returns `None` if no mistake about configurations explains it.
     pub(super) fn miscount(
         &self,
         me: ServerId,

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::server_map::ServerMap;
 
-/// A coverage goal.
+/// A situation that a test is meant to produce under some seed, such as a split vote.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Goal {
     /// A server was elected.
@@ -25,12 +25,12 @@ pub enum Goal {
     Conflict,
     /// A running service received a snapshot to install.
     SnapshotInstalled,
-    /// A server has published a view: without views, most other goals cannot be seen.
+    /// A server has published its state as a view. Most other goals can be detected only through views.
     View,
 }
 
 impl Goal {
-    /// The name of a goal that a sweep missed.
+    /// Returns the words with which a report names this goal if no run has reached it.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Election => "an election",
@@ -55,7 +55,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Records a view.
+    /// Records the coverage goals that a server's published view shows to be reached.
     pub fn note(&mut self, view: &View) {
         let end = self.ends.insert(view.server, view.last).unwrap_or_default();
         // Entries that a crash removes are lost, and not replaced.
@@ -91,7 +91,7 @@ impl Coverage {
         }
     }
 
-    /// Records a goal that no view can show.
+    /// Marks a goal as reached. It is for goals that cannot be detected from the servers' published views.
     pub fn see(&mut self, goal: Goal) {
         self.seen.insert(goal);
     }

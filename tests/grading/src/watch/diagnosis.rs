@@ -1,4 +1,4 @@
-//! An explanation of what a cluster did while a test waited in vain: NoLeader and NoProgress.
+//! Explains what a cluster was doing while a test's wait timed out, for the failures NoLeader and NoProgress.
 //!
 //! This is the only diagnosis of such a wait, and needs no record. It has only facts that views and messages prove. A
 //! recorded run adds a table of the servers, and the steps to which the diagnosis points.
@@ -11,50 +11,51 @@ use super::liveness::{CatchUp, Indexes, Liveness};
 use super::{ClusterModel, LastView, at, of_term};
 use crate::check::Rule;
 
-/// If one wait has this number of leaders, none of them has lasted.
+/// The number of leaders during one wait from which on the diagnosis blames unstable elections.
 const LEADERS_MANY: usize = 3;
-/// A leader has lasted after this time, in which it should also have committed something.
+/// The time after which a leader counts as stable, and should have committed something.
 const LASTING: Duration = Duration::from_secs(3);
-/// From this number of refusals on, they matter more than the elections before them.
+/// The number of refused AppendEntries from which on the diagnosis blames log repair, not the earlier elections.
 const REFUSALS_MANY: u32 = 5;
-/// A leader that sends a server nothing for this long has missed two heartbeats.
+/// The time after which a leader that has sent a server nothing counts as silent. It is two missed heartbeats.
 const SILENT: Duration = Duration::from_millis(250);
-/// An index or a request that has not changed for this long is no longer on its way.
+/// The time after which an applied index that does not advance, or a request without a reply, counts as stalled.
 const STALLED: Duration = Duration::from_secs(1);
 
-/// What a run did instead of making progress.
+/// An explanation of why a cluster made no progress while a test waited.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reason {
-    /// `NoLeader` or `NoProgress`, or `Stuck`.
+    /// The id of the broken rule, such as `NoLeader`, `NoProgress` or `Stuck`.
     pub rule: &'static str,
-    /// The known facts, one per line.
+    /// The facts that explain the lack of progress, one per line.
     pub text: String,
-    /// The moments that prove them.
+    /// The times of the events that prove the facts in `text`.
     pub moments: Vec<Duration>,
-    /// No server has done anything.
+    /// True if no server has done anything during the wait.
     pub is_idle: bool,
 }
 
-/// What a run did instead of making progress, and which servers that is about. [`Reason`] is its public view.
+/// An explanation of why a cluster made no progress, with the servers involved. [`Reason`] is its public form.
 #[derive(Default, Debug)]
 pub(crate) struct Diagnosis {
-    /// None for `NoProgress`.
+    /// The broken rule. `None` stands for `NoProgress`.
     pub(crate) rule: Option<Rule>,
     pub(crate) facts: Vec<String>,
     pub(crate) moments: Vec<Duration>,
-    /// The leader that has lasted, a server that does not apply, or the first of two candidates that keep colliding.
+    /// The server that the diagnosis is about: a stable leader, a server that does not apply, or the first of two
+    /// candidates that keep colliding.
     pub(crate) server: Option<ServerId>,
-    /// The follower that is behind, or the second of those candidates.
+    /// The other server involved: a follower that is behind, or the second of two candidates that keep colliding.
     pub(crate) peer: Option<ServerId>,
-    /// The term of the leader that has lasted.
+    /// The term of the stable leader, if there is one.
     pub(crate) term: Option<Term>,
-    /// The entry that was not sent to that follower again.
+    /// The index of an entry that the leader has not resent to the follower `peer` after getting no reply.
     pub(crate) index: Option<Index>,
-    /// The time between two candidacies of each of those candidates.
+    /// The period at which two colliding candidates each start a new election.
     pub(crate) interval: Option<Duration>,
-    /// No server has done anything.
+    /// True if no server has done anything during the wait.
     pub(crate) is_idle: bool,
-    /// The leader commits what it is given.
+    /// True if the leader has committed its whole log, or has committed something recently.
     pub(crate) is_committing: bool,
 }
 
@@ -65,16 +66,15 @@ impl From<Diagnosis> for Reason {
 }
 
 impl Liveness {
-    /// The heartbeats that a leader has failed to send, if it has sent nothing to any server for
-    /// long: heartbeats wait for nothing (Leaders.1).
+    /// Returns a sentence for the report if the leader has sent nothing to any server for too long (Leaders.1).
     pub fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
         let last = self.sent.iter().filter(|((from, _), _)| *from == leader).map(|(_, when)| *when).max()?;
         (now >= last + SILENT)
             .then(|| format!("it has sent no message since {}, and heartbeats wait for nothing", at(last)))
     }
 
-    /// A server among those that has skipped an entry which its service should have received.
-    /// `received` is the last index that each service has received.
+    /// Finds a server in `among` that claims to have applied an entry that its service never received. `received` is
+    /// the last index that each service has received.
     pub fn skipped_entry(model: &ClusterModel, among: &[ServerId], received: &[Index]) -> Option<Reason> {
         Self::find_skipped_entry(model, among, received).map(Reason::from)
     }
@@ -117,7 +117,7 @@ impl Liveness {
         }
     }
 
-    /// True if the last of many leaders has lasted, or has spent its time on a follower that refuses again and again.
+    /// Returns true if the leader has led long enough to make progress, or if a follower keeps refusing its entries.
     fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
         let is_refused = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
             (from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
@@ -137,7 +137,7 @@ impl Liveness {
         leaders.max_by_key(|(_, term)| *term)
     }
 
-    /// No server leads, or no leader lasts.
+    /// Diagnoses a wait in which no server leads, or in which the leaders keep changing.
     fn about_elections(
         &self,
         model: &ClusterModel,
@@ -159,7 +159,7 @@ impl Liveness {
         Diagnosis { rule: led.is_empty().then_some(Rule::NoLeader), ..diagnosis }
     }
 
-    /// One server leads, and the commands that it has received are not committed everywhere.
+    /// Diagnoses a wait in which one server leads, but its commands are not committed everywhere.
     fn about_leader(
         &self,
         model: &ClusterModel,
@@ -237,7 +237,7 @@ impl Liveness {
         found
     }
 
-    /// A server that has long known of a committed entry, and does not apply it.
+    /// Returns a diagnosis if the server has long known of a committed entry and has not applied it.
     fn not_applying(&self, model: &ClusterModel, server: ServerId, now: Duration) -> Option<Diagnosis> {
         let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(server)?;
         let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
@@ -253,7 +253,7 @@ impl Liveness {
         })
     }
 
-    /// The next entry that a follower needs, and when it was last sent, if that was long ago and got no reply.
+    /// Returns the next index that a follower needs and when it was last sent, if that was long ago and got no reply.
     fn not_sent_again(
         &self,
         model: &ClusterModel,
@@ -283,7 +283,7 @@ impl Diagnosis {
     }
 }
 
-/// The election timers that start no election: off, or expired without effect.
+/// Describes each non-leader whose election timer is off, or has expired without starting an election.
 fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec<String> {
     let one = |name: &ServerId| {
         let server = model.server(*name);
@@ -344,7 +344,7 @@ mod tests {
 
     const ALL: [ServerId; 3] = [S0, S1, S2];
 
-    /// A run's messages, 50 ms apart.
+    /// A test fixture that feeds views and messages to the diagnosis, with 50 ms between messages.
     struct Run {
         cluster: Cluster,
         liveness: Liveness,
@@ -368,12 +368,12 @@ mod tests {
             self.liveness.hear(&self.cluster.model, &event);
         }
 
-        /// A candidate asks S2 for its vote.
+        /// Makes `server` ask S2 for its vote in `term`.
         fn campaigns(&mut self, server: ServerId, term: Term) {
             self.says(term, server, S2, true, RaftMessage::RequestVote(&request_vote(term, server, id(1, 1))));
         }
 
-        /// S0 sends S2 entries after `prev`, and receives its reply.
+        /// Makes S0 send S2 entries after `prev` and receive the reply, which is a success if `takes` is true.
         fn replicates(&mut self, call: u64, prev: EntryId, terms: &[Term], takes: bool) {
             let (asked, answer) = (append(1, S0, prev, terms), if takes { yes(1) } else { no(1) });
             [true, false]
@@ -411,7 +411,7 @@ mod tests {
         assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has asked for votes since 0.303s", true));
     }
 
-    /// A server that had an election timer in an earlier view, and has none now, waits for nothing.
+    /// Shows that the diagnosis names a follower whose election timer is off, or has expired without effect.
     #[test]
     fn an_election_timer_that_is_off_is_reported_2a() {
         let outcome = labsim::simulate(labsim::Config::seed(1), || {
@@ -502,7 +502,8 @@ mod tests {
         assert_eq!(run.liveness.catch_ups.iter().count(), 0);
     }
 
-    /// A server that lacks entries which the leader has discarded cannot use the entries that follow.
+    /// Shows that the diagnosis names a follower that needs a snapshot, because the leader has discarded the entries
+    /// that it lacks.
     #[test]
     fn a_follower_that_needs_the_snapshot_is_named_2d() {
         for (base, helps) in [(8, "S2 lacks what only S0's snapshot has"), (7, "the next request follows up to")] {
@@ -517,7 +518,8 @@ mod tests {
         }
     }
 
-    /// The case of a service whose clients all wait at other servers: this leader is right.
+    /// Shows that the diagnosis explains a correct leader that cannot commit an older term's entry until it gets a new
+    /// command. That happens when all clients wait at other servers.
     #[test]
     fn an_entry_of_an_earlier_term_waits_for_a_new_entry_3a() {
         let mut run = Run::new();

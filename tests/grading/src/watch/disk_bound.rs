@@ -1,35 +1,35 @@
-//! The most that a server's disk may have.
+//! Tracks an upper bound on the state that a server can have saved on its disk.
 
 use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 
 use crate::model::{Log, item_after};
 
-/// The most that a disk may have: everything that the server has published, up to the last view
-/// that was followed by a sync.
+/// An upper bound on the state saved on a server's disk: all that it has published, up to the last view that a sync
+/// followed.
 #[derive(Clone, Default, Debug)]
 pub struct OnDisk {
-    /// The term.
+    /// The latest term that the disk may hold.
     pub term: Term,
-    /// The vote in that term.
+    /// The vote that the disk may hold for `term`.
     pub voted_for: Option<ServerId>,
-    /// The last entry in its snapshot.
+    /// The last entry in the snapshot that the disk may hold.
     pub base: EntryId,
-    /// The last view that it may be equal to.
+    /// The sequence number of the server's last published view that the disk may reflect.
     pub view: u64,
-    /// Up to this index it has the same entries as the server's log now.
+    /// The index up to which the disk has the same entries as the server's current log.
     pub(super) agrees_to: Index,
-    /// The entries that it may have after that, where the log now has others or none.
+    /// The entries that the disk may hold after `agrees_to`, which the current log has replaced or removed.
     pub(super) tail: Vec<Shown>,
 }
 
 impl OnDisk {
-    /// The data on the disk of a server that has just started, and publishes this view.
+    /// Takes the contents of the disk from the first view that a server publishes after a start.
     pub(super) fn read_in(view: &View) -> Self {
         let View { term, voted_for, base, .. } = *view;
         Self { term, voted_for, base, view: 0, agrees_to: base.index, tail: view.changed.clone() }
     }
 
-    /// The entry at an index from which on the log now has others or none.
+    /// Returns the disk's entry at `index`, if that is after `agrees_to`, where the disk differs from the current log.
     pub(super) fn at(&self, index: Index) -> Option<Shown> {
         item_after(&self.tail, self.agrees_to, index).copied()
     }
@@ -55,7 +55,8 @@ impl OnDisk {
         }
     }
 
-    /// The log has lost entries from `first` on, before anything was synced.
+    /// Keeps the entries from `first` on that the log has just truncated, because the disk may hold them until the next
+    /// sync.
     pub(super) fn keep_removed(&mut self, first: Index, removed: &[Shown]) {
         if first <= self.agrees_to {
             let shared = usize::try_from(self.agrees_to + 1 - first).expect("a log fits in memory");

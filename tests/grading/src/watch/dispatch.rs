@@ -1,4 +1,4 @@
-//! How the views, messages and syncs of one Raft group reach its watchers.
+//! Passes the published views, messages and disk syncs of one Raft group to its watchers, which check the rules.
 //!
 //! Each event first updates the model of the cluster, and is then shown to one watcher after the other.
 
@@ -25,7 +25,7 @@ use crate::events::{self, Recorder};
 use crate::student::{Contents, student};
 use crate::topology::{GroupLayout, Topology};
 
-/// Asks one watcher after the other, and returns from the calling function if a finding ends the run.
+/// Runs a check on each watcher in turn, and returns from the calling function if a finding ends the run.
 macro_rules! ask {
     ($watchers:expr, |$each:ident, $model:ident| $judgement:expr) => {{
         let $model = &$watchers.model;
@@ -44,8 +44,8 @@ macro_rules! ask {
     }};
 }
 
-/// Calls one watcher, and returns its finding if that ends the run. A finding is large, and without the box an
-/// unoptimised caller would need room on its stack for several findings of each watcher.
+/// Runs one watcher's check, and returns its finding if that ends the run. The finding is boxed because it is large,
+/// and an unoptimised caller would otherwise keep several on its stack for each watcher.
 #[inline]
 fn fatal_finding(
     judge: impl FnOnce() -> Result<(), Finding>,
@@ -63,24 +63,25 @@ fn admit_boxed(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding)
     admit(log, model, finding).err().map(Box::new)
 }
 
-/// All watchers of one Raft group, and the knowledge that they judge by.
+/// All watchers (rule checks) of one Raft group, with the model of the cluster that they use.
 #[derive(Debug)]
 pub struct Watchers {
     coverage: Arc<Mutex<Coverage>>,
     pub(super) model: ClusterModel,
     batch_entries: Index,
-    /// None once all servers were killed.
+    /// The individual watchers, or `None` once the test has killed all servers.
     watchers: Option<AllWatchers>,
-    /// Asked when a test has waited in vain.
+    /// The history of progress, from which a diagnosis is made when a test's wait times out.
     liveness: Liveness,
-    /// Only while the run is recorded.
+    /// The writer of state changes to the run's record, or `None` if the run is not recorded.
     recorder: Option<Recorder>,
-    /// Keeps the warnings. Without it, each of them ends the run.
+    /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
-    /// The warnings about a server's applier that wait until a change of its applied index shows the applier's line.
+    /// The warnings about a server's applier that are held back until a change of its applied index reveals the
+    /// applier's source line.
     unplaced: BTreeMap<ServerId, Finding>,
-    /// How many AppendEntries of the greatest size have brought each server new entries.
+    /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
     full_batches: Vec<u32>,
 }
 
@@ -96,9 +97,8 @@ impl Watchers {
         (self.model.highest_commit(), snapshots.unwrap_or(0))
     }
 
-    /// For a cluster of this number of servers. `coverage` collects the coverage goals that the run
-    /// reaches, and can be read when it is over. `slack` is the allowed lateness of threads and
-    /// disks; without it nothing is judged by its time.
+    /// Creates the watchers for this number of servers. `coverage` collects the goals that the run reaches, to be read
+    /// afterwards. `slack` is the tolerated delay of threads and disks, and `None` turns the timing checks off.
     pub fn new(servers: usize, slack: Option<Duration>, settings: Settings, coverage: Arc<Mutex<Coverage>>) -> Self {
         let mut model = ClusterModel::new(servers);
         model.slack = slack;
@@ -116,7 +116,7 @@ impl Watchers {
         }
     }
 
-    /// These watchers for the servers of `group`, of which only the first ones are the first configuration.
+    /// Assigns these watchers to `group`, whose first `first_members` servers are the initial membership.
     pub(crate) fn of_group(mut self, group: &GroupLayout, first_members: usize) -> Self {
         self.model.group = group.clone();
         self.model.members = configurations::Members::new(first_members);
@@ -126,7 +126,7 @@ impl Watchers {
         self
     }
 
-    /// A command is about to be offered to a server.
+    /// Notes a command that is about to be offered to a server, in case it is a membership change.
     pub(crate) fn offers(&mut self, command: &[u8]) {
         self.model.read_command(command);
     }
@@ -135,17 +135,18 @@ impl Watchers {
         self.model.has_changes()
     }
 
-    /// The latest configuration in a server's log, if it shows that.
+    /// Returns the latest configuration in a server's log, or `None` if the server has published no view.
     pub(crate) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
         self.model.server(server).last_view.map(|_| Configuration::clone(&self.model.in_force(server).configuration))
     }
 
-    /// How many AppendEntries of the greatest size have brought each server new entries.
+    /// Returns, for each server, the number of full-size AppendEntries batches that have brought it new entries.
     pub(crate) fn full_batches(&self) -> &[u32] {
         &self.full_batches
     }
 
-    /// The end of the snapshot with which a server has started, and its applied index now. None if it shows no views.
+    /// Returns the last index of the snapshot that a server started with, and its current applied index. Returns `None`
+    /// if it has published no view.
     pub(crate) fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
         let server = self.model.server(server);
         Some((server.first_base, server.last_view?.last_applied))
@@ -155,13 +156,13 @@ impl Watchers {
         self.model.server(server).last_view.map(|view| view.commit_index)
     }
 
-    /// Gives a finding about a server's service the line that has last changed the server's applied index.
+    /// Sets a finding's source location to the line that last changed the server's applied index.
     pub(crate) fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
         finding.place(self.model.server(server).sections.applied)
     }
 
-    /// Reports a warning about a server's applier, as soon as the applier's line is known. A Raft that counts an entry
-    /// as applied only after the send has not shown that line when its service receives the first command.
+    /// Reports a warning about a server's applier, or holds it back until the applier's source line is known. That line
+    /// is unknown at the first command if the Raft advances `last_applied` only after the send.
     pub(crate) fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
         let model = self.model.server(server);
         if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
@@ -171,27 +172,27 @@ impl Watchers {
         admit(self.log.as_ref(), &self.model, self.at_applier(server, warning))
     }
 
-    /// For a run without crashes: what is promised need not be on a disk.
+    /// Turns off the checks that acknowledged state is on disk, for a run without crashes.
     #[must_use]
     pub fn without_disks(mut self) -> Self {
         self.model.is_volatile = true;
         self
     }
 
-    /// For a run in which every promise is compared with the state that a restart would find on disk.
+    /// Turns on checking of all that a server acknowledges against the state that a restart would find on its disk.
     #[must_use]
     pub fn thorough(mut self) -> Self {
         for_each_watcher!(self, |watcher| watcher.thorough());
         self
     }
 
-    /// Threads and disks may be this late, if that is more than before. This holds for the rest of
-    /// the run, since the delayed events come later.
+    /// Raises the tolerated delay of threads and disks to at least `slack`. It stays raised for the rest of the run,
+    /// because the delayed events come later.
     pub fn allow(&mut self, slack: Duration) {
         self.model.allow(slack);
     }
 
-    /// A server is about to crash.
+    /// Tells the watchers that a server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
         // This cannot end the run, but the restart shows a promise that the server has forgotten.
         let _ = self.judge_postponed(server, None);
@@ -199,12 +200,12 @@ impl Watchers {
         for_each_watcher!(self, |watcher| watcher.crashes(server));
     }
 
-    /// All servers are killed. Their messages and views are not judged from now on.
+    /// Stops checking messages and views, because the test has killed all servers.
     pub fn all_killed(&mut self) {
         self.watchers = None;
     }
 
-    /// A server starts, for the first time or again.
+    /// Tells the watchers that a server starts or restarts.
     pub fn begin_life(&mut self, moment: Duration, server: ServerId) {
         for_each_watcher!(self, |watcher| watcher.begin_life(&self.model, server, moment));
         self.model.begin_life(server);
@@ -214,7 +215,7 @@ impl Watchers {
         }
     }
 
-    /// A server publishes.
+    /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
     pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
         // A call of the test goes on after a crash, and its syncs are void.
         if self.model.server(view.server).is_down {
@@ -245,7 +246,7 @@ impl Watchers {
         self.unplaced.remove(&view.server).map_or(Ok(()), |warning| self.warn_of_applier(view.server, warning))
     }
 
-    /// A message leaves or arrives.
+    /// Checks a message that is sent or delivered. Pre-vote messages are recognised and kept from the watchers.
     pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
         match self.pre_votes.classify(&self.model, event) {
             MessageKind::Real => self.judge_real_message(event),
@@ -262,8 +263,8 @@ impl Watchers {
         }
     }
 
-    /// Judges the requests for votes that have left during a critical section of a server. `term` is the server's term
-    /// at the end of that section, if the section is over.
+    /// Checks the RequestVotes that a server has sent during a critical section. `term` is the server's term at the end
+    /// of that section, if the section is over.
     #[inline]
     fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
         if self.pre_votes.has_postponed() { self.judge_postponed_requests(server, term) } else { Ok(()) }
@@ -283,12 +284,12 @@ impl Watchers {
         Ok(())
     }
 
-    /// Reports a warning that no watcher has made, unless all servers were killed.
+    /// Reports a warning that comes from outside the watchers, unless all servers were killed.
     fn warn(&self, warning: Finding) -> Result<(), Finding> {
         if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
     }
 
-    /// A message that belongs to no pre-vote leaves or arrives.
+    /// Updates the model with a message that is not part of a pre-vote, and runs the watchers on it.
     fn judge_real_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if let RaftMessage::AppendEntries(args) = event.said
             && !event.leaves
@@ -309,14 +310,14 @@ impl Watchers {
         Ok(())
     }
 
-    /// A server takes part in a call with another server that is not in the paper.
+    /// Tells the watchers that a server takes part in an RPC that is not in the paper.
     pub(super) fn note_other_call(&mut self, server: ServerId) {
         let moment = labsim::elapsed();
         for_each_watcher!(self, |watcher| watcher.other_call(&self.model, server, moment));
     }
 
-    /// What those servers have been doing since that moment instead of agreeing. `received` is the
-    /// last index that each server's service has received, where that is known.
+    /// Explains why the servers in `among` have made no progress from the time `since` on. `received` is the last index
+    /// that each server's service has received, where that is known.
     pub fn why_no_progress(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Reason {
         self.diagnose(since, among, received).into()
     }
@@ -326,30 +327,30 @@ impl Watchers {
         skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, labsim::elapsed(), among))
     }
 
-    /// Why a leader sends nothing, if it waits for a reply meanwhile.
+    /// Returns a sentence for the report if this leader has sent nothing to any server for too long.
     pub fn why_silent(&self, server: usize) -> Option<String> {
         self.liveness.why_silent(ServerId(u32::try_from(server).ok()?), labsim::elapsed())
     }
 
-    /// The rule that the node of this name has broken, if it panicked with `message` because of that: such a
-    /// message is about some index, and names no rule.
+    /// Returns the finding that explains a node's panic, if `message` shows that it has accessed an index below its
+    /// snapshot.
     pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
         let (server, shown) = self.model.servers().find(|(id, _)| self.model.group.name_of(*id) == node)?;
         Some(Finding { group: self.model.group.name.clone(), ..panics::below_its_snapshot(shown, server, message)? })
     }
 
-    /// A server gives its service a command, of `id`'s term according to the server.
+    /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
     pub(crate) fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
         ask!(self, |watcher, model| watcher.applies(model, server, id, moment));
         Ok(())
     }
 
-    /// A server's disk was written. `trims`: a file is shorter now.
+    /// Notes a write to a server's disk. `trims` is true if the write has truncated a file.
     pub fn written(&mut self, server: ServerId, trims: bool) {
         self.model.written(server, trims);
     }
 
-    /// A server's disk was synced.
+    /// Updates the model after a sync of a server's disk, and runs the watchers on it.
     pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
         self.judge_postponed(server, None)?;
         self.model.synced(server);
@@ -361,9 +362,8 @@ impl Watchers {
     }
 }
 
-/// Shows the watchers the views, the disks and the messages of their group's servers. `then` receives
-/// each message in which they have found nothing wrong, and `then_written` each step of a server on
-/// its disk.
+/// Subscribes the watchers to the views, disks and messages of their group's servers. `then` receives each message that
+/// passes the checks, and `then_written` each disk write or sync.
 pub fn install(
     watchers: &Arc<Mutex<Watchers>>,
     network: &Network,
@@ -418,8 +418,8 @@ pub fn install(
     });
 }
 
-/// True if a view with this owner comes from a server of `group`. The group of a test's setup also gets the views that
-/// no server owns, such as those of a lock that was made outside of any node.
+/// Returns true if a view published by `owner` belongs to `group`. The unnamed group also gets the views that no server
+/// owns, such as those of a lock created outside any node.
 fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
     let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
     owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()
@@ -434,8 +434,8 @@ pub(crate) fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<
     }
 }
 
-/// A call is made by a thread of the node that makes it. A thread of another node, or of the test, outlives a crash,
-/// and would send messages for a server that has forgotten all of its promises.
+/// Checks that an RPC is sent by a thread of the calling node. Any other thread would survive that node's crash, and
+/// send messages for a server that has lost its state.
 fn check_calling_thread(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
     if Node::current() == Some(observed.caller) {
         return Ok(());
@@ -448,7 +448,7 @@ fn check_calling_thread(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
     Err(located(finding.on_node(Some(observed.caller.id()))))
 }
 
-/// Keeps a warning in the log. Returns a finding that has to end the run.
+/// Stores a warning in the log, or returns the finding as an error if it has to end the run.
 #[cold]
 fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
     let finding = located(Finding { group: model.group.name.clone(), ..finding });

@@ -1,4 +1,4 @@
-//! How the elections of a run went: the part of the diagnosis in `liveness.rs` that is about candidates.
+//! Records how the elections of a run went, so that the diagnosis of a timed-out wait can describe them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,9 +10,9 @@ use super::server_map::ServerMap;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
 use crate::events::values::listed;
 
-/// Two intervals count as equal if they differ by less.
+/// The tolerance within which two intervals between elections count as equal.
 const ALIKE: Duration = Duration::from_millis(3);
-/// The replies to a request for votes have come after this time, unless they are lost or very late.
+/// The time within which the replies to a RequestVote are expected, unless they are lost or very late.
 const REPLY_TIME: Duration = Duration::from_millis(250);
 
 /// All elections, in the order in which they began.
@@ -25,11 +25,11 @@ pub(super) struct Candidacies {
 
 #[derive(Debug)]
 struct Candidacy {
-    /// When its first request left.
+    /// The time at which the candidate sent its first RequestVote of this election.
     at: Duration,
     server: ServerId,
     term: Term,
-    /// How long the server had not heard from a leader.
+    /// How long the server had not heard from a leader when it started this election.
     silence: Option<Duration>,
     /// The votes that have reached the candidate, and the refusals that were sent.
     ballots: BTreeMap<Ballot, BTreeSet<ServerId>>,
@@ -85,7 +85,7 @@ impl Candidacies {
         self.all.iter_mut().rev().take(2 * model.count()).find(|one| (one.server, one.term) == (server, term))
     }
 
-    /// The candidacies of some servers within a time. `has_leaders`: some of them were won.
+    /// Describes the elections that the servers in `among` started in a period. `has_leaders` is true if some were won.
     pub(super) fn diagnose(
         &self,
         (since, now): (Duration, Duration),
@@ -125,7 +125,8 @@ impl Candidacies {
     }
 }
 
-/// The time between a server's candidacies, if there are several and it is always the same; rounded to milliseconds.
+/// Returns the interval between a server's elections, rounded to milliseconds, if there are several and they are evenly
+/// spaced.
 fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
     let times: Vec<Duration> = all.iter().filter(|one| one.server == server).map(|one| one.at).collect();
     let gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();

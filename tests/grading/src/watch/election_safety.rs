@@ -11,7 +11,7 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// The leader of each term, and when it was first seen.
+/// The watcher that reports two leaders in one term. It remembers each term's leader, and when it was first seen.
 #[derive(Debug, Default)]
 pub struct ElectionSafety {
     winners: BTreeMap<Term, (ServerId, Duration)>,

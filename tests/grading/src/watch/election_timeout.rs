@@ -1,5 +1,5 @@
-//! Followers.2 (§5.2): a server becomes a candidate when an election timeout has
-//! passed since it last had a reason to wait, not before, and not much later.
+//! Checks that a server starts an election when its election timeout has passed, neither earlier nor much later
+//! (Followers.2, §5.2). The timeout counts from its last reason to wait.
 //!
 //! The reasons to wait are: its start; a message from the leader of its term, even one that it
 //! refused because of a gap; a vote that it gave; its own candidacy. How long a deposed leader
@@ -32,57 +32,60 @@ use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, a
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// A timer may fire this much too early: a message waits in a thread.
+/// The tolerance for an election that seems to start too early, because a message may wait in a thread.
 const EARLY: Duration = Duration::from_millis(5);
-/// And this much too late: a thread waits for its turn, or for a lock.
+/// The tolerance for an election that starts too late, because a thread may wait to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(60);
 
-/// When each server last had a reason to wait.
+/// The watcher that reports an election that starts too early or too late after the server's timer should have been
+/// reset.
 #[derive(Debug, Default)]
 pub struct ElectionTimeout {
     servers: ServerMap<ServerState>,
-    /// The arrival and the term of each request that is not answered yet.
+    /// The arrival time and the term of each request that is not answered yet, by call number.
     arrived: BTreeMap<u64, (Duration, Term)>,
 }
 
 #[derive(Debug, Default)]
 struct ServerState {
-    /// The last reasons, in order. Of the reasons that are older than a decision may be, only the
-    /// last is kept. None if it is not known.
+    /// The latest events that should reset the server's election timer, in order. Of those that clearly precede any
+    /// decision to campaign now, only the last is kept. Empty if none is known.
     reasons: VecDeque<Reason>,
-    /// The last term in which it was a candidate, as its requests say.
+    /// The last term in which the server has started an election.
     last_election: Term,
-    /// The candidacy in its last view, and since when.
+    /// The term in which the server's last view shows it as a candidate, and the time since which it does.
     shows: Option<(Term, Duration)>,
-    /// The server publishes views.
+    /// True if the server publishes its state as views.
     is_shown: bool,
-    /// The deadline of its election timer, from its last view.
+    /// The deadline of the server's election timer, from its last published view.
     deadline: Option<Instant>,
-    /// The deadline that it had before it became a candidate.
+    /// The election deadline that the server had just before it became a candidate.
     due: Option<Instant>,
-    /// When and where it last changed the deadline, other than by becoming a candidate.
+    /// The time and the critical section of the server's last change of its election deadline, other than by becoming a
+    /// candidate.
     moved: Option<(Duration, Section)>,
-    /// When it last took part in a call that is not in the paper. Any wait may have lasted until then.
+    /// The time of the server's last RPC that is not in the paper. Its timer may have been reset as late as that.
     other_call: Duration,
-    /// The server has received a TimeoutNow since its last candidacy, so its next candidacy may come at any time.
+    /// True if the server has received a TimeoutNow since its last election, so that the next may start at any time.
     is_told_to_campaign: bool,
-    /// When and where it last became a follower in a higher term.
+    /// The time and the critical section in which the server last became a follower in a higher term.
     adopted: Option<(Duration, Section)>,
-    /// The highest term that it has received.
+    /// The highest term in any message that the server has received.
     received: Term,
-    /// The highest term that it has sent or received.
+    /// The highest term in any message that the server has sent or received.
     term: Term,
-    /// The last vote that it has given in a message.
+    /// The term and the candidate of the last vote that the server has granted.
     voted: Option<(Term, ServerId)>,
 }
 
-/// A reason to wait, and the earliest and latest moment at which it came.
+/// An event that should reset a server's election timer, with the earliest and the latest time at which it may have
+/// done so.
 #[derive(Clone, Copy, Debug)]
 struct Reason {
     since: Duration,
     until: Duration,
     what: &'static str,
-    /// The critical section that has handled it.
+    /// The critical section that handled the event.
     section: Section,
 }
 
@@ -209,7 +212,8 @@ impl ServerState {
         self.reasons.push_back(reason);
     }
 
-    /// A higher term may hide a candidacy of a server that publishes no views.
+    /// Notes the term of a message. If the server publishes no views, a higher term may hide a candidacy, so its timer
+    /// may have been reset now.
     fn hears_of_a_term(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         if event.term() <= self.term {
             return;
@@ -293,34 +297,34 @@ mod tests {
     use crate::watch::testing::{message_event, view_of};
     use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 
-    /// Something that happens to S0, and when in milliseconds.
+    /// A step of a test script for server S0. Its first number, if any, is the time in milliseconds.
     #[derive(Clone, Copy)]
     enum Event {
         Starts(u64),
         Leads,
-        /// It asks for votes in that term.
+        /// S0 asks for votes in this term.
         Begins(u64, Term),
-        /// It publishes a view as a candidate of a term, or as a follower.
+        /// S0 publishes a view in this term, as a candidate if the flag is true, and else as a follower.
         Shows(u64, Term, bool),
-        /// It publishes a view as a follower of a term, with its vote.
+        /// S0 publishes a view as a follower in this term, with a vote for this server.
         Votes(u64, Term, u32),
-        /// It restarts, with that term and vote on its disk.
+        /// S0 restarts, with this term and vote on its disk.
         Restarts(u64, Term, u32),
-        /// It publishes a view as a candidate of a term in which it has not voted for itself.
+        /// S0 publishes a view as a candidate of a term in which it has not voted for itself.
         Keeps(u64, Term),
-        /// It receives a TimeoutNow.
+        /// S0 receives a TimeoutNow request.
         TimeoutNow,
-        /// It sets its timer.
+        /// S0 resets its election timer.
         Waits(u64),
-        /// It sets its timer as a candidate of that term.
+        /// S0 resets its election timer while it is a candidate in this term.
         Moves(u64, Term),
-        /// It receives a reply in a term.
+        /// S0 receives a refused vote in this term.
         Answer(u64, Term),
-        /// It answers the leader of a term, in the same term or another.
+        /// S0 receives an AppendEntries of the first term, and replies with the second term.
         Heard(u64, Term, Term),
-        /// It refuses to vote for another candidate of a term.
+        /// S0 refuses its vote to S2, a candidate in this term.
         Other(u64, Term),
-        /// It receives a request for votes in a term, and grants it or not.
+        /// S0 receives a RequestVote of this term from S1, and grants it if the flag is true.
         Asked(u64, Term, bool),
     }
     use Event::{Answer, Asked, Begins, Heard, Keeps, Leads, Moves, Other, Restarts, Shows, Starts, Votes, Waits};
@@ -411,7 +415,7 @@ mod tests {
         judged(&[Starts(0), Heard(298, 1, 1), Begins(300, 2)]).unwrap(); // It had decided.
     }
 
-    /// A request that arrives twice is answered twice, but the vote is given once.
+    /// Shows that granting the same vote again, to a duplicated request, may reset the election timer but need not.
     #[test]
     fn a_repeated_vote_may_restart_the_timer_or_not_2a() {
         for elected in [460, 960] {
@@ -440,7 +444,8 @@ mod tests {
         judged(&[Starts(0), Shows(300, 1, true), Keeps(500, 7), Begins(620, 8)]).unwrap();
     }
 
-    /// It is a candidate, and learns of a higher term before it has sent any request.
+    /// Shows that a candidacy counts as a timer reset even if the server learns of a higher term before it sends any
+    /// request.
     #[test]
     fn a_candidacy_without_messages_restarts_the_timer_2a() {
         judged(&[Starts(0), Answer(300, 7), Begins(750, 8)]).unwrap(); // It publishes nothing.
@@ -459,7 +464,7 @@ mod tests {
         }
     }
 
-    /// The mistake is the event that moved the timer, so the report has its moment.
+    /// Shows that when a needless timer reset delays an election, the report gives the time of that reset.
     #[test]
     fn a_timer_that_is_set_for_no_reason_is_reported_2a() {
         let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Begins(700, 2)];
@@ -473,7 +478,8 @@ mod tests {
         assert_eq!(broken.moments, [Duration::from_millis(300)]);
     }
 
-    /// After its requests have left, it moves its timer again while it is still a candidate.
+    /// Shows that a candidate that resets its timer after sending its requests, and so campaigns again too late, is
+    /// reported.
     #[test]
     fn a_candidate_that_moves_its_timer_is_reported_2a() {
         let steps = [Starts(0), Waits(0), Shows(300, 1, true), Begins(300, 1), Moves(500, 1), Begins(900, 2)];

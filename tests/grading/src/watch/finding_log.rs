@@ -1,4 +1,4 @@
-//! The findings of one run: its warnings, after which it goes on, and the finding that ends it.
+//! Collects the findings of one run: its warnings, and the finding that ends it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::events;
 /// How many distinct warnings of one run are kept, besides the first of each code.
 const WARNINGS_MAX: usize = 64;
 
-/// Which warnings end a run, as findings of the other classes do.
+/// The policy that says which warnings end a run as failures do.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Strictness {
@@ -39,30 +39,30 @@ pub struct FindingLog {
 struct Entries {
     warnings: Vec<Finding>,
     fatal: Option<Finding>,
-    /// When all servers were killed.
+    /// The time at which the test killed all servers, if it has.
     killed: Option<Duration>,
 }
 
 impl FindingLog {
-    /// An empty log.
+    /// Creates an empty log that treats warnings as `strictness` says.
     pub fn new(strictness: Strictness) -> Self {
         Self { strictness, ..Self::default() }
     }
 
-    /// Makes this the log of the calling thread's world. Call it before the lab is made.
+    /// Makes this the finding log of the current simulation. Call it before the `Lab` is created.
     pub fn install(&self) {
         labsim::environment::set(self.clone());
         let log = self.clone();
         labsim::watch::tolerate(move |hazard| log.tolerates_hazard(hazard));
     }
 
-    /// The log of the calling thread's world.
+    /// Returns the finding log of the current simulation, if one is installed.
     pub(crate) fn installed() -> Option<Self> {
         labsim::environment::get()
     }
 
-    /// The log of the calling thread's world. If there is none, installs a lenient log that copies its warnings to
-    /// `lines`, so that they are not lost.
+    /// Returns the finding log of the current simulation. If there is none, installs a lenient one that copies its
+    /// warnings to `lines`, so that they are not lost.
     pub(crate) fn installed_or_copying_to(lines: &Arc<Mutex<Vec<String>>>) -> Self {
         Self::installed().unwrap_or_else(|| {
             let log = Self { lines: Some(Arc::clone(lines)), ..Self::default() };
@@ -71,7 +71,7 @@ impl FindingLog {
         })
     }
 
-    /// The first of each distinct warning, in the order in which they came.
+    /// Returns the first occurrence of each distinct warning, in the order of their reporting.
     pub fn warnings(&self) -> Vec<Finding> {
         // A thread that was abandoned may still hold the lock.
         self.entries.try_lock().map(|entries| entries.warnings.clone()).unwrap_or_default()
@@ -85,12 +85,12 @@ impl FindingLog {
         fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure))
     }
 
-    /// All servers are killed now.
+    /// Notes that the test is killing all servers now.
     pub(crate) fn note_kill(&self) {
         self.entries.lock().killed = Some(labsim::elapsed());
     }
 
-    /// Keeps a warning. Returns the finding if it has to end the run.
+    /// Stores a warning, or returns the finding as an error if it has to end the run.
     pub(crate) fn admit(&self, finding: Finding) -> Result<(), Finding> {
         let is_denied = match self.strictness {
             Strictness::Lenient => false,

@@ -1,5 +1,5 @@
-//! Leaders.1 (§5.2): a leader sends something to every peer before an election timeout has passed,
-//! whether or not its earlier messages arrived.
+//! Checks that a leader sends something to every peer within each election timeout, whether or not its earlier messages
+//! arrived (Leaders.1, §5.2).
 //!
 //! A leader that waits for a reply before it sends again leaves a follower without
 //! heartbeats when that reply is lost. The follower starts an election, and deposes it.
@@ -18,23 +18,24 @@ use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// A thread that sends may wait this long for its turn.
+/// The tolerance for a late heartbeat, because the sending thread may wait to be scheduled.
 const LATE: Duration = Duration::from_millis(50);
 
-/// When each leader last sent something to each peer.
+/// The watcher that reports a leader that sends a peer nothing for an election timeout.
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
     leaders: ServerMap<Leads>,
-    /// No leader has been silent for too long before this moment.
+    /// The earliest time at which any leader's heartbeat can become overdue.
     due: Duration,
 }
 
 #[derive(Debug)]
 struct Leads {
     term: Term,
-    /// When it last sent something, by peer.
+    /// For each peer, the time at which the leader last sent it a message.
     sent: ServerMap<Duration>,
-    /// The critical section that made its last message; before the first, the one in which it was elected.
+    /// The critical section that produced the leader's last message or, before its first, the one in which it was
+    /// elected.
     section: Section,
 }
 
@@ -137,8 +138,8 @@ mod tests {
     use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
 
-    /// S0 leads term 3 of three servers from 0 on, and sends a heartbeat to each peer in `sends` at
-    /// that millisecond. When is its silence reported, and towards which peer?
+    /// Lets S0 lead term 3 and send a heartbeat at each (millisecond, peer) in `sends`. Returns the time and the text
+    /// of the report of a missed heartbeat, if any.
     fn silence(sends: &[(u64, ServerId)], then: Option<View>) -> Option<(u64, String)> {
         let (mut cluster, mut watcher) = (Cluster::new(3), Heartbeats::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();

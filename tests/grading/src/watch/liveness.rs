@@ -1,5 +1,5 @@
-//! The history from which a wait in vain is explained: who has led, what each leader has sent to each peer, and since
-//! when each server's indexes have not moved.
+//! Records the history from which a timed-out wait is explained: who has led, what each leader has sent to each peer,
+//! and since when each server's indexes have not moved.
 //!
 //! `diagnosis.rs` makes the explanation.
 
@@ -13,26 +13,26 @@ use super::election_history::Candidacies;
 use super::server_map::{PairMap, ServerMap};
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
 
-/// How many of the last requests with entries are kept for each leader and peer.
+/// The number of recent non-empty AppendEntries requests that are remembered for each leader and peer.
 const CARRIERS_KEPT: usize = 64;
 
-/// The changes in a cluster, and when they happened.
+/// The history of a cluster's elections and replication, from which a lack of progress is explained.
 #[derive(Debug, Default)]
 pub struct Liveness {
-    /// The first message of each term's leader.
+    /// For each term, the time and the sender of the first message from its leader.
     pub(super) led: BTreeMap<Term, (Duration, ServerId)>,
     pub(super) candidacies: Candidacies,
     /// When each leader last sent each peer something.
     pub(super) sent: PairMap<Duration>,
-    /// The last requests with entries from each leader to each peer.
+    /// The latest non-empty AppendEntries requests from each leader to each peer, newest first.
     pub(super) carriers: PairMap<VecDeque<Carrier>>,
-    /// How each leader progresses with a server that lacks some of its log.
+    /// For each leader and each peer that lacks some of its log, how far the peer has caught up.
     pub(super) catch_ups: PairMap<CatchUp>,
-    /// Since when each server's indexes have been as they are.
+    /// Each server's last, commit and applied index, with the time since which each is unchanged.
     pub(super) indexes: ServerMap<Indexes>,
 }
 
-/// An AppendEntries with entries.
+/// A summary of a non-empty AppendEntries request that a leader has sent, and whether it was answered.
 #[derive(Debug)]
 pub(super) struct Carrier {
     pub(super) call: u64,
@@ -51,18 +51,17 @@ pub(super) struct Indexes {
     pub(super) lagging: Option<(Index, Duration)>,
 }
 
-/// Successive AppendEntries of one term to a server that lacks some of the log: all of them were
-/// refused, or all were accepted.
+/// A series of AppendEntries of one term to a lagging follower, which either refused all of them or accepted all.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CatchUp {
     pub(super) term: Term,
-    /// The server has refused them. If false, it has stored their entries.
+    /// True if the follower has refused the requests, and false if it has stored their entries.
     pub(super) refused: bool,
     pub(super) times: u32,
-    /// The entry before the new ones: in the first, and in the last.
+    /// The `prev` entry of the first request in the series.
     pub(super) first: EntryId,
     pub(super) last: EntryId,
-    /// When the first and the last reply came.
+    /// The time at which the first reply of the series reached the leader.
     pub(super) since: Duration,
     pub(super) until: Duration,
     /// The longest time between a reply and the next request.
@@ -70,7 +69,7 @@ pub(super) struct CatchUp {
 }
 
 impl Liveness {
-    /// A server starts, and has sent nothing yet.
+    /// Forgets a server's sent messages and its indexes when it starts or restarts.
     pub fn begin_life(&mut self, server: ServerId) {
         self.catch_ups.remove_if(|(leader, _)| leader == server);
         self.sent.remove_if(|(leader, _)| leader == server);
@@ -79,7 +78,7 @@ impl Liveness {
         self.candidacies.begin_life(server);
     }
 
-    /// Records a view.
+    /// Updates the history of a server's indexes from a view that it has published.
     pub fn observe(&mut self, moment: Duration, view: &View) {
         let indexes = self.indexes.or_default(view.server);
         let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
@@ -89,7 +88,7 @@ impl Liveness {
         indexes.lagging = (view.last_applied < view.commit_index).then_some(applied);
     }
 
-    /// Records a message.
+    /// Updates the history of elections and replication from a message that is sent or delivered.
     pub fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let MessageEvent { at, from, to, call, .. } = *event;
         self.candidacies.hear(model, event);
@@ -125,7 +124,7 @@ impl Liveness {
         }
     }
 
-    /// A reply has reached the leader: which entries has its sender stored?
+    /// Updates a follower's catch-up progress from a reply that has reached the leader.
     fn note_reply(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let (both, at) = ((event.to, event.from), event.at);
         let (RaftMessage::Appended(reply), Some(RequestSummary::Append { term, prev, last })) =

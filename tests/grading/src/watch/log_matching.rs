@@ -14,10 +14,10 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, at, show};
 use crate::check::{Code, Finding};
 
-/// No log of a run is this long: a greater number is an error.
+/// A bound that no log index of a run reaches, so that a greater index in a message is an error.
 const INDEX_MAX: Index = 10_000_000;
 
-/// The first entry that was sent for each index and term.
+/// The watcher that checks Log Matching, by remembering the first entry that was sent for each index and term.
 #[derive(Debug, Default)]
 pub struct LogMatching {
     sent: BTreeMap<EntryId, Sent>,
@@ -26,7 +26,7 @@ pub struct LogMatching {
 #[derive(Debug)]
 struct Sent {
     command: Bytes,
-    /// The term of the entry before.
+    /// The term of the preceding entry in the sender's log.
     term_before: Term,
     by: ServerId,
     at: Duration,
@@ -106,7 +106,8 @@ mod tests {
         }
     }
 
-    /// After a leader has sent [x1, y1, z2].
+    /// Returns the watcher's message, if any, for `args` sent after a leader has sent `x` and `y` in term 1 and `z` in
+    /// term 2.
     fn then(args: &AppendEntriesArgs) -> Option<String> {
         let mut watcher = LogMatching::default();
         let first = sends((0, 0), &[(1, "x"), (1, "y"), (2, "z")]);

@@ -1,4 +1,4 @@
-//! The changes that are allowed in a log: AppendEntries.3 and .4, Leaders.2, InstallSnapshot.1, .6
+//! Checks that each change of a server's log is allowed, by AppendEntries.3 and .4, Leaders.2, InstallSnapshot.1, .6
 //! and .7, SnapshotMatches, and Figure3.LeaderAppendOnly (§5.3, §7).
 //!
 //! Entries are replaced by a leader's where the two differ, and nowhere else. New entries come from a leader, or are
@@ -28,7 +28,7 @@ impl Watcher for LogRules {
     }
 }
 
-/// Entries were removed that no message allowed to remove.
+/// Reports a server that has removed log entries although no request allowed that.
 fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
@@ -71,7 +71,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         .evidence([moment]))
 }
 
-/// An entry is new, no server has sent it, and this server had no right to add it.
+/// Reports a new log entry that no leader has sent, and that the server had no right to create.
 fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     // If messages cannot be read, one of them may have brought the entry; but none can bring one of term 0.
     let can_judge = model.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
@@ -113,13 +113,14 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
         .evidence([moment]))
 }
 
-/// The requests that a server is answering, and those that it has refused lately and whose entries it may have kept.
+/// Returns the requests that may have brought a server entries: those that it is answering, and those that it has
+/// refused lately.
 fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequest> {
     let server = model.server(me);
     server.open.iter().chain(&server.refused)
 }
 
-/// A snapshot was installed although its leader's term is over.
+/// Reports a server that has installed a snapshot from the leader of an earlier term.
 fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
@@ -136,7 +137,7 @@ fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Du
     Ok(())
 }
 
-/// A snapshot ends with another entry than the log had there, and no server has sent that snapshot.
+/// Reports a server's own snapshot whose last term differs from the term that its log had at that index.
 fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
@@ -151,13 +152,13 @@ fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration
         .evidence([moment]))
 }
 
-/// The term that the log had at the end of a new snapshot, if the snapshot has another term there.
+/// Returns the term that the log had at a new snapshot's last index, if the snapshot has another term there.
 fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
     let is_moved = diff.before.is_some() && view.base.index > diff.base_before.index;
     diff.was_at_base.filter(|was| is_moved && *was != view.base.term)
 }
 
-/// Entries were kept although the snapshot has another entry in place of the one that they followed.
+/// Reports a server that keeps the entries after a snapshot although the snapshot's last entry conflicts with its log.
 fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
@@ -174,8 +175,8 @@ fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -
     Err(finding.subject(format!("{first} to {last}")).evidence([moment]))
 }
 
-/// True if `open` conflicts with an entry at `first` or before, so that all entries from `first` on
-/// may be removed.
+/// Returns true if the request `open` conflicts with the removed entries, so that truncating the log at `first` is
+/// allowed.
 fn allows(open: &PendingRequest, term: Term, first: Index, removed: &[Shown]) -> bool {
     let at = |index| item_after(removed, first - 1, index);
     match open.asked {
@@ -199,7 +200,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
     use raft_interface::EntryId;
 
-    /// S1 has entries of terms 1, 1, 2, 2, receives `said` from S0, and then shows `after`.
+    /// Returns the rule that is broken, if any, when S1 with entries of terms 1, 1, 2, 2 receives `said` from S0 and
+    /// then publishes `after`.
     fn judged(said: RaftMessage<'_>, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));
@@ -286,8 +288,8 @@ mod tests {
         assert_eq!(takes(&[2], false), Some("InstallSnapshot.1"));
     }
 
-    /// S1 has entries of terms 1, 1, 2, 4, may receive a request, and then has a snapshot and
-    /// entries of these terms.
+    /// Shows that entries after a conflicting snapshot are reported unless they are removed, or a leader has sent them
+    /// again.
     #[test]
     fn entries_after_a_conflicting_snapshot_are_removed_2d() {
         type Sent = Option<(EntryId, &'static [u64])>;
@@ -324,7 +326,7 @@ mod tests {
         assert_eq!(judged(None, id(4, 4), id(2, 3), &as_before), None, "its own");
     }
 
-    /// S1 has entries of terms 1, 1, may receive a request, and then shows another log.
+    /// Shows that a new entry is reported unless an AppendEntries brought it, or the server created it as the leader.
     #[test]
     fn a_new_entry_was_sent_or_is_a_leaders_own_2b() {
         let follows = |term, log: &[u64]| view(S1, term, log);

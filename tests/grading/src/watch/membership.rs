@@ -1,4 +1,5 @@
-//! The steps of a change of members (§6): Membership.2, Membership.4, Membership.5, Membership.7.
+//! Checks the steps of a membership change (§6), by the rules Membership.2, Membership.4, Membership.5 and
+//! Membership.7.
 //!
 //! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
 //! no member yet begins no election.
@@ -16,12 +17,12 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// A leader that is removed may stay this long, to tell the others of the commit.
+/// How long a removed leader may keep leading after its removal is committed, to tell the others of the commit.
 const FAREWELL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Default)]
 pub(super) struct Membership {
-    /// The last configuration of each leader that was judged.
+    /// For each leader, the id of the last configuration entry that was checked.
     judged: ServerMap<EntryId>,
     /// The leaders that know their removal to be committed, and since when.
     removed: ServerMap<Duration>,
@@ -59,14 +60,15 @@ impl Watcher for Membership {
         self.check_due(model, moment)
     }
 
-    /// A configuration that no test has asked for is known only when it is sent.
+    /// Checks the sender's configuration entries, since one that no test has requested becomes known only when it is
+    /// sent.
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
 }
 
 impl Membership {
-    /// Judges the configurations that a leader has appended since this was last called.
+    /// Checks the configuration entries that a leader has appended since the last call of this function.
     fn judge_steps(&mut self, model: &ClusterModel, me: ServerId, moment: Duration) -> Result<(), Finding> {
         let server = model.server(me);
         let Some(view) = server.last_view.filter(|view| model.has_changes() && view.role == RoleName::Leader) else {
@@ -93,7 +95,7 @@ impl Membership {
     }
 }
 
-/// Why `step` must not follow `before` now.
+/// Returns the reason why the configuration `step` must not follow `before` now, or `None` if it may.
 fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed: bool) -> Option<String> {
     let ActiveConfiguration { index, configuration: last } = before;
     match step {
@@ -105,7 +107,8 @@ fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed:
     }
 }
 
-/// A server that gets a vote by `step`, and lacks the entry that began the change.
+/// Finds a new server that the joint configuration `step` makes a voter although it lacks the entry that began the
+/// change.
 fn newcomer_behind(
     model: &ClusterModel,
     me: ServerId,
@@ -122,7 +125,7 @@ fn newcomer_behind(
     new.keys().filter(|id| !old.contains_key(id)).map(|id| ServerId(*id)).find(lacks)
 }
 
-/// A snapshot that a server has just started from, or installed, has the configuration as of its last entry.
+/// Checks that a snapshot that a server has just loaded or installed holds the configuration as of its last entry.
 fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
     let (me, base) = (view.server, view.base.index);
     let is_judged = |(index, _): &&(Index, Configuration)| *index == base && base <= model.highest_commit();
@@ -138,7 +141,7 @@ fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result
         .evidence([moment]))
 }
 
-/// A candidate is a member, or was one: §6 expects removed servers to begin elections.
+/// Checks that a candidate is a member or was one, since §6 expects removed servers to start elections.
 fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, term, .. } = *view;
     if model.configurations(me).any(|step| step.configuration.is_member(me.0)) {
@@ -156,7 +159,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, view};
     use crate::watch::{RaftMessage, servers_of};
 
-    /// S0 leads, and removes S2. Its log has these steps of the change, which only a message has shown.
+    /// Returns the rule that is broken, if any, when the leader S0 removes S2 and its log has these steps of the
+    /// change.
     fn judged(steps: &[usize], commit_index: Index) -> Option<&'static str> {
         let offered = Configuration::CatchingUp { old: servers_of(0..3), new: servers_of(0..2) };
         let all: Vec<_> = std::iter::successors(Some(offered), Configuration::next).collect();

@@ -1,5 +1,5 @@
-//! The claims in a message: Candidates.1, Candidates.3, Leaders.1 (§5.2), RequestVote.1,
-//! AppendEntries.1 (§5.1), RequestVote.2, AppendEntries.2 to .4 (§5.3, §5.4.1).
+//! Checks that what a message implies about its sender is true, by Candidates.1, Candidates.3, Leaders.1 (§5.2),
+//! RequestVote.1, AppendEntries.1 (§5.1), RequestVote.2, and AppendEntries.2 to .4 (§5.3, §5.4.1).
 //!
 //! A server that asks for votes is a candidate in that term, and one that sends entries leads it. By the time the
 //! message leaves this may have changed, but it was true when the message was made. And a server that replies the
@@ -21,7 +21,7 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, of_term};
 use crate::check::{Code, Finding};
 
-/// The claims of a message about its sender: its role, its own log, and its term.
+/// The watcher that checks a message against its sender's role, log and term.
 #[derive(Debug, Default)]
 pub(super) struct Senders;
 
@@ -33,7 +33,7 @@ impl Watcher for Senders {
     }
 }
 
-/// The claims of a reply about the logs of both servers.
+/// The watcher that checks a granted vote or an accepted AppendEntries against the log of the server that replies.
 #[derive(Debug, Default)]
 pub(super) struct Replies;
 
@@ -43,7 +43,7 @@ impl Watcher for Replies {
     }
 }
 
-/// The sender claims a role that it never had, or answers a leader while it is still a candidate.
+/// Reports a sender that acts in a role that it never had in that term, or that answers a leader and stays a candidate.
 fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, term, server) = (event.from, event.term(), model.server(event.from));
     let Some(last_view) = server.last_view.filter(|_| event.leaves) else { return Ok(()) };
@@ -81,7 +81,8 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     Err(finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}; {advice}")))
 }
 
-/// The sender makes a false claim about its own log. Judged only if its last view has the role and term of the message.
+/// Reports a message that contradicts its sender's own log. It checks only if the sender's last view has the message's
+/// role and term.
 fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to, term, server) = (event.from, event.to, event.term(), model.server(event.from));
     let is_present = |last_view: &LastView| last_view.term == term && event.leaves;
@@ -108,7 +109,7 @@ fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding
     Err(finding(code, id).expected(server.log.term_at(id.index).unwrap_or_default()).evidence([event.at]))
 }
 
-/// The sender accepts a request of a term that it was never in.
+/// Reports a server that grants a vote or accepts entries for a request from a term below its own.
 fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to) = (event.from, event.to);
     let Some(open) = model.open(me, event.call).filter(|_| event.leaves) else { return Ok(()) };
@@ -124,7 +125,8 @@ fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     Err(Finding::of(code, me, event.at).peer(to).term(own).actual(asked).expected(own).evidence([open.since, event.at]))
 }
 
-/// The sender makes a claim about the logs that was never true.
+/// Reports a granted vote or an accepted AppendEntries that the server's log never justified while it handled the
+/// request.
 fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to, server) = (event.from, event.to, model.server(event.from));
     let Some(open) = model.open(me, event.call).filter(|_| event.leaves && server.last_view.is_some()) else {
@@ -174,7 +176,8 @@ mod tests {
         Cluster, S0, S1, ViewExt, append, id, install, request_vote, rule_id, view, vote, yes,
     };
 
-    /// S1 has entries of terms 1, 2, receives a request, publishes the views in `then`, and answers.
+    /// Returns the rule that is broken, if any, when S1 with entries of terms 1, 2 gets a request, publishes the logs
+    /// in `then`, and replies.
     fn judged(asked: RaftMessage<'_>, then: &[&[u64]], answered: RaftMessage<'_>) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 2]));
@@ -186,7 +189,8 @@ mod tests {
         terms(&cluster.model, &answer).and_then(|()| logs(&cluster.model, &answer)).err().and_then(rule_id)
     }
 
-    /// S0 has published those views, and then sends this message to S1 in term 3.
+    /// Returns the rule that is broken, if any, when S0 publishes the views `shown` and then sends `said` to S1 in
+    /// term 3.
     fn sends(shown: &[View], said: RaftMessage<'_>) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         for view in shown {

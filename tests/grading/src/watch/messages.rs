@@ -14,33 +14,33 @@ use raft_interface::{
 
 use crate::student::Contents;
 
-/// A message at one end of its path.
+/// The sending or the delivery of a Raft message between two servers.
 #[derive(Clone, Copy, Debug)]
 pub struct MessageEvent<'a> {
     /// When the message leaves or arrives.
     pub at: Duration,
-    /// The number of its call: a reply has the number of its request.
+    /// The number of the RPC, which a request and its reply share.
     pub call: u64,
-    /// The server that sends it.
+    /// The server that sends the message.
     pub from: ServerId,
-    /// The server that receives it.
+    /// The server that receives the message.
     pub to: ServerId,
-    /// True when it leaves, false when it arrives.
+    /// True if the event is the sending of the message, and false if it is the delivery.
     pub leaves: bool,
     /// The message's contents.
     pub said: RaftMessage<'a>,
-    /// The contents in the student's own type.
+    /// The message as a value of the student's own type.
     pub own: &'a dyn Message,
 }
 
-/// The messages of Figures 2 and 13.
+/// A borrowed Raft request or reply, as in Figures 2 and 13 of the paper.
 #[derive(Clone, Copy, Debug)]
 pub enum RaftMessage<'a> {
     /// A candidate asks for a vote.
     RequestVote(&'a RequestVoteArgs),
     /// The reply to a RequestVote.
     Vote(&'a RequestVoteReply),
-    /// A leader sends entries, or none.
+    /// A leader sends entries, or a heartbeat without entries.
     AppendEntries(&'a AppendEntriesArgs),
     /// The reply to an AppendEntries.
     Appended(&'a AppendEntriesReply),
@@ -51,7 +51,8 @@ pub enum RaftMessage<'a> {
 }
 
 impl<'a> MessageEvent<'a> {
-    /// The message between two servers of one group that the network shows now. None if it is not one of Raft's.
+    /// Builds the event for a network message between two servers of one group. Returns `None` if it is not one of
+    /// Raft's RPCs.
     pub fn read(observed: &ObservedMessage<'a>, from: ServerId, to: ServerId, contents: &'a Contents) -> Option<Self> {
         let is_request = matches!(observed.moment, CallPhase::RequestLeaves | CallPhase::RequestArrives);
         let said = match (observed.method, is_request, contents) {
@@ -79,7 +80,8 @@ impl<'a> MessageEvent<'a> {
         }
     }
 
-    /// True for a reply to a leader. A vote is a reply to a candidate, and may arrive when the candidate leads.
+    /// Returns true for a reply to AppendEntries or InstallSnapshot. A vote does not count, even if its receiver leads
+    /// by then.
     pub fn answers_a_leader(&self) -> bool {
         matches!(self.said, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }

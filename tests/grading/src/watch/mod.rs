@@ -1,4 +1,4 @@
-//! Watchers, which see every state that a server publishes at the moment that it is published.
+//! The watchers, which check Raft's rules on every state that a server publishes, and on every message and disk sync.
 //!
 //! A test that polls sees a few moments only. A watcher sees the end of each critical section, and
 //! stops the run at the first violation of safety. So the report is about the cause, and not about a
@@ -136,7 +136,8 @@ pub use crate::compat::Watcher;
 pub use crate::model::Log;
 pub(crate) use crate::model::quorum::servers_of;
 
-/// Gives a finding the calling thread and its last critical section, unless other code is to blame.
+/// Adds the calling thread and the source line of its last critical section to a finding, unless other code is to
+/// blame.
 pub(crate) fn located(finding: Finding) -> Finding {
     if finding.is_omission || finding.place.is_some() {
         return finding;
@@ -145,17 +146,17 @@ pub(crate) fn located(finding: Finding) -> Finding {
     Finding { thread, ..finding }.place(labsim::sync::last_section())
 }
 
-/// Whole milliseconds.
+/// Converts a duration to whole milliseconds.
 fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// An entry by its index and term, as reports show it.
+/// Formats an entry's id for a report, such as `4 of term 2`.
 fn of_term(id: EntryId) -> String {
     format!("{} of term {}", id.index, id.term)
 }
 
-/// An entry by its index and term, or the beginning of the log.
+/// Formats an entry's id for a report, and calls index 0 the beginning of the log.
 fn show_entry(id: EntryId) -> String {
     if id.index == 0 { "0 (the beginning of the log)".to_owned() } else { of_term(id) }
 }

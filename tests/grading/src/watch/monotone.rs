@@ -1,6 +1,5 @@
-//! Monotone (Figure 2, State): between two restarts a server's term, commit index, applied index
-//! and snapshot never go back. Their values after a restart are judged in `persisted.rs`, and the
-//! terms in messages in `terms.rs`.
+//! Checks that a server's term, commit index, applied index and snapshot never go back between restarts (Monotone;
+//! Figure 2, State). `persisted.rs` checks them after a restart, and `terms.rs` checks the terms in messages.
 //!
 //! A server may go back because it installs a snapshot that ends before its last committed entry.
 //! That breaks InstallSnapshot.5 (Figure 13), which discards the snapshot with the "smaller index".

@@ -16,25 +16,26 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, ViewDiff};
 use crate::check::{Code, Finding};
 
-/// The candidate that each server voted for in each term.
+/// The watcher that reports a second vote in one term. It remembers each server's vote in each term.
 #[derive(Debug, Default)]
 pub struct OneVotePerTerm {
     votes: BTreeMap<(ServerId, Term), Vote>,
-    /// The last vote that each server has carried into a term in which it has not given it. It counts only if it is sent.
+    /// For each server, the last vote that it has failed to clear on entering a new term. It counts as a vote only if
+    /// it is sent.
     left_over: ServerMap<(Term, ServerId)>,
 }
 
 #[derive(Debug)]
 struct Vote {
     candidate: ServerId,
-    /// When it was seen first.
+    /// The time at which the vote was first seen.
     since: Duration,
-    /// A message carried the vote; it was not only in a view.
+    /// True if a message has carried the vote, and false if only a published view has shown it.
     was_sent: bool,
 }
 
 impl Watcher for OneVotePerTerm {
-    /// The server may have crashed before its vote was on disk.
+    /// Forgets a restarting server's votes that no message has carried, as it may have crashed before saving them.
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
         self.votes.retain(|(voter, _), vote| *voter != server || vote.was_sent);
     }
@@ -64,7 +65,7 @@ impl Watcher for OneVotePerTerm {
 }
 
 impl OneVotePerTerm {
-    /// A server has no vote in a term in which an earlier view of it, `before`, had one.
+    /// Reports a server that has no vote in a term in which its previous view, `before`, had one.
     fn takes_back(
         &self,
         model: &ClusterModel,
@@ -113,8 +114,8 @@ impl OneVotePerTerm {
     }
 }
 
-/// Checks the vote with which a server enters a term: it can have none before a candidate has asked
-/// for it. A server with a vote left over from an earlier term refuses every candidate.
+/// Reports a server that keeps its old vote in a new term, in which that candidate has not asked for one. Such a server
+/// would refuse every other candidate.
 ///
 /// # Errors
 ///
@@ -168,7 +169,8 @@ mod tests {
         assert_eq!(broken.message, "S3 voted for S1 and then for S2 in term 4, at 0.100s and 0.200s");
     }
 
-    /// The server crashed before the vote was on disk, and no other server had received it.
+    /// Shows that a restarted server may vote differently in the same term, but only if no message carried its first
+    /// vote.
     #[test]
     fn a_vote_that_no_message_carried_may_be_forgotten_2c() {
         for (is_sent, rule) in [(false, None), (true, Some("OneVotePerTerm"))] {
@@ -208,8 +210,8 @@ mod tests {
         }
     }
 
-    /// A request for votes shows that the candidate votes for itself; a reply, a vote for the
-    /// candidate that asked.
+    /// Shows that votes are also read from messages: a RequestVote is a vote for its sender, and a granted reply one
+    /// for the candidate.
     #[test]
     fn votes_in_messages_count_2a() {
         let mut watcher = OneVotePerTerm::default();
@@ -232,8 +234,8 @@ mod tests {
         assert_eq!(broken.rule, Some("OneVotePerTerm"), "it is a candidate in a term in which it voted for another");
     }
 
-    /// A candidate that asks in the new term may get the vote that it had in the old one, and a
-    /// server may vote for itself again.
+    /// Shows that a vote kept into a new term is reported, unless that candidate has asked again or the vote is for the
+    /// server itself.
     #[test]
     fn a_vote_is_not_taken_into_a_new_term_2a() {
         let enters = |asks: bool, then: View| {

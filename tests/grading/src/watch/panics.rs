@@ -1,16 +1,15 @@
-//! A server whose indexes are below its snapshot panics because of an index: AllServers.1.
+//! Explains an out-of-range panic of a server whose commit or applied index is below its snapshot (AllServers.1).
 
 use raft_interface::ServerId;
 
 use super::Server;
 use crate::check::{Code, Finding};
 
-/// Parts of std's messages about an impossible index, range or difference.
+/// Fragments of the standard library's panic messages about an index, a range or an arithmetic overflow.
 const ABOUT_AN_INDEX: [&str; 4] = ["with overflow", "out of bounds", "out of range", "slice index starts at"];
 
-/// The rule behind a panic of `server` with `message`, if the commit index or last applied index in
-/// its last view is below the end of its snapshot. Figure 2 starts these indexes at 0, and that is
-/// legal until the server uses them to read its log.
+/// Returns a finding that explains an index panic of `server`, if its commit or applied index is below the end of its
+/// snapshot. Figure 2 starts these indexes at 0, which is legal until the server reads its log with them.
 pub(super) fn below_its_snapshot(shown: &Server, server: ServerId, message: &str) -> Option<Finding> {
     let last_view = shown.last_view?;
     let base = shown.log.base.index;

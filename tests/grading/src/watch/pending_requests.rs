@@ -1,4 +1,4 @@
-//! The requests that servers send each other, and those that are open.
+//! Summaries of the requests between servers, and the state of those that have arrived and are not answered yet.
 //!
 //! A request is open from its arrival until its reply has left. The reply may describe the server
 //! at any moment in between, so the facts that held at some moment are kept.
@@ -15,28 +15,30 @@ use crate::model::item_after;
 /// A request that a server is handling.
 #[derive(Clone, Debug)]
 pub struct PendingRequest {
-    /// The number of its call. A request that came twice is open until both copies are answered.
+    /// The number of the request's RPC. A duplicated request stays pending until both copies are answered.
     pub call: u64,
-    /// How many copies of it are open.
+    /// The number of copies of the request that have arrived and are not answered yet.
     pub count: u32,
-    /// When the first copy came.
+    /// The time at which the first copy of the request arrived.
     pub since: Duration,
     /// The request's contents.
     pub asked: RequestSummary,
-    /// The terms of the new entries, for AppendEntries: they show a conflict.
+    /// The terms of the entries in an AppendEntries, which serve to detect conflicts. Empty for other requests.
     pub terms: Vec<Term>,
-    /// The last term that the server had shown when the first copy came.
+    /// The server's last published term when the first copy of the request arrived.
     pub term_before: Term,
-    /// When it came, the server knew its last entry to be committed.
+    /// True if the request is an InstallSnapshot whose last entry the server already knew to be committed when it
+    /// arrived.
     pub was_committed: bool,
-    /// In some view the server had the entry before the new ones, or a log that was not more up to
-    /// date than the candidate's.
+    /// True if the server's log allowed accepting the request at some moment: it had the `prev` entry, or was not more
+    /// up to date than the candidate's.
     pub could_accept: bool,
-    /// In some view the server had a reason to refuse. It had no entry before the new ones, or had it in the middle of
-    /// its snapshot; or its log was more up to date than the candidate's; or it was no follower in the term of the
-    /// request, or had given its vote in that term to another candidate.
+    /// True if the server had a reason to refuse the request at some moment. The reasons are: `prev` is missing or
+    /// inside its snapshot, its log is more up to date than the candidate's, it is no follower in the request's term,
+    /// or it has voted for another candidate in that term.
     pub could_refuse: bool,
-    /// The first view in which the log had all of the new entries, or the end of the snapshot.
+    /// The number of the first view in which the server's log had all of the request's entries, or the snapshot's last
+    /// entry.
     pub had_last: Option<u64>,
 }
 
@@ -44,16 +46,16 @@ pub struct PendingRequest {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are those of Figures 2 and 13")]
 pub enum RequestSummary {
-    /// To vote for a candidate with that last entry.
+    /// A RequestVote from a candidate whose log ends with `last`.
     Vote { term: Term, candidate: ServerId, last: EntryId },
-    /// To store entries after `prev`. `last` is the last of them, and `prev` if there are none.
+    /// An AppendEntries with entries after `prev`. `last` is the last of them, or `prev` if there are none.
     Append { term: Term, prev: EntryId, last: EntryId },
-    /// To install a snapshot that ends with that entry.
+    /// An InstallSnapshot whose snapshot ends with the entry `last`.
     Install { term: Term, last: EntryId },
 }
 
 impl RequestSummary {
-    /// Reads a request. None for a reply.
+    /// Summarises a request. Returns `None` for a reply.
     pub fn read(said: &RaftMessage<'_>) -> Option<Self> {
         match said {
             RaftMessage::RequestVote(args) => {
@@ -76,7 +78,7 @@ impl RequestSummary {
         }
     }
 
-    /// The last entry that the server has, according to this reply to the request.
+    /// Returns the last entry that the reply `answer` to this request confirms its sender to have, if it confirms any.
     pub fn confirmed_by(&self, answer: &RaftMessage<'_>) -> Option<EntryId> {
         match (answer, self) {
             (RaftMessage::Appended(reply), Self::Append { last, .. }) if reply.success => Some(*last),
@@ -92,13 +94,13 @@ impl PendingRequest {
         self.brought().find(|id| !log.contains(*id))
     }
 
-    /// True if that is one of the request's entries.
+    /// Returns true if the request carries the entry with this index and term.
     pub fn brings(&self, id: EntryId) -> bool {
         let RequestSummary::Append { prev, .. } = self.asked else { return false };
         item_after(&self.terms, prev.index, id.index) == Some(&id.term)
     }
 
-    /// The request's entries.
+    /// Returns the index and term of each entry that the request carries.
     pub fn brought(&self) -> impl Iterator<Item = EntryId> + '_ {
         let first = match self.asked {
             RequestSummary::Append { prev, .. } => prev.index + 1,

@@ -1,5 +1,5 @@
-//! PersistedBeforePromised (Figure 2: "updated on stable storage before responding to
-//! RPCs"): what a message promises is on the sender's disk before it leaves.
+//! Checks that the term, vote or entries that a message vouches for are on the sender's disk before it leaves
+//! (PersistedBeforePromised; Figure 2: "updated on stable storage before responding to RPCs").
 //!
 //! | message | promises |
 //! |---|---|
@@ -25,41 +25,40 @@ use super::watcher::Watcher;
 use super::{ClusterModel, Log, MessageEvent, OnDisk, RaftMessage, RequestSummary, Server, ViewDiff, of_term};
 use crate::check::{Code, Finding};
 
-/// The promises of every server, restarts included.
+/// The watcher that checks that each server has saved what its messages vouch for, and still has it after a restart.
 #[derive(Debug, Default)]
 pub struct Persisted {
     notes: ServerMap<Notes>,
 }
 
-/// A server's promises.
+/// The term, vote and last entry that one server has vouched for in its messages, and must not forget.
 #[derive(Clone, Debug, Default)]
 struct Notes {
-    /// The highest term in which it has sent a message, and when it first did.
+    /// The highest term in which the server has sent a message, and the time when it first did.
     term: (Term, Duration),
     /// The server's vote in the highest term, and when it was first sent.
     vote: Option<(ServerId, Duration)>,
-    /// The last entry that it has confirmed, unless a leader has had it removed.
+    /// The last entry that the server has acknowledged and no leader has since removed, and the time of that reply.
     entry: Option<(EntryId, Duration)>,
-    /// When it crashed, it may have been removing entries at a leader's request, or installing a
-    /// snapshot.
+    /// True if the server may have been truncating its log for a leader, or installing a snapshot, when it crashed.
     was_asked: bool,
 }
 
-/// Something that a server must know for ever once it has sent a message.
+/// A piece of state that a server has vouched for in a message, and must therefore still have after a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Promise {
-    /// The term.
+    /// The server has reached this term.
     Term(Term),
-    /// The vote in a term.
+    /// The server has voted for this candidate in this term.
     Vote(Term, ServerId),
-    /// An entry, and all before it.
+    /// The server has stored this entry and all entries before it.
     Entry(EntryId),
-    /// A snapshot that covers this entry, or a log that has it.
+    /// The server has a snapshot that covers this entry, or a log that contains it.
     Snapshot(EntryId),
 }
 
 impl Promise {
-    /// The promises of a message.
+    /// Returns the state that a message vouches for: its term, and any vote, entry or snapshot.
     pub fn of(model: &ClusterModel, event: &MessageEvent<'_>) -> Vec<Self> {
         Self::made_by(model, event).collect()
     }
@@ -78,8 +77,8 @@ impl Promise {
     }
 }
 
-/// How a server that restarts from this disk falls short of `promise`, in words. None if the promise
-/// is kept. `log` is the server's own log, where the disk agrees with it.
+/// Describes what a server restarted from `disk` would have in place of `promise`, or returns `None` if it would have
+/// that state. `log` is the server's own log, used where the disk agrees with it.
 pub(super) fn lacks(disk: &OnDisk, log: &Log, promise: Promise) -> Option<String> {
     let OnDisk { term, voted_for, .. } = *disk;
     let is_kept = match promise {
@@ -103,8 +102,8 @@ impl Watcher for Persisted {
         notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
     }
 
-    /// Its first view comes at the end of its first critical section. That section may have
-    /// answered a leader, and removed entries.
+    /// Checks that a restarted server's first view has all that it vouched for before. Its first critical section may
+    /// already have removed entries at a leader's request, which is allowed.
     fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         let notes = self.notes.or_default(view.server);
         let server = model.server(view.server);
@@ -189,7 +188,7 @@ impl Persisted {
         }
     }
 
-    /// A server's log has lost its entries from `first` on.
+    /// Lowers the last acknowledged entry of a server after its log was truncated from `first` on.
     fn removed(&mut self, server: ServerId, first: Index, log: &Log) {
         let notes = self.notes.or_default(server);
         if let Some((_, since)) = notes.entry.filter(|(id, _)| id.index >= first) {
@@ -199,13 +198,14 @@ impl Persisted {
     }
 }
 
-/// The server is handling a request from a leader, or has a snapshot to install: it may store data or remove entries.
+/// Returns true if the server is handling a leader's request or has a snapshot to install, so that its disk may be
+/// changing.
 pub(super) fn is_asked_to_store(server: &Server) -> bool {
     server.open.iter().any(|open| !matches!(open.asked, RequestSummary::Vote { .. }))
         || server.snapshots.last().is_some_and(|last| !server.log.contains(*last))
 }
 
-/// The last entry, up to `id`, that a server's disk shares with its log before the restart.
+/// Returns the last entry, up to `id`, that a server's disk shares with `former`, its log before the restart.
 fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     if id.index <= former.base.index {
         return Some(id); // It is in a snapshot: no leader cuts that.
@@ -217,8 +217,8 @@ fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     last.map(|(index, entry)| EntryId { term: entry.term, index }).or((former.base.index > 0).then_some(former.base))
 }
 
-/// The reply was true at some moment while it was being made, but the disk is newer: another
-/// leader has had the entry removed meanwhile, which does no harm.
+/// Returns true if a reply need not be backed by the disk, for example because another leader has had the entry removed
+/// since it was saved, which does no harm.
 pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise: Promise) -> bool {
     let server = model.server(event.from);
     let Some(open) = model.open(event.from, event.call) else { return false };
@@ -264,7 +264,8 @@ mod tests {
         judged.err().and_then(|broken| broken.rule)
     }
 
-    /// S1 receives `asked`, shows `after`, whose disk is synced or not, and sends `answered`.
+    /// Returns the rule that is broken, if any, when S1 receives `asked`, publishes `after` with or without a sync, and
+    /// sends `answered`.
     fn answers(
         asked: RaftMessage<'_>,
         after: &View,
@@ -283,7 +284,8 @@ mod tests {
 
     const BROKEN: Option<&str> = Some("PersistedBeforePromised");
 
-    /// A thread that was started in a critical section may send before the section is over.
+    /// Shows that a message may leave once its state is synced, even before that critical section ends and publishes a
+    /// view.
     #[test]
     fn a_promise_may_leave_in_the_critical_section_that_synced_it_2c() {
         let ask = request_vote(2, S1, id(1, 2));
@@ -301,14 +303,14 @@ mod tests {
         }
     }
 
-    /// A sync saves only data that was written before it, even if a server writes first and publishes afterwards.
+    /// Shows that a sync counts only for data that was written before it, even if the server publishes that data later.
     #[test]
     fn a_sync_saves_only_data_that_was_written_2c() {
         #[derive(Clone, Copy)]
         enum Event {
             Writes,
             Syncs,
-            /// It shows a log with this number of entries, and a commit index.
+            /// The server publishes a log with this number of entries, and this commit index.
             Shows(usize, Index),
         }
         use Event::{Shows, Syncs, Writes};
@@ -335,7 +337,7 @@ mod tests {
         }
     }
 
-    /// If no server crashes, nothing need be on a disk.
+    /// Shows that in a test without crashes, all that a server publishes counts as stored.
     #[test]
     fn without_crashes_published_data_counts_as_stored_2a() {
         for is_volatile in [true, false] {
@@ -376,8 +378,7 @@ mod tests {
         assert_eq!((takes(true), takes(false)), (None, BROKEN));
     }
 
-    /// The server stores an entry, another leader has it removed, and only then the first request
-    /// is answered: the disk is newer than the reply.
+    /// Shows that a late acknowledgement is not reported if another leader has had the entry removed in the meantime.
     #[test]
     fn a_disk_may_be_newer_than_an_answer_2c() {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
@@ -391,7 +392,7 @@ mod tests {
             .unwrap();
     }
 
-    /// The messages of S1 before a restart, and its first view afterwards.
+    /// Returns the rule that is broken, if any, when S1 votes, acknowledges entries, restarts, and publishes `next`.
     fn restarts(next: &View) -> Option<&'static str> {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 4, &[1, 1]).votes_for(S0));
@@ -424,8 +425,8 @@ mod tests {
         assert_eq!(restarts(&shifted), BROKEN, "another command of the same term");
     }
 
-    /// The server's threads start late, and it answers a leader first. The entries
-    /// that remain must still be there after the next restart.
+    /// Shows that a leader may remove acknowledged entries before a restarted server's first view. The remaining
+    /// entries must survive the next restart.
     #[test]
     fn a_leader_may_remove_entries_right_after_a_restart_2c() {
         let begins = |is_asked: bool, lives: &[&View]| {
@@ -452,7 +453,8 @@ mod tests {
         assert_eq!(begins(true, &[&cut, &view(S1, 5, &[])]), BROKEN, "the one before it must be");
     }
 
-    /// A leader's request had reached the disk, and no view has shown that.
+    /// Shows that acknowledged entries may be missing after a restart if a leader's truncation was synced but not yet
+    /// published.
     #[test]
     fn a_leader_may_remove_entries_right_before_a_restart_2c() {
         let begins = |is_synced: bool, base: EntryId, lives: &[Option<&View>]| {

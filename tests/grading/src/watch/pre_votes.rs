@@ -1,4 +1,4 @@
-//! Pre-votes (§9.6 of the thesis) that are sent as a RequestVote, with a flag that the tests cannot read.
+//! Recognises pre-votes (§9.6 of the thesis) that are sent as a RequestVote, with a flag that the tests cannot read.
 //!
 //! Such a request asks for a term that its sender has not begun, and a yes to it is no vote. A watcher that took it for
 //! a real request would report votes that nobody has given. So the sender is warned, and the call counts as one that is
@@ -19,16 +19,16 @@ use super::source_lines::Section;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage};
 use crate::check::{Code, Finding};
 
-/// The calls of RequestVote that are pre-votes, or may be.
+/// Tracks which RequestVote calls are pre-votes, and which cannot be classified yet.
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
     calls: BTreeSet<u64>,
-    /// At least one of the calls is certain to be a pre-vote.
+    /// True once at least one RequestVote of the run was certainly a pre-vote.
     has_sent_some: bool,
     postponed: Vec<Request>,
 }
 
-/// A RequestVote that has left.
+/// A RequestVote that was sent and may be a pre-vote.
 #[derive(Debug)]
 pub(super) struct Request {
     at: Duration,
@@ -36,16 +36,16 @@ pub(super) struct Request {
     from: ServerId,
     to: ServerId,
     args: RequestVoteArgs,
-    /// The last critical section of the thread that has sent it.
+    /// The last critical section of the thread that sent the request.
     section: Section,
 }
 
 /// Whether a message belongs to a real election or to a pre-vote.
 #[derive(Debug)]
 pub(super) enum MessageKind {
-    /// The message is one of the paper.
+    /// The message is an ordinary Raft message, not part of a pre-vote.
     Real,
-    /// The request may be real or a pre-vote. The end of its critical section will tell, or its reply.
+    /// The request may be real or a pre-vote. The end of its sender's critical section, or its reply, will tell which.
     Doubtful,
     /// The message belongs to a pre-vote. A request has a warning if it is certain that its sender is no candidate.
     PreVote(Option<Box<Finding>>),
@@ -99,18 +99,18 @@ impl PreVotes {
         MessageKind::PreVote(None)
     }
 
-    /// True if there is a request that the watchers have not heard of yet.
+    /// Returns true if a RequestVote is being held back from the watchers until it can be classified.
     pub(super) fn has_postponed(&self) -> bool {
         !self.postponed.is_empty()
     }
 
-    /// The requests of a server that the watchers have not heard of yet.
+    /// Removes and returns the RequestVotes of a server that were held back from the watchers.
     pub(super) fn take_postponed(&mut self, server: ServerId) -> Vec<Request> {
         self.postponed.extract_if(.., |request| request.from == server).collect()
     }
 
-    /// The sender of a request has the term `own`, and none of its critical sections is under way. Returns the warning if
-    /// the request is a pre-vote.
+    /// Marks a request as a pre-vote and returns a warning, if its term is above the sender's term `own`. No critical
+    /// section of the sender may be under way.
     pub(super) fn unmask(&mut self, request: &Request, own: Term) -> Option<Finding> {
         let Request { at, call, from, to, ref args, section } = *request;
         (own < args.term).then(|| {

@@ -1,4 +1,5 @@
-//! Candidates.2 and StaleReply (§5.2): the leader of a term has received the votes of a majority in it.
+//! Checks that the leader of a term was granted the votes of a majority in that term (Candidates.2 and StaleReply,
+//! §5.2).
 //!
 //! A vote counts as given when it leaves. If it is lost, the candidate does not have it. So this
 //! check finds leaders for which too few servers voted, but not those that led without having
@@ -20,25 +21,25 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// Votes that came this late do not count: a candidate may count its votes only from time to time.
+/// The time that a candidate is given to count a vote that has arrived, since it may count only from time to time.
 const LATELY: Duration = Duration::from_millis(200);
 
-/// The votes of each term.
+/// The watcher that counts the votes of each term, and reports a leader with too few or a candidate that ignores its
+/// majority.
 #[derive(Debug, Default)]
 pub struct Quorum {
     /// The servers that have voted for each candidate.
     votes: BTreeMap<(Term, ServerId), BTreeSet<ServerId>>,
-    /// The votes that have reached each candidate while it was one, and when each first came.
+    /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each first did.
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
-    /// For each server, the last term in which it was a candidate, and the servers whose votes of
-    /// another term have arrived since.
+    /// For each server, the term of its last election, and the voters whose votes of another term have arrived since.
     late: ServerMap<(Term, BTreeSet<ServerId>)>,
     /// The leaders that were checked, with their terms.
     leaders: BTreeSet<(Term, ServerId)>,
 }
 
 impl Watcher for Quorum {
-    /// A new leader may not have sent anything yet.
+    /// Checks a server's votes as soon as its view shows it as the leader, which may be before it sends anything.
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
             self.judge(model, view.term, view.server, moment)?;
@@ -94,7 +95,8 @@ impl Quorum {
         })
     }
 
-    /// A candidate starts another election although it had received enough votes, or shows that role before its new term.
+    /// Reports a candidate that starts another election although it had a majority, or that has not incremented its
+    /// term.
     fn campaigns_again(
         &self,
         model: &ClusterModel,
@@ -129,7 +131,7 @@ impl Quorum {
         Err(finding.since(last).detail(why).evidence([last, moment]))
     }
 
-    /// A vote arrives. Was it given in another term?
+    /// Records a granted vote that reaches a candidate, and notes it as stale if it belongs to another term.
     fn arrives(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let RaftMessage::Vote(reply) = event.said else { return };
         let Some(asked) = model.asked(event.call).map(|asked| asked.term()).filter(|_| reply.granted) else { return };
@@ -154,7 +156,7 @@ mod tests {
     use crate::watch::testing::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
     use raft_interface::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
 
-    /// S0 is a candidate in term 3 among five servers, receives the votes of `voters`, and leads.
+    /// Returns the watcher's verdict when S0, one of five servers, leads term 3 with the votes of `voters`.
     fn led_with(voters: &[u32]) -> Result<(), Violation> {
         let (mut watcher, model) = (Quorum::default(), ClusterModel::new(5));
         let asks = RequestVoteArgs { term: 3, candidate: ServerId(0), last: EntryId::default() };
@@ -173,9 +175,8 @@ mod tests {
         watcher.hear(&model, &message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat)))
     }
 
-    /// S0 is a candidate in term 3 of this number of servers. It receives a vote from each of `voters`, at the given
-    /// milliseconds after it became a candidate. Then it shows `then`, and one second after it became a candidate,
-    /// `last`.
+    /// Returns the watcher's message, if any, when the candidate S0 gets the votes of `voters` in term 3 at the given
+    /// milliseconds, publishes `then`, and publishes `last` one second after the election began.
     fn goes_on(servers: u32, voters: &[(ServerId, u64)], then: &View, last: &View) -> Option<String> {
         let mut cluster = Cluster::new(servers);
         cluster.publish(&campaigns(3));
@@ -218,7 +219,8 @@ mod tests {
         assert_eq!(goes_on(3, &one, &campaigns(3), &view(S0, 3, &[]).leads()), None);
     }
 
-    /// The leader is judged before it has sent anything. Votes whose replies left in a later term count.
+    /// Shows that a leader's votes are checked at its first view, before it sends anything. Votes whose replies left in
+    /// a later term count.
     #[test]
     fn a_leader_is_judged_by_its_first_view_2a() {
         for (voters, rule) in [(&[][..], Some("Candidates.2")), (&[S1], None)] {

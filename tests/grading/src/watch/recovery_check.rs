@@ -1,15 +1,15 @@
-//! A server that is started from a copy of a disk, to check what it knows.
+//! Checks what a server has really saved, by starting a second server from a copy of its disk.
 //!
-//! Only a server can read the bytes on its disk. So a new server is started on a copy,
-//! in a world of its own, until it publishes its first view. It sends no messages, and no time
-//! passes for it. Whatever it does not know then, it would not know after a crash either. So this
-//! finds a field that is never saved, or never read again, without any crash.
+//! Only a server can read the bytes on its disk. So a new server is started on a copy, in a simulation of its own,
+//! until it publishes its first view. It sends no messages, and no time passes for it. Whatever it does not know then,
+//! it would not know after a crash either. So this finds a field that is never saved, or never read again, without any
+//! crash.
 //!
-//! When a failed run is made again, every promise and every sync is checked as long as that is
-//! cheap, and then one in a few. In any other run a few random promises are checked, and one sync:
-//! a start costs about as much as twenty calls, and more if there is a long log to read.
+//! When a failed run is repeated, every promise and every sync is checked as long as that is cheap, and then one in a
+//! few. In any other run a few random promises are checked, and one sync: a start costs about as much as twenty calls,
+//! and more if there is a long log to read.
 //!
-//! `persisted.rs` defines what they must know.
+//! `persisted.rs` defines what a restarted server must know.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,49 +29,49 @@ use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Serve
 use crate::check::{Code, Finding};
 use crate::student::{Start, student};
 
-/// One in this number of promises of the chosen server is checked.
+/// In an ordinary run, one in this many vote requests, votes and acknowledgements of the chosen server is checked
+/// against its disk.
 const ONE_IN: u64 = 256;
-/// If every promise is checked: the cost of starts after which only some are made, in starts from
-/// an almost empty disk.
+/// The budget of trial restarts in thorough mode, after which only some checks are made. A start from an almost empty
+/// disk costs 1.
 const THOROUGH_COST: u64 = 1000;
-/// Reading this number of bytes costs as much as another start.
+/// The number of bytes on a disk whose reading costs as much as one more trial restart.
 const BYTES_A_START: u64 = 1000;
-/// After that, one in this number of promises and syncs is checked.
+/// Once `THOROUGH_COST` is used up, one in this many messages and syncs is checked.
 const ONE_LATER: u64 = 32;
-/// The sync that is checked in an ordinary run is one of the first 2^10 at most, and more likely an
-/// early one; or one of the first few that have made a file shorter, if that comes before: when a
-/// log is trimmed, the log and the snapshot must fit together.
+/// An ordinary run checks one of the first 2^10 syncs, more likely an early one, and this is that exponent. One of the
+/// first few syncs that truncate a file is checked instead if it comes earlier, because log and snapshot must fit
+/// together then.
 const SYNCS_LOG2_MAX: u64 = 10;
 const TRIMS_MAX: u64 = 8;
-/// The virtual and CPU time in which a server must publish its first view.
+/// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The steps in which it must do so.
+/// The limit on simulator steps for a server started from a disk copy to publish its first view.
 const STEPS_MAX: u64 = 200_000;
 
-/// Starts servers from copies of disks, and decides when.
+/// The watcher that starts servers from copies of disks, at sampled messages and syncs, to check what they have saved.
 #[derive(Debug, Default)]
 pub struct RecoveryCheck {
     servers: usize,
     settings: Settings,
-    /// Every promise is checked.
+    /// True if every message and sync is checked as long as the budget lasts, and not only a sample.
     is_thorough: bool,
-    /// The cost of the starts so far.
+    /// The total cost of the trial restarts so far, where a start from an almost empty disk costs 1.
     cost: u64,
-    /// The server whose promises are checked in an ordinary run.
+    /// The one server whose messages are checked against its disk in an ordinary run.
     chosen: Option<ServerId>,
-    /// The kinds of its messages that were checked once.
+    /// A bit set of the kinds of the chosen server's messages that were checked at least once.
     seen: u8,
     count: u64,
-    /// How many syncs, and how many that have made a file shorter, come before the one that is
-    /// checked. None after that one.
+    /// The numbers of syncs, and of truncating syncs, still to skip before one is checked. `None` once that is done.
     sync_due: Option<(u64, u64)>,
-    /// The last known contents of each server's disk, and their version.
+    /// For each server, the version of its disk at the last trial restart, and the state that was recovered from it.
     cache: ServerMap<(u64, Arc<RecoveredState>)>,
-    /// The promises that were checked against that version.
+    /// For each server, the terms, votes and entries that were already checked against the cached version of its disk.
     asked: ServerMap<Vec<Promise>>,
 }
 
-/// The knowledge of a server that has just started.
+/// The state that a server has recovered when it was started from a copy of a disk.
 #[derive(Debug)]
 struct RecoveredState {
     /// The state that the server has read from its disk. Only the term is known if the server publishes nothing.
@@ -112,7 +112,7 @@ impl Watcher for RecoveryCheck {
         Ok(())
     }
 
-    /// The data on the disk must be consistent now.
+    /// At sampled syncs, checks that the entries that a restart would recover match the server's current log.
     fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Finding> {
         if model.is_volatile || !labsim::is_simulated() || !self.is_sync_drawn(model.server(server)) {
             return Ok(());
@@ -132,7 +132,7 @@ impl Watcher for RecoveryCheck {
 }
 
 impl RecoveryCheck {
-    /// For this number of servers with these settings. `seed` chooses the server to check.
+    /// Creates the watcher for this number of servers with these settings. `seed` chooses the server to check.
     pub fn new(servers: usize, settings: Settings, seed: u64) -> Self {
         let mut draws = Stream::new(seed, "shadow", 0, 0);
         let scale = draws.below(SYNCS_LOG2_MAX);
@@ -185,7 +185,7 @@ impl RecoveryCheck {
         is_first || self.count.is_multiple_of(ONE_IN)
     }
 
-    /// If every promise is checked: true if one more check is affordable.
+    /// Returns true if thorough mode makes the next check: always within the budget, and one in `ONE_LATER` after it.
     fn is_affordable(&mut self) -> bool {
         self.count += 1;
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
@@ -215,12 +215,13 @@ impl RecoveryCheck {
     }
 }
 
-/// False while the server handles a request to store something: that may be on its disk already, and not yet in a view.
+/// Returns true if a server's disk can be compared with its last view. While it handles a leader's request, the disk
+/// may be ahead.
 fn can_compare(live: &Server) -> bool {
     live.last_view.is_some() && !is_asked_to_store(live)
 }
 
-/// Starts server `me` of this number of servers from `image`, in a world of its own.
+/// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers.
 fn start(
     servers: usize,
     first_members: usize,

@@ -1,8 +1,8 @@
-//! Refusals that Figure 2 does not allow: AppendEntries.2 and RequestVote.2 (§5.3, §5.4.1).
+//! Reports servers that refuse entries or votes without a reason: AppendEntries.2, RequestVote.2 (§5.3, §5.4.1).
 //!
-//! A follower refuses an AppendEntries if its log lacks the entry before the new ones, and a
-//! candidate if its own log is more up to date or its vote is given. A server that refuses more
-//! than that breaks no promise, but it never receives the entries, or no leader can be elected.
+//! A follower refuses an AppendEntries if its log lacks the entry before the new ones, and a candidate if its own log
+//! is more up to date or its vote is given. A server that refuses more than that is safe, but it never receives the
+//! entries, or no leader can be elected.
 //!
 //! A refusal is wrong only if no view between the request and the reply justifies it. A server may
 //! have reasons that are not visible, and may refuse a request because it is old. So only several
@@ -24,12 +24,12 @@ use super::{ClusterModel, MessageEvent, PendingRequest, RaftMessage, RequestSumm
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// This number of wrong refusals of AppendEntries in a row is reported.
+/// A server is reported when it wrongly refuses this many AppendEntries in a row.
 const APPENDS_MAX: u32 = 3;
-/// This number of wrongly withheld votes is reported.
+/// A server is reported when it wrongly withholds this many votes in a row.
 const VOTES_MAX: u32 = 2;
 
-/// The wrong refusals of each server.
+/// The watcher that counts each server's unjustified refusals of entries and votes.
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
     servers: ServerMap<Refuses>,
@@ -40,15 +40,15 @@ pub(super) struct Refusals {
 struct Refuses {
     appends: Streak,
     votes: Streak,
-    /// When it last heard from a leader or led, or when it started.
+    /// When the server last heard from a leader, was the leader itself, or started.
     heard: Duration,
 }
 
-/// Wrong refusals in a row.
+/// A series of consecutive unjustified refusals by one server.
 #[derive(Clone, Copy, Debug, Default)]
 struct Streak {
     count: u32,
-    /// The leader's term, for AppendEntries.
+    /// The term of the refused AppendEntries requests.
     term: Term,
     first: Duration,
     last: Duration,
@@ -166,9 +166,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, install, no, request_vote, view, vote, yes};
     use raft_interface::{RequestVoteReply, RoleName};
 
-    /// S1, whose snapshot ends with entry 1 and whose log has entries of terms 1, 2 and 2, receives
-    /// `prev` again and again from S0 in term 3, and refuses. After how many refusals is this
-    /// reported?
+    /// Returns after how many refusals S1 is reported, if it refuses every AppendEntries with `prev`. S1 publishes
+    /// `shown`, and S0 sends the requests in term 3.
     fn refusals_of(prev: raft_interface::EntryId, shown: &View) -> Option<u32> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
         cluster.publish(shown);
@@ -230,8 +229,8 @@ mod tests {
         assert!(!judged("snnnn"), "it is installing a snapshot");
     }
 
-    /// S1 has shown `shown`, and refuses its vote to S0 and S2 this number of milliseconds after it
-    /// heard from a leader.
+    /// Returns true if S1 is reported for refusing its vote to S0 and S2, `millis` ms after it heard from a leader. S1
+    /// has published `shown`.
     fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(3), Refusals::default());
         cluster.publish(shown);

@@ -1,4 +1,4 @@
-//! Figure4 (§5.1): how a server's role may change.
+//! Checks that a leader steps down only for a valid reason: Figure4 (§5.1).
 //!
 //! A leader becomes a follower when it discovers a server with a higher term, and in no other way:
 //! not when a follower refuses its entries, and not by its own election timer. One exception is
@@ -21,11 +21,11 @@ use crate::check::{Code, Finding};
 /// a heartbeat interval, so a leader whose followers answer has heard from them.
 const QUIET: Duration = Duration::from_millis(125);
 
-/// A reply that has just come may not have been handled yet, unless it was a refusal: a refusal
-/// may be the reason why the leader steps down.
+/// How long a reply may wait before the leader handles it. A refusal counts as handled at once, because it may be the
+/// reason why the leader steps down.
 const UNNOTICED: Duration = Duration::from_millis(10);
 
-/// The messages that each server has received as a leader.
+/// The watcher that reports a leader that steps down without a reason.
 #[derive(Debug, Default)]
 pub(super) struct RoleTransitions {
     servers: ServerMap<Heard>,
@@ -33,16 +33,16 @@ pub(super) struct RoleTransitions {
 
 #[derive(Debug, Default)]
 struct Heard {
-    /// When it was elected.
+    /// When the server was last elected.
     since: Duration,
     /// For each peer: the time of its last reply, and of the last reply before it that the leader has surely handled.
     answers: ServerMap<(Duration, Option<Duration>)>,
-    /// The highest term in a message that has reached it.
+    /// The highest term in any message that the server has received.
     term: Term,
 }
 
 impl Heard {
-    /// When the leader last had answers from a majority, itself included.
+    /// Returns when the leader last had replies from a majority, itself included.
     fn had_majority(&self, model: &ClusterModel, me: ServerId, moment: Duration) -> Duration {
         let noticed = |(last, before): &(Duration, Option<Duration>)| {
             if *last + UNNOTICED > moment { *before } else { Some(*last) }
@@ -117,8 +117,8 @@ mod tests {
 
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};
 
-    /// S0 is elected in term 3 of three servers. S1 refuses its entries in the term and after the milliseconds in
-    /// `answered`; `later` milliseconds after that, S0 shows `then`.
+    /// Returns the rule that S0, the leader of term 3 among three servers, breaks by publishing `then`. `answered`
+    /// gives the delay (ms) and the term of a refusal by S1. S0 publishes `later` ms after that.
     fn judged(answered: Option<(u64, Term)>, later: u64, then: &View) -> Option<&'static str> {
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
@@ -147,7 +147,7 @@ mod tests {
         assert_eq!(judged(None, 1, &view(S0, 3, &[]).leads()), None);
     }
 
-    /// Real systems call this check-quorum.
+    /// A leader that gets no replies from a majority may step down, which real systems call check-quorum.
     #[test]
     fn a_leader_without_answers_from_a_majority_may_step_down_2b() {
         assert_eq!(judged(Some((500, 3)), 400, &view(S0, 3, &[])), None);

@@ -1,9 +1,9 @@
-//! A leader sends news at once: to all peers when it is elected (Leaders.1), and a command when it
-//! has received it (Economy), not with the next heartbeat.
+//! Checks that a leader sends its first heartbeats (Leaders.1) and each new command (Economy) at once, and does not
+//! wait for the next heartbeat.
 //!
-//! The thread that has the news may first hand it to another thread, so some time is allowed. While more commands come,
-//! each with the lock held until it is on disk, that second thread may not get the lock. And a leader that sends one
-//! request at a time may keep a command for the next request, as long as the last one has no reply.
+//! The thread that has something to send may first hand it to another thread, so some time is allowed. While more
+//! commands come, each with the lock held until it is on disk, that second thread may not get the lock. And a leader
+//! that sends one request at a time may keep a command for the next request, as long as the last one has no reply.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -17,68 +17,68 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// News may take this long to pass through a leader's threads: half of the heartbeat interval that
-/// the course asks for.
+/// How long a leader may take to send a first heartbeat or a new entry: half of the course's heartbeat interval.
 const PROMPT: Duration = Duration::from_millis(50);
 /// After this time, a call without a reply counts as lost.
 const CALL: Duration = Duration::from_secs(8);
 
-/// The news that leaders have to send, and the messages that they have sent.
+/// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
 pub struct SendDeadline {
-    /// The news that is due; of a leader's commands, one at a time.
+    /// The elections and new entries that leaders have yet to announce. Of a leader's commands, one is tracked at a
+    /// time.
     due: Vec<News>,
-    /// No news is overdue before this moment.
+    /// The earliest time at which an item of `due` can be overdue.
     next_check: Duration,
-    /// The last index in each leader's log.
+    /// Each leader's term, and the last index in its log.
     ends: ServerMap<(Term, Index)>,
-    /// The last message of each leader to each of its peers.
+    /// A record of the requests that each leader has sent to each of its peers.
     sent: PairMap<Sent>,
 }
 
-/// News that a leader has, and its peers do not.
+/// Something that a leader must tell its peers at once: that it is elected, or that it has new entries.
 #[derive(Clone, Copy, Debug)]
 struct News {
     leader: ServerId,
     term: Term,
     since: Duration,
-    /// When the last entry was added to it.
+    /// When the leader last appended to these unsent entries.
     grown: Duration,
-    /// The first new entry. None: the news is that it leads.
+    /// The index of the first new entry, or `None` if the leader has to announce its election.
     entry: Option<Index>,
-    /// The critical section that has made the news.
+    /// The critical section in which the leader was elected or appended the entry.
     section: Section,
 }
 
-/// The messages of a leader to a peer.
+/// A record of the requests that a leader has sent to one peer.
 #[derive(Clone, Debug, Default)]
 struct Sent {
     term: Term,
-    /// When the last of them left.
+    /// When the leader sent its last request to the peer.
     at: Duration,
-    /// The last entry that they covered, in that term.
+    /// The highest log index that the leader's requests to the peer have covered in `term`.
     last: Index,
-    /// The calls that have no reply, and when they were made.
+    /// The id and the send time of each call that has no reply yet.
     open: VecDeque<(u64, Duration)>,
-    /// When the last reply came.
+    /// When the peer's last reply arrived.
     heard: Duration,
-    /// The last reply was to a snapshot, and not to entries.
+    /// True if the peer's last reply was to an InstallSnapshot, and not to an AppendEntries.
     is_of_snapshot: bool,
-    /// The AppendEntries whose entries have had no reply and were not sent again: the call, the first entry, and when it left.
+    /// The call id, first index and send time of each AppendEntries whose entries were neither answered nor resent.
     unanswered: Vec<(u64, Index, Duration)>,
-    /// The critical section that made the last of them.
+    /// The critical section that built the last request to the peer.
     section: Section,
 }
 
 impl Watcher for SendDeadline {
-    /// A server that has crashed has no more news to send, whatever its threads may still publish.
+    /// Forgets what a crashed server had to send, whatever its threads may still publish.
     fn crashes(&mut self, server: ServerId) {
         self.due.retain(|news| news.leader != server);
         self.ends.remove(server);
         self.sent.remove_if(|(leader, _)| leader == server);
     }
 
-    /// Leaders must have sent the news that was due before this event.
+    /// Reports a leader that has not sent a first heartbeat or an entry that was due before `moment`.
     #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         if moment < self.next_check { Ok(()) } else { self.judge_overdue(model, moment) }
@@ -232,17 +232,17 @@ mod tests {
     use crate::watch::Watcher;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, installed, no, view, yes};
 
-    /// S0 becomes the leader of term 3 of three servers, and does these things at given milliseconds.
+    /// A step in a test scenario, in which S0 is the leader of term 3 among three servers.
     enum Event {
-        /// It sends a peer its log up to an entry.
+        /// The leader sends a peer its log up to the given index.
         Sends(ServerId, Index),
-        /// A peer accepts its last message.
+        /// A peer accepts the leader's last request.
         Answered(ServerId),
-        /// A peer refuses its last message, because it lacks the entry before the new ones.
+        /// A peer refuses the leader's last request, because it lacks the entry before the new ones.
         Refused(ServerId),
-        /// A peer answers its last message, which was a snapshot.
+        /// A peer replies to the leader's last request, which was an InstallSnapshot.
         Installed(ServerId),
-        /// Its log has this number of entries.
+        /// The leader's log grows to this number of entries.
         Has(usize),
         Follows,
         Crashes,
@@ -331,7 +331,7 @@ mod tests {
         assert!(starts(vec![(101, Sends(S1, 1)), (190, Sends(S2, 1))], 1000).is_some(), "that was the next heartbeat");
     }
 
-    /// A client that never pauses may keep the lock from the thread that sends.
+    /// A leader may send late while commands keep coming, because they may keep the lock from the sending thread.
     #[test]
     fn a_leader_that_receives_more_commands_may_send_later_2b() {
         let starts = |last| {
@@ -363,7 +363,7 @@ mod tests {
         assert!(broken.message.starts_with("S0 has had entry 1 since"), "{}", broken.message);
     }
 
-    /// With one request at a time, the next one also has the commands that have come meanwhile.
+    /// A leader that awaits a peer's reply may hold back new commands until its next request to that peer.
     #[test]
     fn a_leader_that_waits_for_an_answer_may_keep_a_command_2b() {
         let events = || vec![(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (3, Has(1)), (4, Sends(S1, 1))];

@@ -5,7 +5,7 @@
 
 use raft_interface::ServerId;
 
-/// A key that has a small index of its own.
+/// A key of a `ServerMap`, which converts to a small, unique array index.
 pub(super) trait Key: Copy {
     fn index(self) -> usize;
 }
@@ -18,7 +18,7 @@ impl Key for ServerId {
 }
 
 impl Key for (ServerId, ServerId) {
-    /// The pairs of the first `n` servers have the first `n * n` indexes.
+    /// Numbers the pairs so that those of the first `n` servers get the first `n * n` indexes.
     #[inline]
     fn index(self) -> usize {
         let (from, to) = (self.0.index(), self.1.index());
@@ -50,7 +50,7 @@ impl<V, K: Key> ServerMap<V, K> {
         self.0.get_mut(key.index())?.as_mut().map(|(_, value)| value)
     }
 
-    /// The value of `key`, which gets the default value if it has none.
+    /// Returns the value of `key`, after inserting the default value if there is none.
     #[inline]
     pub(super) fn or_default(&mut self, key: K) -> &mut V
     where
@@ -59,7 +59,7 @@ impl<V, K: Key> ServerMap<V, K> {
         self.or_insert_with(key, V::default)
     }
 
-    /// The value of `key`, which gets the result of `make` if it has none.
+    /// Returns the value of `key`, after inserting the result of `make` if there is none.
     #[inline]
     pub(super) fn or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         &mut self.slot(key).get_or_insert_with(|| (key, make())).1

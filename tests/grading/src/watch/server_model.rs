@@ -15,7 +15,7 @@ use super::{Log, OnDisk, PendingRequest, RequestSummary};
 /// The known state of one server since its last start.
 #[derive(Clone, Debug, Default)]
 pub struct Server {
-    /// The server's last view. None before it has published anything.
+    /// The state that the server published last, or `None` if it has published nothing yet.
     pub last_view: Option<LastView>,
     /// The server's log in its last view.
     pub log: Log,
@@ -23,67 +23,67 @@ pub struct Server {
     pub progress: Vec<PeerProgress>,
     /// The server's election timer in its last view. None if it has never shown one, `Some(None)` if the timer is off.
     pub timer: Option<Option<Instant>>,
-    /// The possible contents of its disk.
+    /// What the server's disk may contain.
     pub disk: OnDisk,
     /// The server has crashed, and has not been started since.
     pub is_down: bool,
-    /// How many snapshots its service has made, all restarts included.
+    /// How many snapshots the server's service has taken, across all restarts.
     pub snapshots_made: u64,
-    /// How many views it has published in this life.
+    /// How many views (reports of its state) the server has published since its last start.
     pub views: u64,
-    /// Its disk was written and synced after its last view. This happened in the current critical
-    /// section, whose other changes are not known here.
+    /// True if the disk was written and synced after the server's last view. That happened in the current critical
+    /// section, whose other changes are not published yet.
     pub is_synced: bool,
-    /// The writes before the last sync have made a file shorter.
+    /// True if the writes that the last sync covered have shortened a file.
     pub has_trimmed: bool,
-    /// When its disk was written.
+    /// The order of the server's disk writes, relative to its syncs and its published views.
     pub(super) written: Written,
     /// The server's next and match index for each peer when it was last elected.
     pub elected_with: Vec<PeerProgress>,
-    /// The highest role that it has shown in each term.
+    /// The highest role (follower, candidate, leader) that the server has published in each term.
     pub(super) roles: BTreeMap<Term, RoleName>,
-    /// The snapshots that it has received, by their last entries.
+    /// The last included entry of each snapshot that the server has received.
     pub snapshots: Vec<EntryId>,
-    /// The requests that it has received, and not answered.
+    /// The requests that the server has received and not yet replied to.
     pub open: Vec<PendingRequest>,
-    /// The last AppendEntries of its term that it has refused: it may have kept their entries until
-    /// they fit its log.
+    /// The latest AppendEntries that the server has refused in its term. It may keep their entries until they fit its
+    /// log.
     pub refused: VecDeque<PendingRequest>,
     /// The last reply to an AppendEntries that came from each peer: the term of the request, and
     /// whether it was a success.
     pub answers: BTreeMap<ServerId, (Term, bool)>,
-    /// The last entry that each peer has confirmed to it, by the term of its request.
+    /// The highest index that each peer has confirmed to this server, by the term of the request.
     pub(super) confirmed: BTreeMap<(Term, ServerId), Index>,
-    /// The end of the last snapshot to which each peer has replied without having stored it, by the term of the request.
+    /// The last index of the latest snapshot that each peer has replied to but not stored, by the term of the request.
     pub(super) unstored: BTreeMap<(Term, ServerId), Index>,
-    /// The highest commit index that it has shown.
+    /// The highest commit index that the server has published.
     pub(super) highest_commit: Index,
-    /// The end of the snapshot in its first view.
+    /// The last index of the snapshot that the server had in its first view after the start.
     pub(super) first_base: Index,
-    /// The configuration that it has last read from a snapshot, with the snapshot's last index.
+    /// The cluster configuration that the server last read from a snapshot, with that snapshot's last index.
     pub(super) base_configuration: Option<(Index, Configuration)>,
-    /// The source lines that have changed its state.
+    /// The source lines of the critical sections that last changed the server's state.
     pub(super) sections: Sections,
 }
 
-/// When a disk was written, as far as this affects its possible contents: one thread may write
-/// first and publish afterwards, and another thread may sync in between.
+/// Flags that order a server's disk writes relative to its syncs and views. The order matters, because one thread may
+/// write first and publish afterwards, while another thread syncs in between.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Written {
     pub(super) since_sync: bool,
     /// A file has become shorter since the last sync.
     pub(super) trims: bool,
-    /// The disk was written since the last view with a change that must be saved.
+    /// True if the disk was written after the last view that changed persistent state.
     pub(super) since_change: bool,
-    /// The disk was written between the last two views with such a change.
+    /// True if the disk was written between the last two views that changed persistent state.
     pub(super) before_change: bool,
 }
 
-/// The numbers of a view.
+/// The scalar fields of the state that a server published last, without its log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are those of `View`")]
 pub struct LastView {
-    /// When it was published.
+    /// When the server published the view.
     pub at: Duration,
     pub term: Term,
     pub role: RoleName,
@@ -92,21 +92,20 @@ pub struct LastView {
     pub last_applied: Index,
 }
 
-/// The difference between a server's view and its view before.
+/// The difference between the state that a server has just published and its previous one.
 #[derive(Clone, Default, Debug)]
 pub struct ViewDiff {
-    /// The view that it had published before, since its last start.
+    /// The server's previous view, or `None` if this is the first one since its last start.
     pub before: Option<LastView>,
-    /// The last entry of its snapshot in that view.
+    /// The last entry of the server's snapshot in the previous view.
     pub base_before: EntryId,
-    /// The first index from which entries were removed, other than into a snapshot, and those
-    /// entries.
+    /// The entries that were removed from the log, other than by compaction, and the index of the first one.
     pub removed: Option<(Index, Vec<Shown>)>,
-    /// The term that its log had before at the end of its new snapshot, if that index was in the log.
+    /// The term that the previous log had at the last index of the new snapshot, if it had that index.
     pub was_at_base: Option<Term>,
-    /// The last entry that it had before and still has.
+    /// The index of the last entry that is in both the previous log and the new one.
     pub kept_to: Index,
-    /// The server's next and match index for each peer, in the view before.
+    /// The server's next and match index for each peer, in the previous view.
     pub progress_before: Vec<PeerProgress>,
 }
 
@@ -141,29 +140,29 @@ impl Server {
         self.disk.contains(&self.log, id)
     }
 
-    /// The last entry that its disk may have.
+    /// Returns the last log entry that may be on the server's disk.
     pub fn last_on_disk(&self) -> EntryId {
         self.disk.last(&self.log)
     }
 
-    /// True if it has shown itself in that role, or a higher one, in that term.
+    /// Returns true if the server has published `role`, or a higher role, in `term`.
     pub fn was(&self, role: RoleName, term: Term) -> bool {
         self.roles.get(&term).is_some_and(|highest| *highest >= role)
     }
 
-    /// The last entry that `peer` has confirmed in answer to requests of `term`.
+    /// Returns the highest index that `peer` has confirmed in its replies to requests of `term`.
     pub fn confirmed(&self, term: Term, peer: ServerId) -> Index {
         self.confirmed.get(&(term, peer)).copied().unwrap_or(0)
     }
 
-    /// The last entry that `peer` has confirmed in answer to requests of any other term that this
-    /// server has led since its last start, with that term.
+    /// Returns the highest index, with its term, that `peer` has confirmed to this server in any term but `term`. Only
+    /// terms that the server has led since its last start count.
     pub fn confirmed_otherwise(&self, term: Term, peer: ServerId) -> Option<(Term, Index)> {
         let others = self.confirmed.iter().filter(|((asked, by), _)| *asked != term && *by == peer);
         others.map(|((asked, _), index)| (*asked, *index)).max_by_key(|(_, index)| *index)
     }
 
-    /// Updates every open request with the present state of the log.
+    /// Notes for each unanswered request whether the server's current state would justify accepting or refusing it.
     pub(super) fn update_open(&mut self) {
         let (log, views) = (&self.log, self.views);
         for open in &mut self.open {

@@ -1,4 +1,4 @@
-//! The source lines that have changed a server's state: a finding that is made later leads back to them.
+//! Records which source lines have changed a server's state, so that a later error report can point to them.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -15,42 +15,42 @@ pub(super) type Section = Option<&'static Location<'static>>;
 /// The last critical sections of one server that have changed each part of its state.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sections {
-    /// The section that has changed the role or the term.
+    /// The critical section that last changed the role or the term.
     pub(super) role: Section,
-    /// The entries of its log.
+    /// The critical section that last changed the log's entries.
     pub(super) log: Section,
-    /// The section that has changed the commit index.
+    /// The critical section that last changed the commit index.
     pub(super) commit: Section,
-    /// The section that has changed the applied index.
+    /// The critical section that last changed the applied index.
     pub(super) applied: Section,
-    /// The deadline of its election timer, and when that was set.
+    /// The critical section that last set the election deadline.
     pub(super) timer: Section,
     pub(super) timer_set_at: Duration,
-    /// The section that has handled the last reply with a higher term.
+    /// The critical section that handled the last reply with a higher term.
     pub(super) higher_reply: Section,
-    /// The thread that has received that reply, until its next critical section.
+    /// The thread that has received a reply with a higher term, and has not published a view since.
     receiver: Option<ThreadId>,
 }
 
 impl Sections {
-    /// The calling thread receives a reply with a higher term.
+    /// Notes that the calling thread has received a reply with a higher term, and is about to handle it.
     pub(super) fn await_handler(&mut self) {
         (self.higher_reply, self.receiver) = (last_section(), Some(thread::current().id()));
     }
 
-    /// The calling thread publishes a view.
+    /// Records the current critical section as the handler of a higher-term reply, if this thread has received one.
     pub(super) fn note_view(&mut self) {
         if self.receiver.take_if(|receiver| *receiver == thread::current().id()).is_some() {
             self.higher_reply = last_section();
         }
     }
 
-    /// The calling thread publishes a view with a new election deadline.
+    /// Records the current critical section, and the time, as the last to set the election deadline.
     pub(super) fn note_timer(&mut self) {
         (self.timer, self.timer_set_at) = (last_section(), labsim::elapsed());
     }
 
-    /// The calling thread publishes a view that differs from the server's last view.
+    /// Records the current critical section for each part of the state that differs between `before` and `view`.
     pub(super) fn note_change(&mut self, before: Option<LastView>, view: &View) {
         let here = last_section();
         if before.is_none_or(|before| (before.role, before.term) != (view.role, view.term)) {

@@ -1,4 +1,4 @@
-//! AllServers.2 (§5.1): a server that finds a higher term in a reply soon becomes a follower.
+//! Checks that a server that finds a higher term in a reply soon becomes a follower: AllServers.2 (§5.1).
 //!
 //! `terms.rs` catches a server that sends a message in a term that is over. A server may also send
 //! nothing more, or learn the term from a leader a moment later. It has still broken the rule: it
@@ -17,24 +17,24 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff};
 use crate::check::{Code, Finding};
 
-/// A reply may take this long to pass through its receiver's threads.
+/// How long a server may take to step down after a reply with a higher term has arrived.
 const PROMPT: Duration = Duration::from_millis(50);
 
-/// Servers that have received a higher term, and have not followed it yet.
+/// The watcher that reports a server that does not step down after it has received a higher term.
 #[derive(Debug, Default)]
 pub struct StepDown {
-    /// In the order in which the replies came.
+    /// The higher terms that servers have yet to adopt, in order of arrival.
     due: VecDeque<HigherTerm>,
 }
 
-/// A reply in a higher term.
+/// A reply with a higher term, which obliges its receiver to step down.
 #[derive(Clone, Copy, Debug)]
 struct HigherTerm {
     server: ServerId,
     role: RoleName,
-    /// The term that the server was in.
+    /// The server's own term when the reply arrived.
     own: Term,
-    /// The higher term, the server that sent it, and when.
+    /// The higher term in the reply.
     term: Term,
     by: ServerId,
     at: Duration,
@@ -49,7 +49,7 @@ impl Watcher for StepDown {
         self.crashes(server);
     }
 
-    /// Servers must have followed by now the higher terms that are due.
+    /// Reports a server that has still not stepped down for a higher term when its time is up.
     #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
@@ -65,8 +65,8 @@ impl Watcher for StepDown {
         Ok(())
     }
 
-    /// A candidate has voted for itself. A server that shows another role without that vote was a
-    /// candidate of an earlier term, and has learned of a new one, in which it must follow.
+    /// Expects a candidate or leader that has not voted for itself to become a follower soon. Such a server has kept
+    /// the role of an earlier term when it learned of a new one.
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -132,8 +132,8 @@ mod tests {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }
     }
 
-    /// S0 shows `first`, sends `asked`, shows `then`, receives the reply in term 7, and shows
-    /// `last`. What is reported after this number of milliseconds?
+    /// Returns the message that is reported after `millis` ms of this scenario: S0 publishes `first`, sends `asked`,
+    /// publishes `then`, receives `answer` in term 7, and publishes `last`.
     fn judged(
         asked: RaftMessage<'_>,
         [first, then, last]: [View; 3],

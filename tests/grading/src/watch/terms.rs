@@ -1,15 +1,14 @@
-//! Terms never go back (§5.1): Monotone and AllServers.2, as far as messages show it.
+//! Checks that the terms in a server's messages never decrease: Monotone and AllServers.2 (§5.1).
 //!
-//! A server that has sent a message in a term, or received one, never again sends a message in a
-//! lower term, restarts included. A message may be made a little before it leaves, because its
-//! thread has to wait. So some time is allowed.
+//! A server that has sent a message in a term, or received one, never again sends a message in a lower term, restarts
+//! included. A message may be built a little before it leaves, because its thread has to wait. So some time is allowed.
 //!
 //! A server may ignore a candidate while it hears from a leader, or leads: then the candidate's term does not count as
 //! received (§6, "disruptive servers"). The paper allows this for the minimum election timeout; here a server may also
 //! do so until its own timeout has passed. It may read the request some time after it arrived, and lead by then.
 //!
-//! A server that replies a leader has adopted its term, or has a higher one. (A server may refuse a
-//! candidate without adopting its term: §6 again.)
+//! A server that replies to a leader has adopted its term, or has a higher one. (A server may refuse a candidate
+//! without adopting its term: §6 again.)
 //!
 //! A server that has followed a later term may send an old request again; `message_rules.rs` checks that it was a candidate or
 //! the leader then. And a reply to a request for votes may be dropped unread if that election is over.
@@ -24,10 +23,10 @@ use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, V
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// How long a message may wait in its sender's threads, if no thread is late.
+/// How long a message may take from being built to being sent, if the simulation delays no thread.
 const IN_THE_MAKING: Duration = Duration::from_millis(100);
 
-/// The terms that each server has sent and received.
+/// The watcher that checks each outgoing message against the terms that its sender has sent and received.
 #[derive(Debug, Default)]
 pub struct Terms {
     servers: ServerMap<ServerTerms>,
@@ -37,15 +36,15 @@ pub struct Terms {
 struct ServerTerms {
     sent: Rising,
     received: Rising,
-    /// When it last led, or last sent or received a leader's message.
+    /// When the server last was the leader, or last sent or received a leader's request.
     leader: Option<Duration>,
-    /// The terms that candidates have sent it lately, and that it may still ignore.
+    /// The terms and arrival times of recent RequestVote requests, which the server may still ignore.
     candidates: Vec<(Term, Duration)>,
-    /// The last reply that has brought it a higher term than all messages before: the term, the sender, and the RPC.
+    /// The term, sender and RPC name of the last reply that raised the highest term the server had received.
     reply: Option<(Term, ServerId, &'static str)>,
 }
 
-/// The highest term of some kind, and since when; and the highest before that.
+/// The highest term seen so far and an earlier highest term, each with the time when it was first seen.
 #[derive(Clone, Copy, Debug, Default)]
 struct Rising {
     highest: (Term, Duration),
@@ -60,7 +59,7 @@ impl ServerTerms {
         self.candidates.clear();
     }
 
-    /// Requests of candidates that it can no longer ignore count as received.
+    /// Counts the terms of RequestVote requests as received, once they are too old for the server to ignore.
     fn heed(&mut self, moment: Duration, late: Duration) {
         if self.candidates.is_empty() {
             return; // Nearly always.
@@ -82,29 +81,28 @@ impl Rising {
         }
     }
 
-    /// The highest term that was known for long enough before `moment`.
+    /// Returns the highest term that was seen more than `late` before `moment`, and when it was seen.
     fn settled(&self, moment: Duration, late: Duration) -> (Term, Duration) {
         if self.highest.1 + late < moment { self.highest } else { self.before }
     }
 }
 
-/// How long a message may wait in its sender's threads in this run. A server that waits for a lock
-/// also waits for other threads that write to the disk.
+/// Returns how long a message may take from being built to being sent in this run. This includes the wait for a lock
+/// whose holders write to the disk.
 fn late(model: &ClusterModel) -> Duration {
     IN_THE_MAKING + 3 * model.slack()
 }
 
 impl Watcher for Terms {
-    /// After a restart, a server is bound by the terms that it has sent, but not by those that it
-    /// has received, which it may not have had time to save. It may have heard from a leader just
-    /// before it crashed, so it may ignore candidates for a while: this makes reads under a lease
-    /// safe.
+    /// Forgets the terms that a restarted server has received, which it may not have saved, and keeps those that it has
+    /// sent. The server may ignore candidates for a while, as it may have heard from a leader just before the crash.
+    /// That makes lease reads safe.
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         let terms = self.servers.or_default(server);
         *terms = ServerTerms { sent: terms.sent, leader: Some(moment), ..ServerTerms::default() };
     }
 
-    /// A new leader may not have sent anything yet.
+    /// Notes that a server is the leader as soon as its view says so, because it may not have sent anything yet.
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -199,7 +197,7 @@ impl Watcher for Terms {
     }
 }
 
-/// The request that a message is, or replies to.
+/// Returns the name of the RPC to which a request or a reply belongs.
 fn request_of(event: &MessageEvent<'_>) -> &'static str {
     match event.said {
         RaftMessage::RequestVote(_) | RaftMessage::Vote(_) => "a RequestVote",
@@ -217,8 +215,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, append, id, request_vote, see, view, vote};
     use raft_interface::{AppendEntriesReply, RequestVoteReply};
 
-    /// The messages that S0 sends and receives: milliseconds, term, and whether S0 sends it.
-    /// Returns the rule that the last of them breaks.
+    /// Returns the rule that the last of S0's messages breaks. Each step has the time (ms), the term, and whether S0
+    /// sends the message or receives it.
     fn rule(steps: &[(u64, Term, bool)]) -> Option<&'static str> {
         let mut watcher = Terms::default();
         let (last, before) = steps.split_last().expect("there are steps");
@@ -324,7 +322,7 @@ mod tests {
         watcher.hear(&ClusterModel::new(2), &late).unwrap(); // It crashed before it could write that down.
     }
 
-    /// S0 was a candidate in term 3, and shows that it follows term 5.
+    /// A server that has moved on to term 5 may resend its RequestVote of term 3, but may not reply in term 3.
     #[test]
     fn an_old_request_may_be_sent_again_2a() {
         let (asks, refusal) = (request_vote(3, S0, id(0, 0)), vote(3));
@@ -348,8 +346,7 @@ mod tests {
         assert_eq!(hear(&cluster, 1000, RaftMessage::Vote(&refusal)), Some("Monotone"), "an answer is never old");
     }
 
-    /// S0 asks for votes in term 3 and receives a reply in term 7, while it is still a candidate
-    /// of term 3 or not; then it sends a message in term 4.
+    /// A server may ignore the higher term in a RequestVote reply only if that election is over.
     #[test]
     fn an_answer_to_an_election_that_is_over_may_be_dropped_2a() {
         for (now, rule) in [(3, Some("AllServers.2")), (4, None)] {

@@ -1,4 +1,4 @@
-//! Servers that do what a test prescribes, for the watchers' own tests.
+//! Helpers for the watchers' unit tests: a scripted cluster, and builders of views and messages.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ pub(super) const S0: ServerId = ServerId(0);
 pub(super) const S1: ServerId = ServerId(1);
 pub(super) const S2: ServerId = ServerId(2);
 
-/// The id of the rule that a finding names.
+/// Returns the id of the rule that a finding reports as broken.
 pub(super) fn rule_id(finding: Finding) -> Option<&'static str> {
     finding.rule.map(Rule::id)
 }
 
-/// An entry's term and index.
+/// Builds an `EntryId` from a term and an index.
 pub(super) fn id(term: Term, index: Index) -> EntryId {
     EntryId { term, index }
 }
@@ -53,7 +53,7 @@ pub(super) fn view(server: ServerId, term: Term, log: &[Term]) -> View {
     .in_term(term)
 }
 
-/// Changes to a view.
+/// Builder methods that each change one part of a `View` in a test.
 pub(super) trait ViewExt: Sized {
     fn in_term(self, term: Term) -> Self;
     fn leads(self) -> Self;
@@ -88,7 +88,7 @@ impl ViewExt for View {
         };
         Self { progress: matched.iter().map(one).collect(), ..self }
     }
-    /// The log stays as it is from `base` on.
+    /// Replaces the entries up to `base` with a snapshot, and keeps those after it.
     fn with_snapshot(self, base: EntryId) -> Self {
         let gone = usize::try_from(base.index).unwrap().min(self.changed.len());
         let changed = self.changed[gone..].to_vec();
@@ -97,7 +97,7 @@ impl ViewExt for View {
     }
 }
 
-/// A view with the whole log as `server` publishes it: without the entries that are known already.
+/// Removes from a view with a whole log the entries that `server` has published before, as a real server does.
 pub(super) fn with_changes_only(server: &Server, view: &View) -> View {
     let is_new =
         |(index, entry): &(Index, &Shown)| server.last_view.is_none() || server.log.at(*index) != Some(**entry);
@@ -107,7 +107,7 @@ pub(super) fn with_changes_only(server: &Server, view: &View) -> View {
     View { changed_from: new, changed, ..view.clone() }
 }
 
-/// A cluster whose servers do what a test prescribes: what is known of them, and the time.
+/// A scripted cluster for unit tests, which consists of the watchers' model of the servers and a clock.
 pub(super) struct Cluster {
     pub(super) model: ClusterModel,
     pub(super) moment: Duration,
@@ -115,7 +115,7 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
-    /// This number of servers, all with an empty log in term 0, which is on their disks.
+    /// Creates a cluster whose servers are all in term 0 with an empty log, in memory and on disk.
     pub(super) fn new(servers: u32) -> Self {
         let mut cluster = Self { model: ClusterModel::new(servers as usize), moment: Duration::ZERO, calls: 0 };
         for server in 0..servers {
@@ -124,14 +124,14 @@ impl Cluster {
         cluster
     }
 
-    /// A millisecond passes, and a server publishes a view. The given view has the whole log; the
-    /// entries that are already known are removed from it.
+    /// Advances the clock by 1 ms and publishes `view`, which has the whole log. Entries that are already known are
+    /// left out.
     pub(super) fn publish(&mut self, view: &View) -> ViewDiff {
         self.moment += Duration::from_millis(1);
         self.model.take(self.moment, &with_changes_only(self.model.server(view.server), view))
     }
 
-    /// A server writes something to its disk, and syncs it.
+    /// Records that `server` has written to its disk and synced it.
     pub(super) fn sync(&mut self, server: ServerId) {
         self.model.written(server, false);
         self.model.synced(server);
@@ -149,7 +149,7 @@ impl Cluster {
         watcher.observe(&self.model, &diff, view, self.moment)
     }
 
-    /// A request leaves and arrives. Returns its call.
+    /// Sends and delivers a request, and returns the id of the call.
     pub(super) fn ask(&mut self, from: ServerId, to: ServerId, said: RaftMessage<'_>) -> u64 {
         self.calls += 1;
         for leaves in [true, false] {
@@ -158,14 +158,14 @@ impl Cluster {
         self.calls
     }
 
-    /// The reply to a call arrives.
+    /// Sends and delivers the reply to a call.
     pub(super) fn answer(&mut self, call: u64, from: ServerId, to: ServerId, said: RaftMessage<'_>) {
         let event = self.message_event(call, from, to, true, said);
         self.model.close(&event);
         self.model.hear(&MessageEvent { leaves: false, ..event });
     }
 
-    /// A message, now.
+    /// Builds the event of a message that leaves or arrives at the cluster's current time.
     pub(super) fn message_event<'a>(
         &self,
         call: u64,
@@ -177,24 +177,24 @@ impl Cluster {
         MessageEvent { at: self.moment, call, from, to, leaves, said, own: &() }
     }
 
-    /// `peer` confirms to `leader` that it has the last entry of an AppendEntries of that term.
+    /// Plays a successful AppendEntries of `term`, by which `peer` confirms to `leader` that it has the entry `last`.
     pub(super) fn confirm(&mut self, leader: ServerId, peer: ServerId, term: Term, last: EntryId) {
         let call = self.ask(leader, peer, RaftMessage::AppendEntries(&append(term, leader, last, &[])));
         self.answer(call, peer, leader, RaftMessage::Appended(&yes(term)));
     }
 }
 
-/// A message at time 0, of a call with number 1.
+/// Builds the event of a message at time 0, with call id 1.
 pub(super) fn message_event(from: u32, to: u32, leaves: bool, said: RaftMessage<'_>) -> MessageEvent<'_> {
     MessageEvent { at: Duration::ZERO, call: 1, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
 }
 
-/// A watcher judges a single view: nothing else is known of its server.
+/// Lets a watcher judge a single view, with nothing else known about the server.
 pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Violation> {
     watcher.observe(&ClusterModel::new(9), &ViewDiff::default(), view, moment)
 }
 
-/// An AppendEntries with entries of these terms.
+/// Builds an AppendEntries request with one entry for each of `terms`.
 pub(super) fn append(term: Term, leader: ServerId, prev: EntryId, terms: &[Term]) -> AppendEntriesArgs {
     let entry = |term: &Term| Entry { term: *term, command: Vec::new().into() };
     AppendEntriesArgs { term, leader, prev, entries: terms.iter().map(entry).collect(), leader_commit: 0 }

@@ -1,4 +1,4 @@
-//! All watchers together: which findings are warnings, and that the watchers stay right after one.
+//! Tests all watchers together: which findings are only warnings, and that checking stays correct after one.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, reques
 use super::*;
 use crate::check::{Class, Code};
 
-/// Three servers whose steps a test prescribes, in a world in which no time passes but by [`Play::pass`].
+/// A scripted run of three servers under all watchers, in which time advances only through [`Play::pass`].
 struct Play {
     watchers: Watchers,
     log: FindingLog,
     calls: u64,
 }
 
-/// Plays `steps`, and returns the codes of the warnings, and of the finding that has ended the run.
+/// Runs `steps`, and returns the codes of the warnings and of the finding that ended the run, if any.
 fn play(steps: impl FnOnce(&mut Play) -> Result<(), Finding> + Send + 'static) -> (Vec<Code>, Option<Code>) {
     let (warnings, end) = findings(Strictness::Lenient, steps);
     (warnings.iter().map(|warning| warning.code).collect(), end.map(|end| end.code))
@@ -48,7 +48,7 @@ impl Play {
         labsim::thread::sleep(Duration::from_millis(millis));
     }
 
-    /// The view has the whole log.
+    /// Publishes `view`, which has the server's whole log, and lets all watchers judge it.
     fn show(&mut self, view: View) -> Result<(), Finding> {
         let view = testing::with_changes_only(self.watchers.model.server(view.server), &view);
         self.watchers.judge_view(labsim::elapsed(), &view)
@@ -60,7 +60,7 @@ impl Play {
         self.watchers.judge_message(&event(false))
     }
 
-    /// A whole call, during which the server shows `then`.
+    /// Plays a whole RPC, in which the receiver publishes `then` between the request and its reply.
     fn call(
         &mut self,
         from: ServerId,
@@ -75,7 +75,7 @@ impl Play {
         self.travel(self.calls, to, from, reply)
     }
 
-    /// S0 wins term 1 with the vote of S1, which replies with `reply`.
+    /// Makes S0 win term 1 with the vote of S1, which sends `reply`.
     fn elect(&mut self, reply: RequestVoteReply) -> Result<(), Finding> {
         self.pass(300);
         self.show(candidate(S0, 1))?;
@@ -88,7 +88,7 @@ impl Play {
         self.show(leader(&[]))
     }
 
-    /// S0 leads term 1, and S1 has confirmed its two entries.
+    /// Makes S0 the leader of term 1, and has it replicate two entries to S1 and commit them.
     fn replicate(&mut self) -> Result<(), Finding> {
         self.elect(vote(1))?;
         self.show(leader(&[1, 1]))?;

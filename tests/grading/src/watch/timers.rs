@@ -1,5 +1,5 @@
-//! Followers.2 and Candidates.4 (§5.2), for a server that does nothing: a server that hears from no
-//! leader and gives no vote becomes a candidate, and a candidate starts another election.
+//! Reports a follower or candidate that starts no election although it hears from no leader and grants no vote:
+//! Followers.2 and Candidates.4 (§5.2).
 //!
 //! The classic mistake: a leader switches its election timer off, and does not set it again when it
 //! steps down. This goes unnoticed while there is another leader. Once there is none, this server
@@ -21,14 +21,14 @@ use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at, mil
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// A timer may fire this much too late: a thread waits for its turn, or for a lock.
+/// How late an election timer may fire, because its thread waits to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(100);
 
-/// Since when each server has been waiting for its election timer, and why.
+/// The watcher that reports an overdue election. It tracks when and why each server last had to reset its timer.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     waits: ServerMap<(Duration, &'static str)>,
-    /// No server is too late before this moment.
+    /// The earliest time at which any server's election can be overdue.
     due: Duration,
 }
 
@@ -108,7 +108,7 @@ impl Watcher for Timers {
         self.waits(model, server, moment, "it started");
     }
 
-    /// A server that asks for pre-votes becomes a candidate only when it has them.
+    /// Counts an RPC that is not in the paper as a timer reset, because pre-votes delay a server's candidacy.
     fn other_call(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
         self.waits(model, server, moment, "it took part in a call of its own kind");
     }
@@ -166,8 +166,8 @@ mod tests {
         View { role: RoleName::Candidate, ..view(S1, term, &[]) }.votes_for(S1)
     }
 
-    /// S1 starts, shows the views in `shown` from 300 ms on, each 1 ms after the one before, and
-    /// then does `last`. What is reported after this number of milliseconds?
+    /// Returns what is reported after S1 has been silent for `millis` ms. Before that, S1 publishes `shown` (from 300
+    /// ms on, 1 ms apart) and handles the call `last`.
     fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Violation> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Timers::default());
         watcher.begin_life(&cluster.model, S1, cluster.moment);

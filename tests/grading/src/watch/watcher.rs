@@ -1,8 +1,8 @@
-//! The interface of a watcher, which judges one promise of the paper and receives every event.
+//! Defines `Watcher`, the trait of the checkers that each follow a run's events and check one rule of the paper.
 //!
-//! A watcher keeps the table that it needs and implements the events that it judges by; the others
-//! do nothing. `all_watchers!` lists the watchers. If one event breaks several promises, the order of that
-//! list decides which is reported: the one that explains the others.
+//! A watcher keeps the table that it needs and implements the events that it judges by; the others do nothing.
+//! `all_watchers!` lists the watchers. If one event breaks several rules, the order of that list decides which is
+//! reported: the one that explains the others.
 //!
 //! Knowledge about the servers, without judgement, is in `cluster_model.rs`.
 
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::check::Finding;
 
-/// Judges a run by its events. Each method may return a finding.
+/// A checker that is told of each event in a run, and returns a `Finding` if the event breaks its rule.
 ///
 /// The run goes on after a warning. So a watcher brings its tables up to date before it returns one, and returns a
 /// finding of another class first if the event has both.
@@ -27,34 +27,34 @@ use crate::check::Finding;
 /// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
 pub(crate) trait Watcher: Debug + Send {
-    /// From now on, every promise is compared with the state that a restart would find on disk.
+    /// Turns on thorough checking, which compares all that a server tells others with what a restart would find on
+    /// disk.
     fn thorough(&mut self) {}
 
-    /// A server is about to crash.
+    /// Called just before a server crashes.
     fn crashes(&mut self, _server: ServerId) {}
 
-    /// A server starts. `model` still describes it before the restart.
+    /// Called when a server starts or restarts. `model` still describes the server as it was before.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// A server publishes its first view after a start. `model` does not have that view yet, but
-    /// the log from before the restart.
+    /// Called when a server publishes its first view after a start. `model` still has the log from before the restart.
     fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
-    /// Time has passed: what was due before `moment` must have happened.
+    /// Called as time passes, to check that everything that was due before `moment` has happened.
     fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
-    /// A server publishes the same view as before, as most critical sections do. Only its election
-    /// deadline may have changed.
+    /// Called when a server publishes a view that is unchanged, except perhaps for its election deadline. Most critical
+    /// sections do so.
     #[inline]
     fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Finding> {
         self.check_due(model, moment)
     }
 
-    /// A server publishes a view that differs from its last one.
+    /// Called when a server publishes a view of its state that differs from its last one.
     fn observe(
         &mut self,
         _model: &ClusterModel,
@@ -65,23 +65,24 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// A message leaves or arrives.
+    /// Called when a Raft message leaves its sender, and again when it arrives.
     fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Finding> {
         Ok(())
     }
 
-    /// A server makes a call that is not in the paper, or receives such a request or its reply.
+    /// Called when a server sends or receives a message of an RPC that is not in the paper, such as a pre-vote.
     fn other_call(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// A leader that hands over tells a server to begin an election at once (§3.10 of the thesis).
+    /// Called when a leader that transfers leadership tells `server` to start an election at once (§3.10 of the
+    /// thesis).
     fn timeout_now(&mut self, _server: ServerId) {}
 
-    /// A server's disk was synced.
+    /// Called after a server's disk was synced.
     fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
 
-    /// A server gives its service a command, of that term according to the server.
+    /// Called when a server delivers a command to its service. `id` has the index and the term that the server reports.
     fn applies(
         &mut self,
         _model: &ClusterModel,
@@ -93,8 +94,8 @@ pub(crate) trait Watcher: Debug + Send {
     }
 }
 
-/// Makes the struct `AllWatchers` of a list of watchers, and the macro `for_each_watcher!`, which repeats a statement
-/// for each of them. A loop over trait objects would also call all the watchers that ignore an event, which are most.
+/// Generates the struct `AllWatchers` from a list of watchers, and the macro `for_each_watcher!`, which runs a
+/// statement for each. Unlike a loop over trait objects, this costs nothing for the many watchers that ignore an event.
 macro_rules! all_watchers {
     ($($field:ident: $watcher:ty $(where $is_asked:ident)?,)*) => {
         /// All watchers of one Raft group.

@@ -1,4 +1,4 @@
-//! Files that can't be read, or only with care: the messages about them.
+//! Tests the error messages for malformed history files, and the decoding of unusual encodings.
 
 use crate::{decode, read};
 
@@ -104,7 +104,7 @@ fn a_wrong_line_is_named_with_what_was_expected() {
     assert_eq!(refused(" \n\n"), "is empty: expected a history");
 }
 
-/// Nesting uses stack, so there is a limit, which is reached before the stack is used up.
+/// A value that is nested too deeply is refused with an error before the parser overflows its stack.
 #[test]
 fn a_value_that_is_nested_too_deeply_is_refused() {
     for (open, close) in [("[", "]"), ("{:a ", "}"), ("#a ", ""), ("#_ ", ""), ("^", "")] {

@@ -1,4 +1,4 @@
-//! An example of each form in which histories are written.
+//! Tests each supported format of history files with an example.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ fn history(text: &str) -> History {
     read(text, true).unwrap_or_else(|malformed| panic!("{malformed}: {text}"))
 }
 
-/// The operations of each client, in short, whatever the format of the lines is.
+/// Parses a history, and summarizes each operation's client, call and outcome in one string.
 fn describe(text: &str) -> String {
     let operation = |operation: &Operation| match &operation.outcome {
         Outcome::Value(value) => {
@@ -62,7 +62,7 @@ fn logs_are_read_with_their_lines() {
     assert_eq!(parse(text).expect("it is right"), expected);
 }
 
-/// Only the operation counts, and not the logger's text before it.
+/// An operation is read the same, whatever prefix the logger has put before it.
 #[test]
 fn each_logger_is_understood() {
     for before in [
@@ -86,7 +86,7 @@ fn each_logger_is_understood() {
     }
 }
 
-/// A log has lines of other writers, and may end with a result that repeats operations.
+/// Log lines of other writers are ignored, and so is a final result that repeats operations.
 #[test]
 fn other_lines_of_a_log_are_ignored() {
     let text = "INFO  jepsen.core - Worker 0 starting\n\
@@ -122,7 +122,7 @@ fn maps_are_read() {
     assert_eq!(parse(text).expect("it is right"), expected);
 }
 
-/// The text around and between the maps does not matter.
+/// The same operations are read, whatever brackets, comments or tags surround the maps.
 #[test]
 fn maps_are_read_in_every_layout() {
     let expected = "0: Write(1) Done, 1: Read() = 1";
@@ -169,7 +169,7 @@ fn json_is_read_too() {
     assert_eq!(describe(log), "0: Write(1) Unknown");
 }
 
-/// Several operations on a line still come one after the other.
+/// Line numbers serve as the times of events, unless a line has several events. Then the events are numbered.
 #[test]
 fn moments_are_lines_or_events() {
     let [call, ok] = ["{:process 0 :type :invoke :f :read}", "{:process 0 :type :ok :f :read}"];
@@ -213,7 +213,7 @@ fn keys_are_fields_or_halves_of_pairs() {
     assert_eq!(describe("0 :invoke :acquire [:a nil]\n0 :ok :acquire [:a 17]\n"), "0: Acquire() of key :a Done");
 }
 
-/// If one value is no pair, or a compare-and-set has plain values, there are no keys.
+/// Pairs are plain values, not `[key value]`, if any value is no pair or a compare-and-set has no key.
 #[test]
 fn pairs_may_be_values() {
     for (text, expected) in [

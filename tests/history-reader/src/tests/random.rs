@@ -1,4 +1,4 @@
-//! Random values and histories: in any notation, the reader returns the original.
+//! Property tests which show that the reader returns random values and histories unchanged, in any notation.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,7 @@ use crate::value::Value;
 use crate::{decode, read};
 use linear::{Call, Operation, Outcome};
 
-/// Tries many cases, the same ones each time.
+/// Runs a property test on 1000 generated cases, with a fixed seed.
 fn each<S: Strategy>(strategy: S, test: impl Fn(S::Value) -> Result<(), TestCaseError>) {
     let config = Config { cases: 1000, failure_persistence: None, ..Config::default() };
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
@@ -19,7 +19,7 @@ fn each<S: Strategy>(strategy: S, test: impl Fn(S::Value) -> Result<(), TestCase
     }
 }
 
-/// Values that both notations have, or all values.
+/// Generates random values that `notation` can express.
 fn value(notation: Notation) -> impl Strategy<Value = Value<'static>> {
     let text = "[a\\\\\"\n\t; :é🦀/,\\[{#]{0,6}".prop_map(|text| Value::Text(Cow::Owned(text)));
     let number = prop_oneof![
@@ -68,7 +68,7 @@ fn value(notation: Notation) -> impl Strategy<Value = Value<'static>> {
     })
 }
 
-/// Writes a value in one of its many notations: `style` is used up bit by bit.
+/// Writes a value in one of its many equivalent spellings, which the bits of `style` choose.
 fn write(value: &Value<'_>, notation: Notation, style: &mut u64) -> String {
     let mut draw = |count: u64| {
         let drawn = *style % count;
@@ -121,7 +121,7 @@ fn a_value_is_read_however_it_is_written() {
     }
 }
 
-/// Calls and returns of a few clients, as process, type, function and value.
+/// Generates random calls and returns of a few clients, each as process, type, function and value.
 fn events() -> impl Strategy<Value = Vec<[String; 4]>> {
     let event = (0..4_usize, 0..3_usize, value(Notation::Edn), any::<bool>());
     prop::collection::vec(event, 1..12).prop_map(|drawn| {
@@ -169,7 +169,7 @@ fn a_history_is_the_same_in_all_forms() {
     });
 }
 
-/// The functions that were called, by the client's number.
+/// Lists the process and the function of each call among `events`.
 fn calls(events: &[[String; 4]]) -> Vec<String> {
     let calls = events.iter().filter(|[_, kind, ..]| kind == ":invoke");
     calls.map(|[process, _, f, _]| format!("{process} {f}")).collect()
@@ -184,7 +184,7 @@ fn names(operations: &[Operation]) -> Vec<String> {
     operations.iter().map(|operation| format!("{} {}", operation.client, name(&operation.call))).collect()
 }
 
-/// Damaged files are either read, or refused with the number of a line that they have; nothing else happens.
+/// A damaged file is either read, or refused with a message and a valid line number. It never causes a panic.
 #[test]
 fn a_damaged_file_causes_no_panic() {
     const FILES: [&str; 4] = [
@@ -210,7 +210,7 @@ fn a_damaged_file_causes_no_panic() {
     assert!(FILES.iter().all(|file| read(file, true).is_ok()));
 }
 
-/// Older records have neither numbers of calls nor long texts, and may have lost events.
+/// A record of an older version is read, unless it has dropped events or has abbreviated a long value.
 #[test]
 fn older_records_are_read_as_far_as_they_go() {
     let record = |dropped: u32, what: &str| {
@@ -245,7 +245,7 @@ fn older_records_are_read_as_far_as_they_go() {
     assert!(refused(newer).starts_with("line 1: expected a record of version 2 or older, and found version 3"));
 }
 
-/// Text between operations is not an operation that was missed.
+/// A line that may be a malformed operation is an error, and is not silently skipped.
 #[test]
 fn no_operation_is_skipped() {
     let written = "0 :invoke :write 1\n0 :ok :write 1\n";
@@ -278,7 +278,7 @@ fn no_operation_is_skipped() {
     assert!(read(&other, false).expect_err("two forms").to_string().starts_with("line 1: expected PROCESS :TYPE"));
 }
 
-/// A part of a record proves little about the whole.
+/// A truncated record is refused, because checking a part of a run proves little about the whole.
 #[test]
 fn a_record_that_is_cut_off_is_refused() {
     let header = r#"{"version":1,"fingerprint":"d5","rerun":"cargo lab replay a --seed 5","dropped":0,"events":4}"#;
@@ -298,7 +298,7 @@ fn a_record_that_is_cut_off_is_refused() {
     assert!(read(&twice, true).expect_err("they are two").to_string().starts_with("line 6: another record begins"));
 }
 
-/// As in a record that was changed by hand.
+/// A result that does not fit its call, as in a record that was edited by hand, is refused.
 #[test]
 fn a_result_that_does_not_fit_its_call_is_refused() {
     for (call, outcome, at, message) in [
@@ -315,7 +315,7 @@ fn a_result_that_does_not_fit_its_call_is_refused() {
     }
 }
 
-/// A long history has few keys.
+/// All operations on a key share one copy of it, which saves memory in a long history.
 #[test]
 fn a_key_is_stored_once() {
     let history = read("0 :invoke :write [k 1]\n1 :invoke :write [k 2]\n", true).expect("it is right");
@@ -323,7 +323,7 @@ fn a_key_is_stored_once() {
     assert!(std::sync::Arc::ptr_eq(keys[0], keys[1]));
 }
 
-/// As Java reads them.
+/// Octal, hexadecimal and signed numbers are read as Java reads them.
 #[test]
 fn integers_have_other_notations() {
     for (word, value) in [("010", "8"), ("-0x1F", "-31"), ("00", "0"), ("010.5", "10.5"), ("0e1", "0.0"), ("+7", "7")] {

@@ -1,4 +1,4 @@
-//! Takes a `cargo test` to the lab tests when it would miss them.
+//! Forwards a `cargo test` to the lab tests that it would otherwise miss, as with `cargo test 2A`.
 //!
 //! The lab tests are the `#[test]`s of `tests/labs/tests/labs.rs`. Cargo finds them only if it tests the package `labs`,
 //! and only by their names in lower case. So `cargo test 2A`, or `cargo test 2a` in the folder `raft`, would run no
@@ -19,7 +19,7 @@ use self::request::{LABS, Request};
 /// The exit code of a test program whose tests fail.
 const FAILED: u8 = 101;
 
-/// Runs the lab tests that this process's arguments ask of the package with this name.
+/// Runs the lab tests that the command line selects and that `package` is responsible for.
 pub fn forward(package: &str) -> ExitCode {
     // Cargo turns on a feature of this library for each of the three packages that it tests.
     let features =

@@ -1,4 +1,4 @@
-//! Which lab tests a `cargo test` asks for, and which package forwards them.
+//! Decides which lab tests a `cargo test` command selects, and which package's test program runs them.
 
 use course_config::Course;
 
@@ -7,7 +7,7 @@ pub(crate) const LABS: &str = "labs";
 /// The options of Rust's test programs that take the next word as their value.
 const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads", "-Z"];
 
-/// The arguments of a test program.
+/// The command line of a test program, split into test name filters and options.
 #[derive(Default)]
 pub(crate) struct Request {
     filters: Vec<String>,
@@ -30,8 +30,8 @@ impl Request {
         request
     }
 
-    /// The arguments with which `package` runs the lab tests, if it has any to run. Cargo is testing the packages
-    /// `selected`, and each lab test is run by one of them.
+    /// Returns the arguments with which `package` must run the lab tests, or `None` if it has none to run. `selected`
+    /// lists the packages that cargo is testing, of which only one runs each lab test.
     ///
     /// # Errors
     ///
@@ -87,7 +87,7 @@ impl Request {
     }
 }
 
-/// The end of a name, if it looks like a part: a digit and a letter.
+/// Returns the lab part, such as `2a`, with which a name ends, if it ends with a digit and a letter.
 fn part_of(name: &str) -> Option<&str> {
     let end = name.get(name.len().checked_sub(2)?..)?;
     matches!(end.as_bytes(), [b'0'..=b'9', b'a'..=b'z']).then_some(end)
@@ -99,7 +99,7 @@ mod tests {
 
     const TESTS: [&str; 5] = ["election_2a", "snapshot_2d", "every_lab_test_is_here", "basic_3a", "snapshot_3b"];
 
-    /// What each of the selected packages forwards.
+    /// Returns the arguments that each selected package passes on to the lab tests, for the command line `words`.
     fn forwarded(selected: &[&str], words: &str) -> Result<Vec<String>, String> {
         let request = Request::parse(words.split_whitespace().map(str::to_owned));
         let mut course = Course::default();

@@ -1,13 +1,13 @@
-//! A checker that tries every order. It shares no code with the one that it tests.
+//! A brute-force checker that tries every order, as a reference for tests. It shares no code with the real checker.
 
 use std::collections::BTreeMap;
 
 use crate::{Call, Operation, Outcome};
 
-/// The objects that differ from their initial value: a value by key; a single object has no key.
+/// The current value of each object that has been used, by key. A single object has the key `None`.
 type Store = BTreeMap<Option<String>, String>;
 
-/// Whether some order explains the history.
+/// Returns true if the history is linearizable, by trying every order.
 pub(super) fn is_linearizable(history: &[Operation], initial: &str) -> bool {
     let left: Vec<usize> = (0..history.len()).collect();
     is_explained(history, &left, &Store::new(), initial)
@@ -35,7 +35,7 @@ pub(super) fn is_before(history: &[Operation], one: usize, other: usize) -> bool
             || first.returned_at == second.called_at && first.client == second.client && one < other)
 }
 
-/// Carries an operation out. False if it could not have had that outcome.
+/// Applies an operation to `store`, and returns false if its recorded outcome is impossible there.
 pub(super) fn is_right(operation: &Operation, store: &mut Store, initial: &str) -> bool {
     if operation.outcome == Outcome::Failed {
         return true;
@@ -69,8 +69,8 @@ pub(super) fn is_right(operation: &Operation, store: &mut Store, initial: &str) 
     }
 }
 
-/// The history at the moment when an operation returned, or just before. Operations that had not
-/// returned by then have no outcome yet, but one that fails later has had no effect before.
+/// Truncates the history at the return of operation `at`, which is included only if `with` is true. Operations that are
+/// pending then get an unknown outcome, unless they fail later.
 pub(super) fn cut(history: &[Operation], at: usize, with: bool) -> Vec<Operation> {
     let end = |index: usize| (history[index].returned_at, index);
     let is_there = |index: &usize| history[*index].called_at <= history[at].returned_at;

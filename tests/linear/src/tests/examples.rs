@@ -1,14 +1,14 @@
-//! Small histories written by hand, and the exact messages about them.
+//! Tests the checker's verdicts and exact messages on small hand-written histories.
 
 use std::sync::Arc;
 
 use crate::{Breach, BreachKind, Call, Clock, Limits, Model, Operation, Outcome, Verdict, check, missing_initial};
 
-/// Milliseconds.
+/// The number of nanoseconds in a millisecond.
 const MS: u64 = 1_000_000;
 
-/// A history from lines: `CLIENT CALL..RETURN OPERATION [-> RESULT]`, in milliseconds. A return of `?` means that there
-/// was none. `write@7` is a call to the register of key 7. As a result, `nil` means nil, and `no` a failure.
+/// Builds a history from lines of the form `CLIENT CALL..RETURN OPERATION [-> RESULT]`, with times in ms. A RETURN of
+/// `?` means none, `write@7` uses the register of key 7, and a RESULT may be `nil`, or `no` for a failure.
 fn history(lines: &[&str]) -> Vec<Operation> {
     lines.iter().map(|line| operation(line)).collect()
 }
@@ -59,7 +59,7 @@ fn breach(lines: &[&str]) -> Breach {
     }
 }
 
-/// Checks the message, and the operations that it is about.
+/// Asserts that the history is not linearizable, with the given kind, operations and message.
 fn says(lines: &[&str], kind: BreachKind, bad: usize, other: Option<usize>, message: &str) {
     let breach = breach(lines);
     assert_eq!(breach.message, message);
@@ -338,7 +338,7 @@ fn twice() {
     );
 }
 
-/// If the pieces of a text are not certain, none is reported as occurring twice.
+/// A result that can be split into appends in several ways is not reported as having a duplicate append.
 #[test]
 fn cut_in_several_ways() {
     let appends = ["0 0..1 append k a", "0 2..3 append k b", "0 4..5 append k ab", "0 6..7 append k c"];
@@ -351,7 +351,7 @@ fn cut_in_several_ways() {
     assert_eq!(breach(&puts).kind, BreachKind::Other);
 }
 
-/// An empty put is visible in no text, and hides everything before it.
+/// The explanations allow for a put of "", which erases earlier writes and leaves no trace in a result.
 #[test]
 fn overwritten_by_an_empty_put() {
     says(
@@ -445,7 +445,7 @@ fn equal_writes_are_distinguished() {
     passes(&["0 0..2 write 1", "1 0..2 write 1", "1 2..2 cas 1 2", "2 3..4 read -> 1"]);
 }
 
-/// The first moment counts: a later error is not reported.
+/// Of several violations the earliest is reported, with a valid order of the operations before it.
 #[test]
 fn the_first_breach_is_reported_with_its_prefix() {
     let lines = [

@@ -1,4 +1,4 @@
-//! Limits: exceeding one is never a pass, and large histories keep within them.
+//! Tests that a check that exceeds a limit never passes, and that large histories stay within the limits.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -15,8 +15,7 @@ fn get(client: u64, key: &str, text: &str, called_at: u64, returned_at: u64) -> 
     Operation { client, call: Call::Get { key: key.into() }, called_at, outcome, returned_at }
 }
 
-/// Writes of a register that all overlap, and a read of a value that was never written: each set of
-/// the writes has to be tried.
+/// Builds a register history that is slow to refute: `writes` overlapping writes, then two reads that disagree.
 fn hard(writes: u64) -> Vec<Operation> {
     let write = |client| Operation {
         client,
@@ -63,7 +62,7 @@ fn a_history_that_exceeds_a_limit_is_unknown() {
     }
 }
 
-/// A hard key that comes first, and a small number of steps, do not hide a breach.
+/// A key that is slow to check does not use up the step limit before the violation on an easy key is found.
 #[test]
 fn each_key_gets_a_short_search() {
     let mut history = Vec::new();
@@ -81,7 +80,7 @@ fn each_key_gets_a_short_search() {
     }
 }
 
-/// The same bits each time, and the same verdict on any number of threads.
+/// A check on one thread gives an identical result each time, and the verdict is the same on any number of threads.
 #[test]
 fn a_judgement_is_the_same_each_time() {
     let mut history = Vec::new();
@@ -102,7 +101,7 @@ fn a_judgement_is_the_same_each_time() {
     }
 }
 
-/// Judging thousands of appends to one key takes about as many steps.
+/// Checking thousands of appends to one key takes only a few steps per operation.
 #[test]
 fn appends_to_a_long_text_take_few_steps() {
     let (clients, rounds) = (8, 500);
@@ -136,8 +135,7 @@ fn appends_to_a_long_text_take_few_steps() {
     assert_eq!((breach.first_bad, breach.kind), (history.len() - 1, BreachKind::Lost), "{}", breach.message);
 }
 
-/// If an operation contradicts earlier ones by itself, calls without an answer do not make that
-/// hard to find, although they have more subsets than could ever be tried.
+/// An obvious violation is found quickly, even among too many calls without a reply to try all their subsets.
 #[test]
 fn a_plain_contradiction_needs_no_search() {
     let operation =
@@ -163,7 +161,7 @@ fn a_plain_contradiction_needs_no_search() {
     }
 }
 
-/// Calls without an answer cost nothing if no other operation needs them.
+/// Calls without a reply add few search steps, because they are tried only where another operation needs them.
 #[test]
 fn many_calls_without_an_answer_take_few_steps() {
     let mut history = Vec::new();

@@ -1,4 +1,4 @@
-//! Random histories: the checker and the slow one agree.
+//! Tests that the checker agrees with the brute-force checker on random histories.
 //!
 //! A plan is drawn, and a store carries it out: each operation takes effect at some moment between
 //! its call and its return, or, if it gets no answer, later or never. The resulting history is
@@ -21,16 +21,16 @@ use crate::{Breach, Call, Limits, Model, Operation, Outcome, Verdict, check};
 /// How many histories of each model to try, unless the environment sets a number.
 const CASES: u32 = 3000;
 
-/// One call of a plan.
+/// One randomly generated call, with its timing and the faults to inject.
 #[derive(Clone, Debug)]
 struct Planned {
     client: u64,
     call: Call,
-    /// The times from the client's last return to the call, to the effect, and to the return.
+    /// The three delays of a call: from the client's last return to the call, then to its effect, then to its return.
     waits: [u64; 3],
-    /// If there is no answer: whether it takes effect all the same, and how much later.
+    /// If the call gets no reply: whether it takes effect anyway, and with what extra delay.
     lost: Option<(bool, u64)>,
-    /// A false result.
+    /// A made-up result that replaces the call's true one, if any.
     forged: Option<Arc<str>>,
 }
 
@@ -77,7 +77,7 @@ fn plan(model: Model) -> impl Strategy<Value = Vec<Planned>> {
     })
 }
 
-/// Carries a plan out, on objects with the value `initial`.
+/// Executes the planned calls on objects that start as `initial`, and returns the resulting history.
 fn carried_out(plan: &[Planned], initial: &str) -> Vec<Operation> {
     let mut clocks: BTreeMap<u64, u64> = BTreeMap::new();
     let mut history = Vec::new();
@@ -134,8 +134,8 @@ fn carried_out(plan: &[Planned], initial: &str) -> Vec<Operation> {
     history
 }
 
-/// A breach must be correct: the return of its operation breaks the history, and before that the
-/// history was linearizable, as the prefix proves.
+/// Asserts that a reported violation is right: the history is linearizable before its return, by its prefix, and not
+/// after.
 fn assert_proven(history: &[Operation], breach: &Breach, initial: &str) {
     let of_key: Vec<usize> =
         (0..history.len()).filter(|index| history[*index].call.key() == breach.key.as_ref()).collect();
@@ -175,7 +175,7 @@ fn assert_proven(history: &[Operation], breach: &Breach, initial: &str) {
     }
 }
 
-/// In half of the histories, the objects have the model's initial value.
+/// Asserts that both checkers agree on random histories of `model`, whose objects start with either of `initial`.
 fn agrees(model: Model, initial: [&'static str; 2]) {
     let cases = std::env::var("LINEAR_CASES").map_or(CASES, |cases| cases.parse().expect("LINEAR_CASES is a number"));
     let (broken, right) = (Cell::new(0), Cell::new(0));

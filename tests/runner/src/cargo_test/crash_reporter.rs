@@ -1,4 +1,4 @@
-//! Names the run that was in progress if the process of `cargo test` dies, and prints nothing otherwise.
+//! Prints which run was in progress if the `cargo test` process dies, and nothing otherwise.
 //!
 //! A process that is killed cannot print. So a shell beside it reads the name of each run from a pipe, and prints the
 //! last name when the pipe closes. A test that comes to its end kills the shell before that.
@@ -10,7 +10,7 @@ use std::process::Child;
 
 use crate::report;
 
-/// A shell that outlives this process by a moment, to name the last run.
+/// A child shell that prints the name of the current run if this process dies.
 pub(super) struct CrashReporter(Option<Child>);
 
 impl CrashReporter {
@@ -32,7 +32,7 @@ impl CrashReporter {
         Self(None)
     }
 
-    /// Notes that a run begins. `arguments` select the run in a command.
+    /// Tells the shell which run begins now. `arguments` are those with which `cargo lab run` repeats that run.
     pub(super) fn begins(&mut self, arguments: &str) {
         let pipe = self.0.as_mut().and_then(|shell| shell.stdin.as_mut());
         if pipe.is_none_or(|pipe| pipe.write_all(format!("{arguments}\n").as_bytes()).is_err()) {

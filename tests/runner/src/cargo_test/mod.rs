@@ -1,4 +1,4 @@
-//! Runs a lab test as a `#[test]`: its saved runs and a few seeds, in this process.
+//! Runs a lab test as a `#[test]` in this process, with its saved `.run` files and a few seeds.
 //!
 //! Boundary: reads the `LAB_` variables, makes runs through `run`, and prints them through `report`.
 
@@ -26,8 +26,8 @@ use crate::worker;
 /// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
-/// How long standard output may be locked after a run of `cargo test` that ended well. Other tests
-/// print, and the machine may be busy: after this time it counts as locked for ever.
+/// How long to wait for the lock on standard output after a run, before it counts as held for ever. The time is long
+/// because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs a lab test as a `#[test]`: under a few seeds, in this process.
@@ -38,7 +38,7 @@ const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// # Panics
 ///
-/// If the test fails under any of them, with the report of the first.
+/// If the test fails under any seed. The report of the first failure is printed.
 pub fn cargo_test(name: &str) {
     cargo_test_of(
         suites::find(name).unwrap_or_else(|| panic!("{name} is not in the registry of tests/grading/src/suites")),
@@ -75,7 +75,8 @@ pub fn cargo_test_of(test: &'static LabTest) {
     }
 }
 
-/// Makes the runs that the variables ask for, and returns the first that fails. An error is about a variable or a file.
+/// Executes the runs that the `LAB_` variables select, and returns the first that fails. A bad variable or file is an
+/// `Err`.
 fn first_failure(
     test: &'static LabTest,
     registry: &Registry,
@@ -153,9 +154,9 @@ fn print_new_warnings(report: &Report) {
     }
 }
 
-/// Shrinks a failed run, or else repeats it with the record on.
+/// Shrinks a failed run for its report. If that is off or not possible, repeats the run with event recording.
 ///
-/// This very `#[test]` makes the trials in another process. So their output is not shown, they stop at no breakpoint,
+/// This very `#[test]` runs the trials in another process. So their output is not shown, they stop at no breakpoint,
 /// and a trial that dies harms no other test. The test runner names each thread after its test.
 fn investigate(run: Run) -> Report {
     let thread = std::thread::current();
@@ -165,7 +166,7 @@ fn investigate(run: Run) -> Report {
     shrunk.map_or_else(|| worker::pool(&Setting::of(0)).explain(run), |shrunk| shrunk.report)
 }
 
-/// Returns the test that has the full report of this run's mistake, if that is another test of this process.
+/// Returns the name of another test of this process that has already reported the same failure in full, if any.
 fn reported_by(run: &Run) -> Option<String> {
     type Mistake = (Code, Option<String>);
     static FIRST: Mutex<BTreeMap<Mistake, String>> = Mutex::new(BTreeMap::new());
@@ -193,7 +194,7 @@ fn fail(failed: Report, crash_reporter: CrashReporter) -> ! {
     std::panic::resume_unwind(Box::new("see the report above"))
 }
 
-/// Prints the reason past the output capture of the test runner, which will not get to show it.
+/// Prints `why` to standard error, past the test runner's output capture, and exits the process.
 fn end_process(why: &str) -> ! {
     report::to_stderr(&format!("{why}  it has ended the process: the other tests of it are not run\n"));
     labsim::exit(101)

@@ -1,4 +1,4 @@
-//! Starts the commands of the package `tests/course`, which only a workspace with the solution has.
+//! Forwards the maintainers' subcommands to the package `tests/course`, which only a workspace with the solution has.
 //!
 //! `cargo lab` lists and starts them, so that a maintainer has one command for everything.
 
@@ -26,7 +26,7 @@ pub(super) fn has_course(root: &Path) -> bool {
     root.join("tests/course/Cargo.toml").is_file()
 }
 
-/// Adds the commands of `tests/course` to the command line. They take any arguments.
+/// Adds the subcommands of `tests/course` to the argument parser. They accept any arguments.
 pub(super) fn extended(command: clap::Command) -> clap::Command {
     let any = || Arg::new("any").num_args(0..).trailing_var_arg(true).allow_hyphen_values(true).hide(true);
     let verbs = VERBS.map(|(name, about)| clap::Command::new(name).about(about).disable_help_flag(true).arg(any()));

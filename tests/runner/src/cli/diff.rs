@@ -1,4 +1,4 @@
-//! `lab diff`: where two runs part.
+//! Implements `lab diff`, which shows where two runs diverge.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -20,25 +20,25 @@ use story::events::read_ndjson;
 
 const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or `cargo lab diff a.run b.ndjson`";
 
-/// Say where two runs part. Exits with 0 if they are the same, and with 1 if not.
+/// Show where two runs diverge. Exits with 0 if they are the same, and with 1 if not.
 #[derive(Args)]
 #[command(override_usage = "cargo lab diff [TEST] A B\n       cargo lab diff FILE.run")]
 pub(super) struct Diff {
-    /// Each run is a seed, a .run file, or a file that --ndjson has written. A seed is one of TEST, or else of the test of
-    /// the other run. One .run file alone is compared with its neighbour that passes
+    /// The runs to compare: seeds, .run files, or files that --ndjson has written. A seed belongs to TEST, or else to
+    /// the other run's test. One .run file alone is compared with the passing run that lacks one of its decisions
     #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
     words: Vec<String>,
     #[command(flatten)]
     strict: StrictFlag,
 }
 
-/// One of the two runs.
+/// One of the two runs that `lab diff` compares.
 struct Side {
     test: String,
-    /// The name of the run, and how it ends.
+    /// The heading that names the run and says whether it passed.
     title: String,
     record: Record,
-    /// The file ends before the run did.
+    /// True if the run's record was read from a file that ends before the run did.
     is_cut: bool,
 }
 

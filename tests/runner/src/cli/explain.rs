@@ -1,4 +1,4 @@
-//! `lab explain`: prints a rule or a code from the page that lists them.
+//! Implements `lab explain`, which prints the documentation of a rule or of a finding's code.
 
 use std::process::ExitCode;
 
@@ -8,10 +8,10 @@ use super::print;
 use super::test_selector::suggestion;
 use grading::check::{Code, Rule, sections};
 
-/// Explain a rule or a code that a report names, as Leaders.4 or heartbeat-late
+/// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late
 #[derive(Args)]
 pub(super) struct Explain {
-    /// Codes, or rules by any part of their names; none: list all rules
+    /// Codes or rules to explain; a part of a name is enough. Without any, all rules are listed
     #[arg(value_name = "RULE or CODE")]
     rules: Vec<String>,
 }
@@ -24,7 +24,7 @@ impl Explain {
     }
 }
 
-/// Each rule with its first sentence.
+/// Formats the list of all rules, each with the first paragraph of its description.
 fn list() -> String {
     let first = |text: &str| text.split("\n\n").next().unwrap_or_default().replace('\n', " ");
     sections().map(|(rule, text)| format!("{rule:<28} {}\n", first(text))).collect()
@@ -49,7 +49,7 @@ fn explained(words: &[String]) -> Result<String, String> {
     Ok(found.join("\n"))
 }
 
-/// A rule's section of the page, and its codes.
+/// Formats a rule's documentation, followed by the codes of the findings that belong to it.
 fn rule_text(rule: Rule) -> String {
     let text = sections().find(|(id, _)| *id == rule.id()).map_or("", |(_, text)| text);
     let codes = Code::ALL.iter().filter(|code| code.rule() == Some(rule));
@@ -57,7 +57,7 @@ fn rule_text(rule: Rule) -> String {
     format!("{rule}\n\n{text}\n{}{codes}", if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" })
 }
 
-/// A code's class with the reason for it, and its rule.
+/// Formats the explanation of a finding's code: its class, the reason for that class, and its rule.
 fn code_text(code: Code) -> String {
     let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
@@ -78,7 +78,8 @@ mod tests {
         explained(&[word.to_owned()])
     }
 
-    /// In the order of the code, with the sentence that a report quotes.
+    /// The rules page lists every rule in the order of the source, and begins each with the sentence that reports
+    /// quote.
     #[test]
     fn the_page_has_each_rule() {
         let rules: Vec<&str> = sections().map(|(rule, _)| rule).collect();

@@ -19,7 +19,7 @@ use crate::run::sources::quoted;
 use crate::units::micros;
 use linear::{self, Clock, Limits, Model, Verdict};
 
-/// The memory of the search for states that it has visited, in bytes.
+/// The memory limit, in bytes, for the states that the linearizability search has visited.
 const MEMORY: usize = 2 << 30;
 
 /// Tell whether histories of clients are linearizable.
@@ -30,7 +30,7 @@ const MEMORY: usize = 2 << 30;
 /// read. tests/docs/histories.md has the forms, and an example of each.
 #[derive(Args)]
 pub(super) struct History {
-    /// The files. - is standard input, and so is none at all
+    /// The history files; - or no file at all reads standard input
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// The kind of object that the clients used
@@ -39,28 +39,27 @@ pub(super) struct History {
     /// The initial value of each register, if it is not nil; with kv, the initial text of each key
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Option<String>,
-    /// One object, and pairs are values of it. Otherwise, if each value is a pair, it is a key
-    /// and its value
+    /// Read pairs as plain values of one object. By default, if all values are pairs, they mean a key and its value
     #[arg(long)]
     no_keys: bool,
-    /// One JSON object a line: file, verdict, operations, keys, wall_us, states, message
+    /// Print one JSON object a line: file, verdict, operations, keys, wall_us, states, message
     #[arg(long)]
     json: bool,
-    /// How long to try, for each file
+    /// The time limit for checking each file
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
     deadline: Duration,
-    /// Do not go key by key: slower, and the same verdict
+    /// Check the history as a whole, not key by key: slower, and the same verdict
     #[arg(long)]
     whole: bool,
-    /// Write a page to this file that shows the one history: open it in a browser
+    /// Write an HTML page to this file that shows the history: open it in a browser
     #[arg(long, value_name = "PAGE")]
     html: Option<PathBuf>,
-    /// Show that page in a browser; without --html it is in target/lab
+    /// Open the history's HTML page in a browser; without --html it is in target/lab
     #[arg(long)]
     open: bool,
 }
 
-/// Each model with its name on the command line, its object, and its help text.
+/// The values of `--model`, each with its name, the noun for its object in messages, and its help text.
 const MODELS: [(Model, &str, &str, &str); 3] = [
     (Model::Register, "register", "a register", "One value, or one for each key: read, write, cas"),
     (Model::KeyValue, "kv", "keys", "Texts by key: get, put, append"),
@@ -88,7 +87,7 @@ struct Line<'a> {
     message: Option<&'a str>,
 }
 
-/// The exit codes for the verdicts on a history.
+/// The exit code if all histories are linearizable.
 const LINEARIZABLE: u8 = 0;
 const BROKEN: u8 = 1;
 const UNKNOWN: u8 = 3;
@@ -117,7 +116,8 @@ impl History {
         Ok(ExitCode::from(worst.unwrap_or(LINEARIZABLE)))
     }
 
-    /// Judges a file, and returns its exit code. The text of an error continues the line after the file's name.
+    /// Checks one history file, prints the verdict, and returns its exit code. An error's text is to follow the file's
+    /// name.
     fn judge(&self, file: &Path, initial: Option<Arc<str>>) -> Result<u8, String> {
         let bytes = input::read(file)?;
         let started = Instant::now(); // Whoever pipes a history may take long.

@@ -11,7 +11,7 @@ use grading::suites::Registry;
 /// List the parts, their tests and their points.
 #[derive(Args)]
 pub(super) struct List {
-    /// One JSON object a line: part, test, title, points
+    /// Print one JSON object a line: part, test, title, points
     #[arg(long)]
     json: bool,
 }

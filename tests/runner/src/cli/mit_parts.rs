@@ -1,9 +1,10 @@
-//! Hints for the names that MIT's course gives its parts, where they differ from the names here.
+//! Tells users who give a part name from MIT's current course, such as `3c`, what that part is called here.
 //!
 //! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. The
 //! table of all years is in `raft/docs/interface.md`.
 
-/// The name here for a part of the course. `parts` are the parts of this workspace.
+/// Returns a hint that maps MIT's part `name` to its equivalent here, if it is known. `parts` are this workspace's
+/// parts.
 pub(super) fn hint(name: &str, parts: &[&str]) -> Option<String> {
     let (is, here) = match name {
         "3c" => ("persistence, in the course since 2024", "2c"),
@@ -40,7 +41,7 @@ mod tests {
         assert_eq!(hint("2c"), None);
     }
 
-    /// A name of this workspace always means its own part.
+    /// No part name of this workspace gets a hint that redirects it to another part.
     #[test]
     fn no_part_of_this_workspace_is_renamed() {
         assert!(Registry::labs().parts.iter().all(|part| hint(part.name, &[]).is_none()));

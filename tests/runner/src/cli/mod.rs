@@ -32,7 +32,7 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, check_course, workspace_around};
 
-/// The exit code for a call that was not understood, or unreadable input.
+/// The exit code for an invalid command line or unreadable input.
 const USAGE: u8 = 2;
 
 /// Consensus labs: run the tests, and run them again by their seed.
@@ -54,18 +54,18 @@ enum Verb {
     Diff(diff::Diff),
     Explain(explain::Explain),
     History(history::History),
-    /// Make runs for the process that started this one
+    /// Execute runs as a worker of the process that started this one
     #[command(name = VERB, hide = true)]
     Worker,
 }
 
-/// Carries out the command line of this process, over the tests of the labs.
+/// Parses and executes the `cargo lab` command line, with the labs' own tests.
 pub fn main() -> ExitCode {
     main_with(&Registry::labs())
 }
 
-/// Carries out the command line of this process, over any tests. For worker processes it starts its
-/// own program again, which must call this function with the same registry.
+/// Parses and executes the `cargo lab` command line, with the tests in `registry`. Worker processes are started from
+/// the same program, which must call this function with the same registry.
 pub fn main_with(registry: &Registry) -> ExitCode {
     let course = workspace().ok().filter(|root| delegate::has_course(root));
     let command = Arguments::command();
@@ -99,7 +99,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     })
 }
 
-/// The exit code of a command that has found failures, by the worst kind of them.
+/// Returns the exit code for the worst kind of failure that a command has found, or success if there is none.
 fn exit_code(worst: Option<Kind>) -> ExitCode {
     worst.map_or(ExitCode::SUCCESS, |kind| ExitCode::from(kind.exit_code()))
 }
@@ -150,7 +150,7 @@ pub fn print(text: &str) {
     }
 }
 
-/// How many runs this machine can make at a time.
+/// Returns the number of available processors, which is how many runs can execute at a time.
 pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }

@@ -1,4 +1,4 @@
-//! `lab replay` and `lab why`: repeat one run with the record on, and show its events.
+//! Implements `lab replay` and `lab why`, which repeat one run with event recording and show its events.
 //!
 //! A file with a record is shown as it is, without a run.
 
@@ -19,32 +19,32 @@ use crate::run::paths::page_of;
 use grading::suites::Registry;
 use story::events::{LogFormat, read_ndjson, why, write_log};
 
-/// Make one run again, with the record on.
+/// Repeat one run, and record its events.
 #[derive(Args)]
 pub(super) struct Replay {
     #[command(flatten)]
     run: RunSelector,
-    /// Write the record to this file, or - to print it: a header, then an event a line
+    /// Write the recorded events to this file, or - to print them: a header, then one event a line
     #[arg(long, value_name = "FILE")]
     ndjson: Option<PathBuf>,
     /// Write a page to this file that shows the run: open it in a browser
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Show that page in a browser; without --html it is in target/lab
+    /// Open the run's HTML page in a browser; without --html it is in target/lab
     #[arg(long)]
     open: bool,
-    /// Print the record, and the report on standard error
+    /// Print the recorded events in this format, and the report on standard error
     #[arg(long, value_enum)]
     log: Option<Log>,
-    /// The long report
+    /// Print the long report
     #[arg(short, long)]
     verbose: bool,
 }
 
-/// A format of log.
+/// The format in which `--log` prints a run's events.
 #[derive(Clone, Copy, ValueEnum)]
 enum Log {
-    /// Milliseconds, topic, server, text: what the course's log scripts colour
+    /// Milliseconds, topic, server, text: the format that the course's log scripts colour
     Dslogs,
     /// Columns: number, seconds, node, kind, thread, text
     Short,
@@ -60,7 +60,7 @@ impl Log {
     }
 }
 
-/// Prints a record. Its reader may close the output early.
+/// Lets `write` print a run's events to standard output. A closed pipe is not an error.
 fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
     let mut out = BufWriter::new(std::io::stdout().lock());
     match write(&mut out).and_then(|()| out.flush()) {
@@ -69,7 +69,7 @@ fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Re
     }
 }
 
-/// Opens the file for a page, if a page is asked for: the file of `--html`, or the default page for `name`. It refuses
+/// Opens the output file of the HTML page, if one is asked for: that of `--html`, or a default one for `name`. Refuses
 /// to replace a file in `kept`.
 pub(super) fn page(
     html: Option<PathBuf>,
@@ -111,8 +111,8 @@ pub(super) struct Why {
     field: String,
 }
 
-/// A file that is opened before the run, so that a path that cannot be written is reported at once. An existing file
-/// stays until there is a record.
+/// An output file that is opened before the run, so that a bad path is reported at once. An existing file keeps its
+/// contents until `write`.
 pub(super) struct OutputFile {
     pub(super) path: PathBuf,
     file: File,
@@ -126,7 +126,7 @@ impl OutputFile {
         file.map_err(|error| unwritable(&path, &error)).map(|file| Self { path, file, is_new })
     }
 
-    /// Removes the file if it is new, because there is nothing to write.
+    /// Removes the file if `open` has created it. Called when there is nothing to write.
     fn discard(self) {
         if self.is_new {
             let _ = std::fs::remove_file(self.path); // It is empty, and will stay so.
@@ -189,7 +189,8 @@ impl Replay {
         Ok(exit(&result))
     }
 
-    /// Shows the events of a file. They may be of another build, in which the seed meant another run.
+    /// Shows the events of a recorded file without running it again, because its seed may mean another run in this
+    /// build.
     fn draw(self) -> Result<ExitCode, String> {
         let path = Path::new(&self.run.what);
         let shown = path.display();
@@ -250,7 +251,7 @@ fn unwritable(path: &Path, error: &std::io::Error) -> String {
     format!("{} cannot be written: {error}", path.display())
 }
 
-/// Prints a note if the record had no room for all events.
+/// Prints a note if the run's record was full, and so has dropped old events.
 fn note_dropped_events(record: &Record) {
     if record.dropped > 0 {
         let (kept, dropped) = (record.events.len(), record.dropped);

@@ -1,4 +1,4 @@
-//! `lab report`: makes one card from several sweeps.
+//! Implements `lab report`, which merges the results of several sweeps (runs over many seeds) into one report card.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -10,16 +10,16 @@ use super::{exit_code, print};
 use crate::report::{Style, sweep_summary};
 use grading::suites::{Registry, Scoring};
 
-/// Make one report card of the records of several sweeps.
+/// Make one report card from the saved results of several `cargo lab run` commands.
 #[derive(Args)]
 pub(super) struct ReportCommand {
-    /// Records, which are target/lab/1.ndjson and so on, by number or as files; or what `run --json` has printed
+    /// Saved results, which are target/lab/1.ndjson and so on, by number or as files; or what `run --json` has printed
     #[arg(value_name = "FILE", required = true)]
     files: Vec<String>,
-    /// The summary as a JSON object
+    /// Print the summary as a JSON object
     #[arg(long)]
     json: bool,
-    /// The card with times, traffic and figures
+    /// Print the long report card, with times, traffic and figures
     #[arg(short, long)]
     verbose: bool,
 }

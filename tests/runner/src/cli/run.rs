@@ -1,4 +1,4 @@
-//! `lab run`: runs tests under seeds, or the rest of an earlier sweep.
+//! Implements `lab run`, which runs tests under many seeds (a sweep), or continues an earlier sweep.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -18,13 +18,13 @@ use crate::run::{Limits, Mode, SeedRange, Setting, TestCase, note_signals, parse
 use grading::suites::{self, Registry, Scoring};
 use grading::watch::Strictness;
 
-/// The seeds of a run on OS threads, which cannot be reproduced by a seed.
+/// The default seeds for `--real`, which are just one, because a seed does not reproduce a run on OS threads.
 const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 
 /// Run tests: all of them, or those of the named parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
-    /// Parts and tests; an exact name first, then any part of a name. Or .run files
+    /// Parts and tests to run, by their exact name or else any part of a name; or .run files
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
     /// Run only this seed, decimal or 0x
@@ -33,13 +33,13 @@ pub(super) struct RunCommand {
     /// The seeds 0..N, or A..B without B [default: 20, and 40 of adversary tests]
     #[arg(long, value_name = "N or A..B", allow_negative_numbers = true)]
     seeds: Option<SeedRange>,
-    /// Play only this scenario of an adversary, by the number in its report
+    /// Play only this scenario of an adversary test, by the number in its report
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     only: Option<u64>,
     /// How many runs at a time [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// On OS threads in real time, which no seed reproduces
+    /// Run on OS threads in real time, which no seed reproduces
     #[arg(long, conflicts_with = "check_determinism")]
     real: bool,
     /// Run each seed twice, in two processes, and fail it if the two differ
@@ -47,13 +47,13 @@ pub(super) struct RunCommand {
     check_determinism: bool,
     #[command(flatten)]
     strict: StrictFlag,
-    /// The long report of each test that fails, and a card with times, traffic and figures
+    /// Print the long report of each test that fails, and a report card with times, traffic and figures
     #[arg(short, long)]
     verbose: bool,
     /// Report a failed run as it is, without shrinking it
     #[arg(long)]
     no_shrink: bool,
-    /// One JSON object a line for each run, and a summary at the end
+    /// Print one JSON object a line for each run, and a summary at the end
     #[arg(long)]
     json: bool,
     /// Finish the last sweep, which was stopped, or the sweep with this number
@@ -69,10 +69,10 @@ pub(super) struct RunCommand {
     /// --check-determinism misses what is the same for the whole process
     #[arg(long)]
     debug: bool,
-    /// Wall time of a run, in milliseconds [default: 60 s]
+    /// The wall time limit of a run, in milliseconds [default: 60 s]
     #[arg(long, hide = true)]
     limit_wall_ms: Option<u64>,
-    /// Memory of a worker process, in MiB [default: 2 GiB]
+    /// The memory limit of a worker process, in MiB [default: 2 GiB]
     #[arg(long, hide = true)]
     limit_memory_mib: Option<u32>,
 }
@@ -137,7 +137,7 @@ impl RunCommand {
         Ok(sweep.carry_out(registry, SweepOptions { workers, limits, json, debug, shrinks, style, scoring }, saved))
     }
 
-    /// True if the words are files. No name of a test has a dot or a slash.
+    /// Returns true if the arguments name run files, and not tests. No name of a test has a dot or a slash.
     fn has_files(&self) -> Result<bool, String> {
         let is_file =
             |word: &&String| RunFile::is_at(Path::new(word)) || word.contains(['.', '/']) && Path::new(word).is_file();
@@ -152,7 +152,7 @@ impl RunCommand {
         Ok(true)
     }
 
-    /// The sweep that the arguments describe.
+    /// Begins the sweep that runs `cases` under the seeds and in the mode that the arguments select.
     fn sweep(&self, cases: &[TestCase], strictness: Strictness, registry: &Registry) -> Sweep {
         let mode = match (self.real, self.check_determinism) {
             (true, _) => Mode::Real,
@@ -167,7 +167,7 @@ impl RunCommand {
         begin(SweepPlan::new(&digest(registry), mode, strictness, runs), registry)
     }
 
-    /// Plans the rest of a sweep that was stopped.
+    /// Plans the remaining runs of a sweep that was stopped, for `--resume`.
     fn rest(&self, word: &str, registry: &Registry) -> Result<Sweep, String> {
         let path = find_record(word, registry, SweepFile::is_complete)?;
         let mut record = RecordWriter::open(&path)?;
@@ -209,8 +209,8 @@ impl RunCommand {
     }
 }
 
-/// Plans a sweep of the runs that failed in an earlier sweep. If the earlier sweep was itself made by `--failed`, the
-/// runs that it did not make are included.
+/// Plans a sweep of the runs that failed in an earlier sweep. If that sweep itself came from `--failed`, the runs that
+/// it did not reach are included.
 fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPlan, String> {
     let path = find_record(word, registry, |_, results| results.failed.is_empty())?;
     let mut results = SweepResults::default();
@@ -235,14 +235,13 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
     Ok(plan)
 }
 
-/// A digest of the sources on which the runs of these tests depend. If some tests are not of the labs, their sources
-/// are on no list, and the digest is that of the program.
+/// Returns a digest of the sources that the tests depend on, or of the executable if some tests are not the labs' own.
 fn digest(registry: &Registry) -> String {
     let is_of_labs = registry.all().all(|test| suites::find(test.name).is_some());
     if is_of_labs { sources::digest().to_owned() } else { sources::digest_of_program() }
 }
 
-/// Begins a new sweep and its record.
+/// Begins a new sweep, and creates the file that records its results.
 fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
     let jobs = plan.runs.jobs(registry, plan.strictness);
     // Outside a workspace there is no place for it.
@@ -258,8 +257,8 @@ fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
     Sweep { plan, jobs, results: SweepResults::default(), record }
 }
 
-/// Returns the record that a word names, or else the last record. The record of a single run is skipped if `is_over` is
-/// true for it.
+/// Returns the path of the sweep's results file that `word` names, or of the latest if `word` is empty. A sweep of a
+/// single run is skipped if `is_over` is true for it.
 fn find_record(
     word: &str,
     registry: &Registry,

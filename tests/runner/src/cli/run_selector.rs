@@ -24,7 +24,7 @@ pub(super) struct RunSelector {
     /// The seed, decimal or 0x; not needed with a file
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     pub(super) seed: Option<u64>,
-    /// Play only this scenario of an adversary; not needed with a file
+    /// Play only this scenario of an adversary test; not needed with a file
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     pub(super) only: Option<u64>,
     #[command(flatten)]
@@ -79,9 +79,8 @@ impl RunSelector {
 }
 
 impl SelectedRun {
-    /// Makes the run, and returns its record too if it ended by itself. A run that ends its process loses its record,
-    /// and a run that hangs has none. So the run is first made in a worker process, and in this process only if it
-    /// finished there.
+    /// Executes the run, and returns its report and, if it ended normally, its recorded events. A run that hangs or
+    /// kills its process leaves no record, so it is tried in a worker process first, and then repeated in this one.
     pub(super) fn recorded(&self) -> (Report, Option<Record>) {
         let (job, mut pool) = (self.job, Pool::new(&Setting::of(1)));
         let isolated = match &self.saved {

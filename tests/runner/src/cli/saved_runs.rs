@@ -1,4 +1,4 @@
-//! Runs `.run` files for `lab run`: the files on the command line, or the student's saved runs before a sweep.
+//! Replays `.run` files for `lab run`: those on the command line, or the student's saved runs before the seeds are run.
 //!
 //! These runs earn no points, cost none, and are in no sweep record, because a student chooses them.
 
@@ -17,9 +17,9 @@ use grading::watch::Strictness;
 /// The results of running `.run` files.
 #[derive(Default)]
 pub(super) struct SavedResults {
-    /// The files that fail or cannot be read, with their exit codes.
+    /// The exit code and a message for each file that fails or cannot be read.
     failures: Vec<(u8, String)>,
-    /// The runs whose findings are still to be reported, together with those of a sweep.
+    /// The runs whose findings are not printed yet, because they go into the sweep's final report.
     pub(super) unreported: Vec<Report>,
 }
 
@@ -29,12 +29,12 @@ impl SavedResults {
         self.failures.iter().map(|(code, _)| *code).min()
     }
 
-    /// Returns a line for each file that fails, to be printed after the card, which does not count files.
+    /// Returns a line for each file that fails, to be printed after the report card, which does not count files.
     pub(super) fn reminder(&self) -> String {
         self.failures.iter().flat_map(|(_, line)| [line, "\n"]).collect()
     }
 
-    /// Makes a run. `say` reports it, or returns it for a later report.
+    /// Replays one saved run and notes whether it fails. `say` prints its report, or returns it to be reported later.
     fn run(&mut self, job: Job, saved: &Saved, setting: &Setting, say: &dyn Fn(Report) -> Option<Report>) {
         let Some(result) = worker::pool(setting).replay(job, saved) else {
             let line = format!("{} was not run to its end", saved.path);
@@ -88,7 +88,7 @@ pub(super) fn run_files(
     Ok(results.code().map_or(ExitCode::SUCCESS, ExitCode::from))
 }
 
-/// Runs the saved runs of these tests. With `json`, their reports go to standard error.
+/// Replays the saved `.run` files that belong to `cases`. With `json`, their reports go to standard error.
 pub(super) fn run_saved(
     cases: &[TestCase],
     registry: &Registry,

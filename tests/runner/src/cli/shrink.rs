@@ -17,9 +17,9 @@ use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted,
 use crate::units::{micros, seconds};
 use grading::suites::Registry;
 
-/// More workers do not help: most of their trials would come after one that succeeds.
+/// The default limit on shrinking workers. More do not help, as most of their trials would follow a successful one.
 const WORKERS_MAX: usize = 8;
-/// A longer file is not printed.
+/// The most lines that a shrunk run may have to be printed as well as written to its file.
 const LINES_PRINTED: usize = 60;
 
 /// Find the smallest run that fails in the same way, and write it to a file.
@@ -27,7 +27,7 @@ const LINES_PRINTED: usize = 60;
 pub(super) struct Shrink {
     #[command(flatten)]
     run: RunSelector,
-    /// The file to write; a file in raft/runs is tried before all seeds from now on [default: a file in target/lab]
+    /// The file to write; a file in raft/runs is replayed before the seeds from now on [default: a file in target/lab]
     #[arg(short, long, value_name = "FILE")]
     output: Option<String>,
     /// The budget, in steps of all runs that are tried; two million take about a second
@@ -36,7 +36,7 @@ pub(super) struct Shrink {
     /// How many runs at a time; the result is the same [default: one for each processor, up to 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// One JSON object, with the sizes before and after
+    /// Print one JSON object, with the sizes before and after
     #[arg(long)]
     json: bool,
 }
@@ -132,7 +132,7 @@ fn stopped_or(error: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::from(code))
 }
 
-/// Finds out before the search whether the file can be written, and replaces nothing but a run.
+/// Checks the output path before shrinking begins, and refuses to overwrite anything but a run file.
 fn may_write(path: &Path) -> Result<(), String> {
     if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
         return Err(format!("-o needs the name of a file, as {}", path.join("mine.run").display()));
@@ -150,7 +150,7 @@ fn may_write(path: &Path) -> Result<(), String> {
         .map_err(|error| format!("{} cannot be written: {error}", path.display()))
 }
 
-/// Copies the run that the file has now to another name, because it may have taken a long search.
+/// Backs up the run that is in `path` as `.oldN` before another replaces it, because it may have taken long to find.
 fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     if path.is_file() && RunFile::read(path).is_ok_and(|former| former.hash != new.hash) {
         let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));

@@ -1,4 +1,4 @@
-//! Carries out a sweep: makes, reports, records and counts its runs, and ends with a card and the worst mistake.
+//! Executes a sweep (tests under many seeds), records each run, and prints the report card and the worst failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -17,27 +17,27 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
-/// A command that finishes sooner shows no bar.
+/// How long a sweep runs before its progress bar begins to advance.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
-/// A sweep that is about to begin or to continue.
+/// A sweep (a batch of runs of tests under many seeds) that is about to begin or to resume.
 pub(super) struct Sweep {
     pub(super) plan: SweepPlan,
-    /// The runs that are left to make.
+    /// The runs that remain to be executed.
     pub(super) jobs: Jobs,
-    /// The runs that were made before the sweep was stopped.
+    /// The results of the runs that finished before the sweep was stopped, if it is resumed.
     pub(super) results: SweepResults,
-    /// The file for the lines of the runs.
+    /// The file that gets a line for each finished run, if the sweep has one.
     pub(super) record: Option<RecordWriter>,
 }
 
-/// How a sweep is made and reported.
+/// The options that control how a sweep is executed and reported.
 #[derive(Clone, Copy)]
 pub(super) struct SweepOptions {
     pub(super) workers: usize,
     pub(super) limits: Limits,
     pub(super) json: bool,
-    /// The runs are made in this process.
+    /// True if the runs execute in this process (`--debug`), and not in worker processes.
     pub(super) debug: bool,
     pub(super) shrinks: bool,
     pub(super) style: Style,
@@ -45,12 +45,13 @@ pub(super) struct SweepOptions {
 }
 
 impl SweepOptions {
-    /// Makes the pool that shrinks and repeats failed runs.
+    /// Creates the worker pool that shrinks and repeats failed runs.
     fn rerun_pool(self) -> Pool {
         Pool::new(&Setting { limits: self.limits, ..Setting::of(1) })
     }
 
-    /// Shrinks or repeats a failed run to get its story. This also checks that the command in the report repeats the run.
+    /// Shrinks or repeats a failed run to explain its failure. This also checks that the report's command reproduces
+    /// it.
     fn investigate(self, failed: Report, mode: Mode, bar: &ProgressBar) -> Report {
         if mode != Mode::Simulated || self.debug || failed.saved.is_some() {
             return failed;
@@ -63,8 +64,8 @@ impl SweepOptions {
         shrunk.map_or_else(|| pool.explain(failed.run), |shrunk| shrunk.report)
     }
 
-    /// Returns the run for the last report. It is made now if it has only a warning, or if it was made before the sweep
-    /// was stopped.
+    /// Returns the report of the sweep's worst run. The run is repeated if it has only a warning, or finished before a
+    /// resume.
     fn worst_run(
         self,
         mistakes: &mut Mistakes,
@@ -82,7 +83,8 @@ impl SweepOptions {
 }
 
 impl Sweep {
-    /// Makes the runs, after the `saved` ones.
+    /// Executes the sweep's runs, prints the results, and returns the exit code. `saved` has the results of the `.run`
+    /// files.
     pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
         let SweepOptions { workers, limits, json, debug, style, scoring, .. } = options;
         let Self { plan, jobs, mut results, record } = self;
@@ -187,7 +189,7 @@ impl Sweep {
     }
 }
 
-/// Adds a line to the record. After an error, no further line is added.
+/// Appends a line to the sweep's record file. After a write error, prints a note and stops recording.
 fn add(record: &mut Option<RecordWriter>, line: &str) {
     if let Some(Err(error)) = record.as_mut().map(|record| record.add(line)) {
         eprintln!("note: the record of this sweep ends here, and so does what --resume knows: {error}");

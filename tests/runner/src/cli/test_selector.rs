@@ -1,10 +1,10 @@
-//! Finds tests by part, by name, or by a part of a name.
+//! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, or a substring of one.
 
 use super::mit_parts;
 use crate::run::TestCase;
 use grading::suites::{LabTest, Registry};
 
-/// How similar two words must be for one to be suggested in place of the other: 1 if they are equal.
+/// The least similarity (1 means equal) that a name needs to be suggested for a mistyped word.
 const ALIKE: f64 = 0.5;
 
 /// Returns the test cases that `words` name. With `--only`, they have to name one test, and the case is its scenario.
@@ -23,9 +23,8 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
     }
 }
 
-/// The tests that `words` name, in the order of the registry; all that are expected if there are no words. A
-/// part or an exact name counts first; only a word that is neither is searched for inside the
-/// names.
+/// Returns the tests that `words` name, in registry order, or all but unstarted bonus tests if there are no words. A
+/// word is matched as a substring only if it is neither a lab part nor an exact name.
 fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>, String> {
     if words.is_empty() {
         return Ok(registry.all().filter(|test| test.is_expected()).collect());
@@ -56,7 +55,8 @@ fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String
     Err(unknown(registry, word, &lower))
 }
 
-/// Suggests the name that is most like a word, if one is. Each name comes with a form to compare.
+/// Returns "did you mean NAME? " for the name most like `word`, or "" if none is close. Each name has a form to
+/// compare.
 pub(super) fn suggestion<'a>(word: &str, names: impl Iterator<Item = (String, &'a str)>) -> String {
     let likeness = |other: &str| strsim::jaro_winkler(word, other).max(strsim::normalized_levenshtein(word, other));
     let nearest = names.map(|(form, name)| (likeness(&form), name)).max_by(|a, b| a.0.total_cmp(&b.0));

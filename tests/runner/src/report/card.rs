@@ -1,4 +1,4 @@
-//! The report card: what each test cost and earned.
+//! Builds the report card, which is the table of each test's points, passed seeds and resource use.
 //!
 //! Runs with an unknown result are left out: they count neither as passed nor as failed.
 
@@ -15,7 +15,7 @@ use grading::harness::advice;
 use grading::suites::{Part, Registry, Scoring};
 use grading::watch::Goal;
 
-/// Sums over runs.
+/// The totals of a set of runs: their verdicts, times and network traffic.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     /// The number of runs.
@@ -26,11 +26,11 @@ pub struct Tally {
     pub unknown: u64,
     /// The virtual time of all runs.
     pub elapsed: Duration,
-    /// The wall time of all runs, as if they had been made one after the other.
+    /// The sum of the wall times of all runs.
     pub wall: Duration,
     /// The CPU time of all runs.
     pub cpu: Duration,
-    /// The number of calls in all runs.
+    /// The number of RPCs in all runs.
     pub rpcs: u64,
     /// The bytes that crossed the network in all runs.
     pub bytes: u64,
@@ -65,7 +65,7 @@ impl Tally {
     }
 }
 
-/// The runs of one test.
+/// The accumulated results of all runs of one test on the report card.
 #[derive(Debug, Default)]
 struct Row {
     tally: Tally,
@@ -73,18 +73,18 @@ struct Row {
     usage: BTreeMap<String, ResourceUsage>,
     /// The virtual time and the seed of the shortest failed run.
     shortest: Option<(Duration, u64)>,
-    /// The ids of the rules of its warnings.
+    /// The ids of the rules about which the test's runs had warnings.
     warned_rules: BTreeSet<String>,
     has_safety_violation: bool,
 }
 
 impl Row {
-    /// How many figures are above the usual ones.
+    /// Returns how many of the test's resource measurements exceed what a frugal program needs.
     fn wasted(&self) -> u64 {
         self.usage.values().filter(|usage| is_waste(usage)).count() as u64
     }
 
-    /// Returns the points for the seeds that passed, before and after the cost of waste.
+    /// Returns the test's points for the seeds that passed, before and after the deduction for wasted resources.
     fn points(&self, case: TestCase, scoring: Scoring) -> [Points; 2] {
         let known = self.tally.runs - self.tally.unknown;
         if known == 0 {
@@ -113,11 +113,11 @@ fn is_waste(usage: &ResourceUsage) -> bool {
     usage.is_usual && usage.most > usage.allowed
 }
 
-/// How many rows of tests the short card has at most: if all runs passed, and if a report follows.
+/// The most test rows that the short report card shows if there are no failures or warnings.
 const ROWS_IF_PASSED: usize = 16;
 const ROWS_BESIDE_REPORT: usize = 5;
 
-/// In the short card, a longer name has a line of its own.
+/// The maximum width of the name column in the short report card. A longer name gets a line of its own.
 const SHORT_NAME_WIDTH_MAX: usize = 44;
 
 /// The width of the column of names in the long card, unless a name is longer.
@@ -129,12 +129,12 @@ pub struct Card {
     rows: BTreeMap<String, Row>,
     total: Tally,
     worst: Option<Kind>,
-    /// The coverage goals of some runs are not known.
+    /// True if some runs come from a file that does not record which coverage goals they reached.
     lacks_goals: bool,
 }
 
 impl Card {
-    /// Adds a run.
+    /// Adds the result of a run to the report card.
     pub fn count(&mut self, run: &RunSummary) {
         let row = self.rows.entry(run.test.clone()).or_default();
         row.tally.add(run);
@@ -147,7 +147,7 @@ impl Card {
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
-    /// Adds another verdict on a run that is on the card already, and did not fail there.
+    /// Replaces the verdict of a run that the card has already counted as passed or unknown.
     pub(crate) fn count_again(&mut self, run: &RunSummary, was_unknown: bool) {
         let Some(row) = self.rows.get_mut(&run.test) else { return };
         for tally in [&mut row.tally, &mut self.total] {
@@ -163,8 +163,8 @@ impl Card {
         self.lacks_goals = true;
     }
 
-    /// Removes the goals and the figures of a run that the card knows already. The card stays the same, and a record of
-    /// many runs stays short.
+    /// Removes from `run` the coverage goals and resource measurements that add nothing to the card, to keep records
+    /// short.
     pub fn strip(&self, run: &mut RunLine) {
         let Some(row) = self.rows.get(&run.test) else { return };
         run.sights.retain(|goal| !row.goals.contains(goal));
@@ -176,8 +176,8 @@ impl Card {
         &self.total
     }
 
-    /// Returns the kind of failure with the lowest exit code. If no run has failed but some test has no known result,
-    /// the machine is at fault.
+    /// Returns the worst kind of failure (lowest exit code). If no run failed but a test has no known result, that is
+    /// `Harness`.
     pub fn worst(&self) -> Option<Kind> {
         let is_unknown = |row: &Row| row.tally.unknown == row.tally.runs;
         self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
@@ -193,7 +193,7 @@ impl Card {
         rows
     }
 
-    /// The points of each part of which a test was run.
+    /// Returns the points of each lab part of which at least one test was run.
     pub fn points(&self, registry: &Registry, scoring: Scoring) -> Vec<PartPoints> {
         let rows = self.rows(registry);
         let of_part = |part: Part| {
@@ -212,7 +212,7 @@ impl Card {
         registry.parts.iter().copied().filter_map(of_part).collect()
     }
 
-    /// The rows of the table: the tests that are shown, their parts, and the total.
+    /// Builds the rows of the card's table: the tests for which `is_shown` is true, their lab parts, and the total.
     fn table(&self, registry: &Registry, scoring: Scoring, is_shown: impl Fn(&Row) -> bool) -> Vec<TableRow> {
         let (rows, mut table, mut total) = (self.rows(registry), Vec::new(), Points::default());
         for part in self.points(registry, scoring) {
@@ -268,7 +268,7 @@ impl Card {
         text + &remarks.iter().map(|remark| wrapped(remark, COLUMNS, 2).join("\n") + "\n").collect::<String>()
     }
 
-    /// Formats the card with a row for each test, with times and traffic, and with the figures that have limits.
+    /// Formats the long report card, with a row for each test, times, traffic, and resource use against its limits.
     pub(crate) fn long(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
         let rows = self.rows(registry);
         let width = rows.iter().map(|(case, _)| case.to_string().len()).fold(NAME_WIDTH, usize::max);
@@ -312,7 +312,7 @@ impl Card {
         lines.join("\n") + "\n"
     }
 
-    /// Why points were lost, other than by failed runs. Parts that lost them for the same reason share a line.
+    /// Returns lines that say why points were lost, other than by failed runs. Parts with the same reason share a line.
     fn costs(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let Scoring::ByHarm(weights) = scoring else {
             let rows =
@@ -344,7 +344,8 @@ impl Card {
         reasons.into_iter().map(line).collect()
     }
 
-    /// For each figure with a limit, the test that used most; and for each figure that was wasted, all tests that did.
+    /// Returns two lists of lines: the highest use of each resource with a limit, and a warning for each wasted
+    /// resource.
     fn figures(&self, registry: &Registry) -> (Vec<String>, Vec<String>) {
         let mut figures: Vec<(&str, Vec<(TestCase, ResourceUsage)>)> = Vec::new();
         for (case, row) in self.rows(registry) {
@@ -387,7 +388,7 @@ impl Card {
     }
 }
 
-/// A test, a part or the total.
+/// A row of the report card's table, for a test, a lab part or the total.
 struct TableRow {
     name: String,
     points: Points,
@@ -427,7 +428,7 @@ mod tests {
         }
     }
 
-    /// An unknown result is no fault of the program, and no merit.
+    /// A run with an unknown result counts neither as passed nor as failed in the points.
     #[test]
     fn what_is_unknown_is_left_out_of_the_points() {
         let card_of = |runs: &str| {
@@ -452,7 +453,7 @@ mod tests {
         assert!(card.contains("0.0/0") && worst == Some(Kind::Harness), "nothing is known of it: {card}");
     }
 
-    /// A run that ends with this finding, if any, and has these warnings.
+    /// Builds the summary of a run of `test` that ends with `finding`, if any, and has these warnings.
     fn run(test: &str, finding: Option<Code>, warnings: &[Code]) -> RunSummary {
         let mut run = Run::sample(test, 0, finding.map(Finding::new));
         run.warnings = warnings.iter().copied().map(Finding::new).collect();

@@ -1,4 +1,4 @@
-//! Shortens the long reports of a sweep: a mistake that ten tests find has one long report, not ten.
+//! Avoids repeating reports in a sweep, so that a bug that ten tests find gets one long report, not ten.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -8,7 +8,7 @@ use super::verbose::{long_report, repeated_report};
 use crate::run::{FailureSignature, Report, Run};
 use grading::check::{Kind, Signature};
 
-/// Formats all remarks on a run, which need not have failed.
+/// Formats each of a run's remarks as a `note:` line, whether the run failed or not.
 pub(crate) fn remarks(run: &Run) -> String {
     run.remarks.iter().map(|remark| remark_line(run, remark)).collect()
 }
@@ -22,12 +22,12 @@ fn remark_line(run: &Run, remark: &str) -> String {
 pub struct ReportDeduplicator {
     /// The first test that has found each mistake.
     by_mistake: BTreeMap<MistakeKey, String>,
-    /// In how many runs each remark occurred, by the test and the remark without its numbers.
+    /// The number of runs in which each remark occurred, keyed by the test and the remark without its digits.
     remarks: BTreeMap<(String, String), u32>,
 }
 
 impl ReportDeduplicator {
-    /// Formats the remarks on a run that no earlier run of the same test had.
+    /// Formats those remarks of a run that no earlier run of the same test had.
     pub(crate) fn remarks(&mut self, run: &Run) -> String {
         let is_new = |remark: &&String| {
             let count = self.remarks.entry((run.job.case.to_string(), without_numbers(remark))).or_default();
@@ -37,14 +37,14 @@ impl ReportDeduplicator {
         run.remarks.iter().filter(is_new).map(|remark| remark_line(run, remark)).collect()
     }
 
-    /// Formats the remarks on a run that no earlier run of any test had, in 80 columns.
+    /// Formats those remarks of a run that no earlier run of any test had, wrapped to 80 columns.
     pub(crate) fn short_remarks(&mut self, run: &Run) -> String {
         let is_new = |remark: &&String| self.remarks.insert((String::new(), without_numbers(remark)), 1).is_none();
         let wrap = |remark: &String| wrapped(remark_line(run, remark).trim_end(), COLUMNS, 2);
         run.remarks.iter().filter(is_new).flat_map(wrap).map(|line| line + "\n").collect()
     }
 
-    /// Says how often each remark was repeated.
+    /// Formats a note for each remark that recurred, with the number of further runs that had it.
     pub(crate) fn repeat_counts(&self) -> String {
         let more = self.remarks.iter().filter(|(_, count)| **count > 1);
         more.map(|((test, _), count)| format!("note: {test}: the same in {} more runs\n", count - 1)).collect()
@@ -66,19 +66,19 @@ fn without_numbers(text: &str) -> String {
     text.chars().filter(|char| !char.is_ascii_digit()).collect()
 }
 
-/// What the reports of one mistake have in common.
+/// The key by which two failed runs count as showing the same bug.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum MistakeKey {
-    /// Clients see many different effects of one mistake in a service; the story knows what the servers did.
+    /// A linearizability failure, keyed by what the servers did, because clients see one such bug in many ways.
     OfService(String),
-    /// One line panics or blocks for one reason only, whichever thread runs it.
+    /// A failure such as a panic or a blocked thread, keyed by its finding alone, whichever thread ran into it.
     Finding(Signature),
-    /// One critical section may break a rule in different ways for different threads.
+    /// A broken rule, keyed by its thread as well, because one critical section may break it differently in each
+    /// thread.
     OfThread(FailureSignature),
 }
 
-/// Identifies the mistake of a run. None if nothing tells one mistake from another, for example after a wait for a
-/// leader or a reply.
+/// Returns the key of the bug that a failed run shows, or `None` if that cannot be told, as after a timed-out wait.
 fn mistake(Report { run, story, .. }: &Report) -> Option<MistakeKey> {
     let finding = run.finding()?;
     match finding.kind {
@@ -113,7 +113,7 @@ mod tests {
         assert_eq!(dedup.short_remarks(&run("backup_2b", &long)), "");
     }
 
-    /// The words of a finding do not count.
+    /// Two findings show the same bug if their code, measurement, line and thread match, whatever their wording.
     #[test]
     fn the_same_mistake_is_the_same_code_figure_line_and_thread() {
         let mut dedup = ReportDeduplicator::default();
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!(figures.map(|figure| is_short(Code::LimitExceeded, figure, "main", "")), [false, false, true]);
     }
 
-    /// Clients see many different effects of one mistake; the servers' actions are the same.
+    /// Linearizability failures count as the same bug if the servers did the same, whatever the clients saw.
     #[test]
     fn a_services_mistakes_are_told_apart_by_what_the_servers_did() {
         let finding = Finding::from(&Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));

@@ -1,4 +1,4 @@
-//! A message in the form of rustc's: a title with a code, source lines with a mark, and named notes.
+//! Renders an error or a warning in rustc's format: a title with a code, marked source lines, and named notes.
 
 use std::io::IsTerminal;
 
@@ -6,17 +6,17 @@ use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippe
 
 use super::excerpt::{Excerpt, split_place};
 
-/// The width of cards and reports. Only a command or a path can be wider: it has to stay on one line.
+/// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;
-/// The room for line numbers and the bar after them.
+/// The number of columns that line numbers and the bar after them take up.
 const GUTTER: usize = 7;
-/// A longer title is cut.
+/// The largest number of lines in the title of a diagnostic. A longer title is truncated.
 const TITLE_LINES_MAX: usize = 5;
 
-/// How reports are shown.
+/// The display options of reports: verbosity and colour.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Style {
-    /// The long reports and the long card are wanted.
+    /// True if the user wants the long form of the reports and of the score card.
     pub(crate) is_verbose: bool,
     has_colour: bool,
 }
@@ -37,7 +37,7 @@ impl Style {
     }
 }
 
-/// A text as lines of at most this width, all but the first indented. The text cannot move the reader's cursor.
+/// Wraps `text` to `width`, and indents all lines but the first. Control characters become spaces.
 pub(super) fn wrapped(text: &str, width: usize, indent: usize) -> Vec<String> {
     let (text, indent) = (text.replace(char::is_control, " "), " ".repeat(indent));
     let options =
@@ -45,7 +45,7 @@ pub(super) fn wrapped(text: &str, width: usize, indent: usize) -> Vec<String> {
     textwrap::wrap(&text, options).into_iter().map(String::from).collect()
 }
 
-/// The first lines, and a mark if there were more.
+/// Keeps the first `most` lines, and ends the last one with ` ..` if any were dropped.
 fn at_most(mut lines: Vec<String>, most: usize) -> Vec<String> {
     if lines.len() > most {
         lines.truncate(most);
@@ -56,7 +56,7 @@ fn at_most(mut lines: Vec<String>, most: usize) -> Vec<String> {
     lines
 }
 
-/// A line of the same width that ends with two dots.
+/// Replaces the last three characters of `line` with ` ..`, to show that text is missing.
 fn marked_as_cut(line: &str) -> String {
     line.chars().take(line.chars().count().saturating_sub(3)).chain(" ..".chars()).collect()
 }
@@ -68,7 +68,7 @@ pub(super) struct Note {
 }
 
 impl Note {
-    /// Paragraphs that are wrapped, with their further lines indented.
+    /// Creates a note by wrapping each paragraph and indenting its continuation lines.
     pub(super) fn of<T: AsRef<str>>(
         name: &'static str,
         paragraphs: impl IntoIterator<Item = T>,
@@ -78,12 +78,12 @@ impl Note {
         Self { name, lines: paragraphs.into_iter().flat_map(|text| wrapped(text.as_ref(), width, indent)).collect() }
     }
 
-    /// Lines that are not wrapped: commands, paths and tables.
+    /// Creates a note from lines that must not be wrapped, such as commands, paths and tables.
     pub(super) fn verbatim<T: AsRef<str>>(name: &'static str, lines: impl IntoIterator<Item = T>) -> Self {
         Self { name, lines: lines.into_iter().map(|line| line.as_ref().replace(char::is_control, " ")).collect() }
     }
 
-    /// The note without the lines after this number.
+    /// Truncates the note to `most` lines.
     pub(super) fn at_most(self, most: usize) -> Self {
         Self { lines: at_most(self.lines, most), ..self }
     }
@@ -93,7 +93,7 @@ impl Note {
         self.lines.len()
     }
 
-    /// A table without the columns that do not fit. Its first line has the headings, two spaces or more apart.
+    /// Drops the columns of a table that do not fit. The note's first line has the headings, two or more spaces apart.
     pub(super) fn cut(mut self) -> Self {
         let width = Self::width(self.name);
         let begins_column = |line: &str, at: usize| line.get(at.saturating_sub(2)..at) == Some("  ");
@@ -117,14 +117,14 @@ impl Note {
     }
 }
 
-/// How much of the source is shown.
+/// How many source lines a diagnostic shows.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SourceLines {
-    /// Only the file and the line number.
+    /// Shows no source text, only the file name and the line number.
     None,
-    /// The marked line.
+    /// Shows only the source line that the diagnostic points at.
     Marked,
-    /// The marked line and its neighbours.
+    /// Shows the source line that the diagnostic points at, and the lines around it.
     Around,
 }
 
@@ -134,13 +134,13 @@ pub(super) struct Diagnostic<'a> {
     pub(super) code: &'a str,
     pub(super) title: &'a str,
     pub(super) place: Option<&'a str>,
-    /// The words beside the mark.
+    /// The text that is printed beside the `^^^` under the source line.
     pub(super) label: Option<&'a str>,
     pub(super) source_lines: SourceLines,
     pub(super) notes: Vec<Note>,
 }
 
-/// The room for a title after `warning[code]: `.
+/// Returns the number of columns that are left for a title after `warning[code]: `.
 fn title_width(code: &str) -> usize {
     COLUMNS.saturating_sub("warning[]: ".len() + code.len()).max(COLUMNS / 4)
 }

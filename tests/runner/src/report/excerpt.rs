@@ -1,21 +1,21 @@
-//! The source lines around a place, for a report and for a page.
+//! Extracts the source lines around a `file:line` location, for a text report or an HTML page.
 
 use serde::Serialize;
 
 use crate::run::sources;
 
-/// How many lines are shown before the marked line, and after it. A critical section goes on below its place.
+/// The number of source lines shown above the marked line. More are shown below, where a critical section goes on.
 const LINES_BEFORE: usize = 1;
 const LINES_AFTER: usize = 2;
-/// The rest of a longer line is left out.
+/// The number of characters of a source line that an excerpt keeps.
 const LINE_CHARS_MAX: usize = 300;
 
-/// A few lines of a source file, of which one has a mark.
+/// A few lines of a source file, one of which is highlighted.
 #[derive(PartialEq, Debug, Serialize)]
 pub(super) struct Excerpt {
-    /// The file and the number of the marked line, as a step of a story has them.
+    /// The location of the marked line as `file:line`, the form that the steps of a failure's story use.
     pub(super) place: String,
-    /// The number of the first line.
+    /// The line number of the excerpt's first line in its file.
     pub(super) first_line: usize,
     /// The lines above the marked line.
     pub(super) above: Vec<String>,
@@ -25,7 +25,7 @@ pub(super) struct Excerpt {
     pub(super) below: Vec<String>,
 }
 
-/// The file, the line and the column of `file:line` or `file:line:column`.
+/// Splits `file:line` or `file:line:column` into the file, the line and the column.
 pub(super) fn split_place(place: &str) -> Option<(&str, usize, Option<usize>)> {
     fn split(text: &str) -> Option<(&str, usize)> {
         text.rsplit_once(':').and_then(|(rest, number)| Some((rest, number.parse().ok()?)))
@@ -35,7 +35,7 @@ pub(super) fn split_place(place: &str) -> Option<(&str, usize, Option<usize>)> {
 }
 
 impl Excerpt {
-    /// The lines around a place. None if its file is gone, or is not the file that was compiled.
+    /// Reads the source lines around `place`. Returns `None` if the file is gone, or has changed since it was compiled.
     pub(super) fn at(place: &str) -> Option<Self> {
         Self::within(&sources::compiled_file(split_place(place)?.0)?, place)
     }
@@ -57,14 +57,14 @@ impl Excerpt {
     }
 }
 
-/// A tab has four columns, as it has for the compiler.
+/// Truncates a source line and replaces its control characters. A tab becomes four spaces, as in rustc.
 fn printable(line: &str) -> String {
     let rest = if line.chars().nth(LINE_CHARS_MAX).is_some() { " .." } else { "" };
     let shown: String = line.chars().take(LINE_CHARS_MAX).collect();
     shown.replace('\t', "    ").replace(char::is_control, "?") + rest
 }
 
-/// Marks the word at a column, or the whole line if there is no such column.
+/// Splits `line` around the text to highlight: the word at `column`, or the whole line if there is no such column.
 fn marked(line: &str, column: Option<usize>) -> [String; 3] {
     let is_reached =
         |start: &usize| column.is_some_and(|column| textwrap::core::display_width(&line[..*start]) + 1 >= column);

@@ -1,4 +1,4 @@
-//! Writes a history of clients as a page: their calls, and the longest order that explains them.
+//! Writes an HTML page that shows a history of client operations and its longest valid linearization.
 
 use std::io::{self, Write};
 use std::time::Duration;
@@ -9,14 +9,14 @@ use linear::{Call, Clock, Operation, Outcome, Verdict};
 use serde_json::json;
 use story::{Story, stepped};
 
-/// How many calls are shown: the last ones up to the first that fits nowhere.
+/// How many operations the page shows, counted back from the first one that cannot be linearized.
 const CALLS_MAX: usize = 5_000;
 
-/// Writes a page that shows a history.
+/// Writes an HTML page that shows a history of client operations and whether it is linearizable.
 ///
 /// # Errors
 ///
-/// The errors of `to`.
+/// Returns any error from writing to `to`.
 pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut dyn Write) -> io::Result<()> {
     let breach = if let Verdict::Broken(breach) = verdict { Some(breach) } else { None };
     let operations = &history.operations;
@@ -62,8 +62,8 @@ pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut 
     page::write(&header, &record, to)
 }
 
-/// Turns the chosen calls into events, and returns the number of each call's first event too. `order` lists the calls
-/// that an order explains.
+/// Turns the `chosen` operations into events, and also returns the number of each one's invoke event. `order` lists the
+/// linearized operations.
 fn record(history: &History, chosen: &[usize], order: &[usize]) -> (Record, Vec<u64>) {
     // Lines and events are counted, and are microseconds here.
     let at = |moment: u64| match history.clock {
@@ -115,7 +115,7 @@ mod tests {
 
     use super::*;
 
-    /// Client 2 reads a value that client 1 has replaced before.
+    /// The page of a stale read shows the conflicting operations and a linearization of the others.
     #[test]
     fn a_page_has_the_calls_that_contradict_each_other_and_an_order_of_the_others() {
         let text = "{:process 1, :type :invoke, :f :write, :value 1}\n{:process 1, :type :ok, :f :write, :value 1}\n\

@@ -1,4 +1,4 @@
-//! The summary of a sweep and the list of tests, as one JSON object per line.
+//! Formats the summary of a sweep (a run of many seeds) and the list of tests as JSON lines.
 
 use std::collections::BTreeSet;
 
@@ -22,13 +22,13 @@ struct SummaryLine<'a> {
     points: f64,
     of: u64,
     parts: Vec<PartLine<'a>>,
-    /// The strictness, as a value of `LAB_STRICT`. It is null if no warning ends a run.
+    /// Which warnings fail a run, as a value of `LAB_STRICT`. It is null if none does.
     strict: Option<&'static str>,
     /// The version of the tests.
     tests: &'static str,
-    /// The digest of the points and the weights that the summary was counted with.
+    /// A hash of the points and the weights that the score was computed with.
     course: String,
-    /// The digest of the sources. With other sources, the same seeds make other runs.
+    /// A hash of the source files. With other sources, the same seeds give different runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     sources: Option<&'a str>,
 }
@@ -69,7 +69,7 @@ fn points(tenths: u64) -> f64 {
     tenths as f64 / 10.0
 }
 
-/// Formats the last line of a sweep. `made_from` is a digest of the sources that its runs were made from.
+/// Formats the JSON summary that ends a sweep's output. `made_from` is a hash of the sources that were tested.
 pub(crate) fn sweep_summary(
     card: &Card,
     registry: &Registry,

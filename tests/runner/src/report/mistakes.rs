@@ -17,14 +17,15 @@ use super::screen::screen;
 use super::verbose::command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
 
-/// How many errors have a report, unless the style is verbose. One mistake can break a dozen rules.
+/// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules.
 const ERRORS_SHOWN: usize = 3;
-/// Beside an error, more warnings than this get only a line each: they are often its effects.
+/// The most warnings that get a report next to an error. If there are more, each gets one line: they are often effects
+/// of the error.
 const WARNINGS_BESIDE_ERROR: usize = 2;
-/// How many further source lines of an error are named, and how many tests.
+/// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
 const TESTS_SHOWN: usize = 2;
-/// How many source lines of a mistake are kept.
+/// The largest number of occurrences that are stored for one mistake.
 const OCCURRENCES_MAX: usize = 64;
 
 /// The mistakes that some runs have shown, in the order in which they were found.
@@ -33,28 +34,28 @@ pub(crate) struct Mistakes(Vec<Mistake>);
 
 #[derive(Debug)]
 struct Mistake {
-    /// The code; in a line of an earlier release, the rule or the kind.
+    /// The code of the mistake's findings. For results from an earlier release, it is the rule id or the failure kind.
     name: String,
     rule: Option<String>,
     class: Class,
-    /// The findings are warnings, after which the runs went on.
+    /// True if the mistake's findings are warnings, which do not stop a run.
     is_warning: bool,
     runs: u64,
     tests: Vec<String>,
-    /// The first run for each source line and figure.
+    /// The first occurrence of the mistake for each distinct source line and measured quantity.
     occurrences: Vec<Occurrence>,
-    /// The run of the first occurrence, if it has failed and this process has seen it.
+    /// The report of the first run with this mistake, if that run failed and was not just read from a sweep record.
     report: Option<Report>,
 }
 
 #[derive(Debug)]
 struct Occurrence {
     test: String,
-    /// The seed, unless the run is that of a file.
+    /// The seed of the run, or `None` if the run was replayed from a `.run` file.
     seed: Option<u64>,
-    /// The arguments that select the run in a command.
+    /// The arguments of `cargo lab run` that repeat this run.
     arguments: String,
-    /// The flags with which the run ends with this finding.
+    /// The command-line flags that make the run fail with this finding.
     flags: String,
     sentence: String,
     place: Option<String>,
@@ -70,12 +71,12 @@ impl Mistakes {
         }
     }
 
-    /// Adds the findings of a run that is known from a record.
+    /// Adds the findings of an earlier run, which was read from a sweep's record file.
     pub(crate) fn add_line(&mut self, run: &RunSummary, strictness: Strictness, is_real: bool) {
         self.add_findings(run, None, strictness, is_real);
     }
 
-    /// Returns the number of the mistake that has ended the run, if that mistake is new.
+    /// Adds the warnings and the failure of a run. Returns the index of the failure's mistake, if that mistake is new.
     fn add_findings(
         &mut self,
         run: &RunSummary,
@@ -130,12 +131,12 @@ impl Mistakes {
         })
     }
 
-    /// Forgets the mistakes that have ended runs, which have been reported in another way.
+    /// Keeps only the warnings. The mistakes that failed runs have been reported in another way.
     pub(crate) fn keep_warnings(&mut self) {
         self.0.retain(|mistake| mistake.is_warning);
     }
 
-    /// The numbers of the mistakes, the worst first. Of two equally bad mistakes, the one with more runs is worse.
+    /// Returns the indexes of the mistakes, the worst first. Of two equally bad ones, the one with more runs is worse.
     fn ranked(&self) -> Vec<usize> {
         let mut numbers = Vec::from_iter(0..self.0.len());
         numbers
@@ -143,14 +144,15 @@ impl Mistakes {
         numbers
     }
 
-    /// The first run of the worst mistake, if it has failed and this process has seen it.
+    /// Takes the report of the first run with the worst mistake, if that run failed and was not just read from a
+    /// record.
     pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
         let worst = *self.ranked().first()?;
         self.0[worst].report.take()
     }
 
-    /// Returns the first job of the worst mistake, with the strictness under which that mistake ends the run.
-    /// `strictness` is the strictness of the sweep.
+    /// Returns the test and seed that first showed the worst mistake, with a strictness that makes the run fail on it.
+    /// `strictness` is that of the sweep.
     pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
         let worst = &self.0[*self.ranked().first()?];
         let strictness = if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness };
@@ -161,8 +163,8 @@ impl Mistakes {
         })
     }
 
-    /// A report for each mistake, each after an empty line. The last report is the whole report of `worst_run`.
-    /// `card` is what was printed before.
+    /// Formats a report for each mistake, each after an empty line, and the full report of `worst_run` last. `card` is
+    /// the score card printed above them.
     pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
         let Some((worst, others)) = ranked.split_first() else { return String::new() };
@@ -209,7 +211,8 @@ impl Mistakes {
     }
 }
 
-/// The first line of a finding's message; or its headline, if that line is long. The line about thrift has the advice.
+/// Returns the first line of a finding's message, or its headline if that line is long. A `Thrift` (waste) finding
+/// keeps its line, which has the advice.
 fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
     let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
     let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();
@@ -231,7 +234,7 @@ impl Mistake {
         }
     }
 
-    /// The code, the source line and the run of a warning.
+    /// Formats a warning briefly, as its code, its source location and the arguments that repeat its run.
     fn line(&self) -> String {
         let Occurrence { place, arguments, .. } = &self.occurrences[0];
         let place =
@@ -244,7 +247,7 @@ impl Mistake {
         }
     }
 
-    /// A report that needs no further run.
+    /// Formats a short report of the mistake from the stored data, without running the test again.
     fn short(&self, source_lines: SourceLines, style: Style) -> String {
         let first = &self.occurrences[0];
         let mut notes = Vec::new();
@@ -258,7 +261,7 @@ impl Mistake {
             .render(style)
     }
 
-    /// The other runs, source lines and figures of this mistake.
+    /// Returns the notes that list the other runs, source lines and measurements in which this mistake showed.
     fn elsewhere(&self) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),
@@ -280,7 +283,7 @@ impl Mistake {
     }
 }
 
-/// Formats the wanted warnings of a run, each followed by an empty line.
+/// Formats the warnings of a run that `is_wanted` accepts, each followed by an empty line.
 pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(&Finding) -> bool) -> String {
     let warnings = Vec::from_iter(report.run.warnings.iter().filter(|warning| is_wanted(warning)).cloned());
     if warnings.is_empty() {
@@ -292,7 +295,7 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
     mistakes.0.iter().map(|mistake| mistake.short(SourceLines::Marked, style) + "\n").collect()
 }
 
-/// The report of a failed run whose mistake has its whole report under another test.
+/// Formats a brief report of a failed run that refers to `first_test`, where the same mistake is reported in full.
 pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let title = format!("see {first_test}");

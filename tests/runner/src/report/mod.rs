@@ -1,4 +1,4 @@
-//! Turns results into text, JSON and pages.
+//! Turns test results into text, JSON and HTML pages.
 //!
 //! | file | job |
 //! |---|---|
@@ -45,7 +45,7 @@ pub(crate) use self::screen::full_report;
 pub(crate) use self::shrink::file_verdict;
 pub(crate) use self::verbose::long_report;
 
-/// Prints on standard error that a run begins, so that the seed of a run that is killed is known.
+/// Prints the test and the seed to standard error as a run begins, so that they are known if it is killed.
 pub fn announce(test: &str, seed: u64) {
     to_stderr(&format!("run {test} --seed {seed}\n"));
 }

@@ -1,4 +1,4 @@
-//! Points: what a test earns, and what findings cost its part.
+//! Computes the points that a part of a lab earns, and what failures, warnings and safety violations cost it.
 //!
 //! A test earns its points in proportion to the seeds that it passed. Warnings and safety violations count for a whole
 //! part: for those of its tests that were run, if the others were not. Points are counted in tenths and never rounded
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use grading::suites::{Part, Scoring};
 
-/// The points that can be earned, and tenths of the points that were.
+/// A score: the points earned, in tenths, out of the whole points that can be earned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Points {
     pub(super) tenths: u64,
@@ -27,30 +27,31 @@ impl std::fmt::Display for Points {
     }
 }
 
-/// The points of a part, and why some were lost. All amounts but `of` are tenths of a point.
+/// The score of one part of a lab, and why points were lost. All amounts but `of` are tenths of a point.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartPoints {
-    /// The part.
+    /// The part of a lab, such as 2A, that this score is for.
     pub part: Part,
-    /// The points of the part's tests that were run, in whole points.
+    /// The maximum score of the part's tests that were run, in whole points.
     pub of: u64,
-    /// The tenths that the part has earned.
+    /// The score that the part has earned, in tenths of a point.
     pub tenths: u64,
-    /// The tenths that failed runs cost.
+    /// The points lost to failed runs, in tenths.
     pub lost_to_failures: u64,
-    /// The tenths that warnings cost.
+    /// The points lost to warnings, in tenths.
     pub lost_to_warnings: u64,
-    /// The further tenths that a safety violation costs.
+    /// The points, in tenths, that are lost because a safety violation caps the part's score.
     pub lost_to_safety_cap: u64,
-    /// The ids of the rules of the part's warnings.
+    /// The ids of the rules that the part's runs were warned about.
     pub warned_rules: BTreeSet<String>,
     /// True if a run has a safety violation.
     pub has_safety_violation: bool,
 }
 
 impl PartPoints {
-    /// `passed` has the points for the seeds that passed, and `earned` what is left of them after the cost of waste.
+    /// Computes a part's score. `passed` is the score of the passing seeds, and `earned` is that less the penalty for
+    /// wasted resources.
     pub(super) fn new(
         part: Part,
         [passed, earned]: [Points; 2],

@@ -1,4 +1,4 @@
-//! A run as one line of JSON, which `--json` prints, a sweep record stores, and a card counts.
+//! Defines the JSON line that describes one run. `--json` prints it, a sweep stores it, and the score card counts it.
 //!
 //! A sweep that was stopped and resumed must have the same card as one that was not. So a card counts nothing but
 //! lines: it treats a run that has just ended like one that is read from a file.
@@ -24,16 +24,16 @@ pub enum Verdict {
     Pass,
     /// A check failed, or the program panicked, hung or died.
     Fail,
-    /// The machine did not let the run finish.
+    /// The run has no verdict, because the host machine did not let it finish.
     Unknown,
 }
 
-/// The verdict and the figures of one run.
+/// The verdict and the statistics of one run, as a line of JSON holds them.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RunLine {
     /// The name of the test.
     pub test: String,
-    /// The part that the test belongs to.
+    /// The part of a lab that the test belongs to, such as `2b`.
     pub part: String,
     /// The seed of the run.
     #[serde(serialize_with = "decimal", deserialize_with = "from_decimal")]
@@ -44,21 +44,21 @@ pub struct RunLine {
     pub kind: Option<Kind>,
     /// The id of the rule that was broken.
     pub rule: Option<String>,
-    /// The facts that contradict each other; or why the result is unknown.
+    /// The message that explains the failure, or why the verdict is unknown.
     pub message: Option<String>,
-    /// Virtual time that passed.
+    /// The simulated time that the run took, in microseconds.
     pub virtual_us: u64,
-    /// Wall time that passed.
+    /// The wall-clock time that the run took, in microseconds.
     pub wall_us: u64,
     /// The CPU time that the run used.
     pub cpu_us: u64,
-    /// Steps of all threads.
+    /// The number of scheduling steps that all threads took together.
     pub steps: u64,
-    /// The number of calls.
+    /// The number of RPCs that were sent.
     pub rpcs: u64,
     /// Bytes that crossed the network.
     pub bytes: u64,
-    /// The digest of every step, in hexadecimal.
+    /// A hash over every scheduling step of the run, in hexadecimal.
     pub hash: String,
 
     /// The coverage goals that the run has reached.
@@ -70,18 +70,18 @@ pub struct RunLine {
     /// The process died during the run, so the run's times are not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub died: bool,
-    /// The run had to be stopped after some seconds. After three such runs in a row, no further seed of the test is
-    /// tried.
+    /// True if the run was aborted after some seconds. After three such runs in a row, the test's other seeds are
+    /// skipped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
-    /// When the run ended, on the clock of its sweep. That clock starts with the first run, and pauses while the sweep
-    /// is stopped.
+    /// The time from the start of the sweep's first run to the end of this run, without the time that the sweep was
+    /// stopped.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub swept_us: u64,
 }
 
 impl RunLine {
-    /// The line that `--json` prints: without the fields that only records have.
+    /// Formats the line that `--json` prints, which lacks the fields that only sweep records store.
     pub fn json(&self) -> String {
         self.printed().whole()
     }
@@ -91,17 +91,17 @@ impl RunLine {
         Self { sights, spent, died: false, stopped: false, swept_us: 0, ..self.clone() }
     }
 
-    /// The line of a record.
+    /// Formats the run as JSON with all fields, as a sweep record stores it.
     pub fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
     }
 }
 
-/// The line of a run together with its findings. The lines of earlier releases have no findings.
+/// The verdict, statistics and findings of one run, as stored in JSON. Lines of earlier releases have no findings.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunSummary {
-    /// The verdict and the figures of the run.
+    /// The verdict and the statistics of the run.
     #[serde(flatten)]
     pub line: RunLine,
     /// The finding that has failed the run.
@@ -117,7 +117,7 @@ pub(crate) struct FindingFields {
     pub(crate) code: Option<String>,
     pub(crate) class: Option<Class>,
     pub(crate) headline: Option<String>,
-    /// The named group in which `node` and `peer` are numbered.
+    /// The name of the server group that the numbers `node` and `peer` refer to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     group: Option<String>,
     node: Option<u32>,
@@ -171,8 +171,8 @@ impl WarningLine {
 }
 
 impl RunSummary {
-    /// Returns the class of the finding that has failed the run. A line of an earlier release has only a rule and a
-    /// kind: it counts as a safety violation if all codes with that rule and kind are, and as a failure otherwise.
+    /// Returns the class of the finding that failed the run. A line of an earlier release has no class: it counts as a
+    /// safety violation if all codes with its rule and kind are such, and else as a failure.
     pub(crate) fn class(&self) -> Option<Class> {
         let by_rule = || {
             let rule = self.rule.as_deref().and_then(Rule::from_id);
@@ -183,12 +183,12 @@ impl RunSummary {
         (self.verdict == Verdict::Fail).then(|| self.finding.class.unwrap_or_else(by_rule))
     }
 
-    /// The line that `--json` prints: without the fields that only records have.
+    /// Formats the line that `--json` prints, which lacks the fields that only sweep records store.
     pub fn json(&self) -> String {
         Self { line: self.line.printed(), ..self.clone() }.whole()
     }
 
-    /// The line of a record.
+    /// Formats the run as JSON with all fields, as a sweep record stores it.
     pub fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
     }
@@ -245,7 +245,7 @@ fn is_zero(value: &u64) -> bool {
     *value == 0
 }
 
-/// Reads the goals that this program knows. Another release may have other goals.
+/// Deserializes a set of coverage goals, and skips unknown ones, which another release may have written.
 fn known_goals<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeSet<Goal>, D::Error> {
     let all = Vec::<serde_json::Value>::deserialize(from)?;
     Ok(all.into_iter().filter_map(|value| serde_json::from_value(value).ok()).collect())

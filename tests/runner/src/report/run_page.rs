@@ -1,4 +1,4 @@
-//! Writes a recorded run as lines of JSON, or as a page. The page of each test's last failed run is kept in
+//! Writes a recorded run as JSON lines or as an HTML page. The page of each test's last failed run is kept in
 //! `target/lab`.
 
 use std::fs::{self, File};
@@ -29,14 +29,14 @@ struct RunHeader {
     #[serde(flatten)]
     finding: FindingFields,
     warnings: Vec<WarningLine>,
-    /// The strictness, as a value of `LAB_STRICT`.
+    /// Which warnings fail the run, as a value of `LAB_STRICT`.
     strict: Option<&'static str>,
-    /// The source lines of the finding and of the story's steps. Only a page has them.
+    /// The source excerpts for the finding and for the steps that led to it. Only an HTML page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     excerpts: Vec<Excerpt>,
 }
 
-/// Writes a header and all events, a line each.
+/// Writes a recorded run as JSON lines: one for the header, and one for each event.
 pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let header = header(report, record);
     serde_json::to_writer(&mut *to, &header)?;
@@ -44,7 +44,7 @@ pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Wr
     write_events(&header.header.evidence, record, to)
 }
 
-/// Writes a page that shows the run.
+/// Writes an HTML page that shows the run.
 pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let mut header = header(report, record);
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
@@ -56,8 +56,8 @@ pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Writ
     page::write(&header, &labelled(record, header.header.servers), to)
 }
 
-/// Writes the page of a failed run into the workspace, in place of that test's last page, and returns its path from
-/// there. None if the run passed, there is no workspace, or the file cannot be written.
+/// Saves the HTML page of a failed run over the test's previous page, and returns its path relative to the workspace.
+/// Returns `None` if the run passed, there is no workspace, or writing fails.
 pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
     report.run.failure()?;
     // A student's own file may be reported beside a seed of its test.
@@ -83,7 +83,7 @@ pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
 ///
 /// # Errors
 ///
-/// The errors of `to`.
+/// Returns any error from writing to `to`.
 pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> {
     let mut header = recorded.header.clone();
     // Version 1 has no story, and a damaged one is of no use.

@@ -1,4 +1,5 @@
-//! The report of one run that fits a screen: the finding, the source lines, the story, the page and the command.
+//! Formats the one-screen report of a run: the finding, its source lines, the events that led to it, its HTML page, and
+//! the command to repeat it.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
@@ -12,14 +13,14 @@ use crate::units::timestamp;
 const SCREEN_LINES: usize = 40;
 /// The lines that are left free for cargo's output, or for the command and its prompt.
 const LINES_OF_OTHERS: usize = 8;
-/// How many lines of the finding's further facts are shown, how many callers, and how many lines of output.
+/// The most lines that a report spends on facts that supplement the finding's first sentence.
 const FACT_LINES_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 const OUTPUT_LINES_MAX: usize = 4;
-/// The width of a moment and the space after it, by which the further lines of a step are indented.
+/// The width of a timestamp and the space after it. The continuation lines of a story's step are indented by it.
 const MOMENT_WIDTH: usize = 6;
 
-/// The whole report of a failed run, in the style that is wanted.
+/// Formats the full report of a failed run: one screen, or the long form if `style` is verbose.
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
     match report.run.finding() {
         Some(finding) if !style.is_verbose => screen(report, finding, false, Vec::new(), LINES_OF_OTHERS, style),
@@ -27,8 +28,8 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
     }
 }
 
-/// The report of a run's finding. `elsewhere` says in which other runs and at which other lines it was found.
-/// `lines_above` is the height of what was printed before it.
+/// Formats the one-screen report of a finding. `elsewhere` lists the other runs and source lines that have it.
+/// `lines_above` is the number of lines printed before the report.
 pub(super) fn screen(
     report: &Report,
     finding: &Finding,
@@ -106,14 +107,14 @@ fn details(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
     details
 }
 
-/// The rule, its place in the paper, and its sentence.
+/// Formats the rule that a finding breaks: its id, its place in the paper, and its summary.
 fn rule_of(finding: &Finding) -> Option<String> {
     let rule = finding.rule?;
     let place = rule.place().map_or(String::new(), |place| format!(" ({place})"));
     Some(format!("{rule}{place}: {}", rule.summary()))
 }
 
-/// Names the run and the thread at fault.
+/// Formats the test and the seed of a run, and the thread at fault if one is known.
 fn origin(report: &Report, finding: &Finding) -> String {
     let smaller = if shrink::has_shrunk(report) { ", made smaller" } else { "" };
     // Any thread may be the one that runs when a history is judged, or when the time is over.

@@ -1,4 +1,4 @@
-//! What reports say about a run that keeps only some of its seed's decisions: a shrunk run, or the run of a file.
+//! Formats the report text about a run that keeps only some of its seed's decisions: a shrunk run or a `.run` file.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use labsim::decision::{Decision, Kind};
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
 use crate::units::{seconds, timestamp};
 
-/// How many unusual events of a run a report lists at most.
+/// The most lines in a report's list of faults, repairs, preemptions and operations.
 const STORY_LINES_MAX: usize = 10;
 
-/// True if a search has found a run with fewer decisions, and with no more faults and no more preemptions.
+/// True if shrinking has found a run with fewer decisions, and with no more faults or preemptions than the original.
 pub(super) fn has_shrunk(report: &Report) -> bool {
     let Some(Original { decisions: before, .. }) = &report.original else { return false };
     let after = &report.run.decisions;
@@ -18,7 +18,7 @@ pub(super) fn has_shrunk(report: &Report) -> bool {
     after.counts != before.counts && has_not_risen(Kind::is_fault) && has_not_risen(Kind::is_preemption)
 }
 
-/// Says how far the run was shrunk, and without which decision it passes.
+/// Returns the lines that say how far the run was shrunk, and which decision it needs in order to fail.
 pub(super) fn summary(report: &Report) -> Vec<String> {
     if report.saved.is_none() || report.run.process.has_died() {
         return Vec::new();
@@ -59,7 +59,7 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the command that runs the same test under many seeds, with only the scenario that the run has played.
+/// Returns the command that runs the test under many seeds, limited to the scenario of `run` if it had just one.
 pub(super) fn sweep_command(run: &Run) -> String {
     let Job { case, strictness, .. } = run.job;
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
@@ -68,7 +68,7 @@ pub(super) fn sweep_command(run: &Run) -> String {
     format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
 }
 
-/// Returns the line about a `.run` file that does not fail, with a note if that proves nothing.
+/// Formats the result of a `.run` file that no longer fails, with a note if that does not prove that the bug is fixed.
 pub(crate) fn file_verdict(report: &Report) -> String {
     let Some(saved) = &report.saved else { return String::new() };
     // The field `breaks` of the file begins with the id of the rule.

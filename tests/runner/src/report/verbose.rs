@@ -1,4 +1,4 @@
-//! The long report of a failure, which `--verbose` prints: the broken rule, the step that broke it, the servers' last
+//! Formats the long failure report of `--verbose`: the broken rule, the step that broke it, the servers' last log
 //! notes, and the command that repeats the run.
 
 use labsim::ThreadStack;
@@ -11,25 +11,25 @@ use story::{Step, Story};
 
 /// The longest report, in lines.
 const LINES_MAX: usize = 40;
-/// How many of the last notes are shown.
+/// How many of the program's last `labsim::note!` messages a report shows.
 const NOTES_SHOWN: usize = 15;
-/// How many of the last notes are shown if the report has a story.
+/// How many `labsim::note!` messages are shown if the report also lists the events that led to the failure.
 const NOTES_SHOWN_BESIDE_STORY: usize = 4;
 /// How many lines of a message are shown: a deadlock has a line per thread.
 const MESSAGE_LINES_SHOWN: usize = 18;
-/// How many lines of a message are shown if the report has a story.
+/// How many lines of a failure message are shown if the report also lists the events that led to the failure.
 const MESSAGE_LINES_SHOWN_BESIDE_STORY: usize = 10;
-/// How many of the warnings before a failure are named.
+/// How many of the warnings before a failure are listed as its possible causes.
 const CAUSES_SHOWN: usize = 3;
 /// How many frames of a stack are shown.
 const FRAMES_SHOWN: usize = 6;
 /// How many threads with the same stack are named.
 const STACK_THREADS_SHOWN: usize = 4;
-/// The longest line that is shown of text from elsewhere.
+/// The number of characters to which a report truncates quoted text, such as a note or a warning.
 const LINE_CHARS_MAX: usize = 190;
 
-/// Adds a heading and its lines, indented. Adds nothing if there are no lines, or if the page would exceed `most`
-/// lines.
+/// Appends a heading and its indented lines to a report. Adds nothing if there are no lines, or if the report would
+/// exceed `most` lines.
 fn add_below(page: &mut Vec<String>, most: usize, heading: &str, lines: &[String]) {
     if !lines.is_empty() && page.len() + lines.len() < most {
         page.push(format!("  {heading}"));
@@ -39,7 +39,7 @@ fn add_below(page: &mut Vec<String>, most: usize, heading: &str, lines: &[String
     }
 }
 
-/// The long report of a failed run.
+/// Formats the long report of a failed run, which `--verbose` prints.
 pub(crate) fn long_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     // The command that runs it again is always included.
@@ -74,7 +74,7 @@ pub(crate) fn long_report(report: &Report) -> String {
     page.join("\n") + "\n" + &stacks(&report.run)
 }
 
-/// The report of a failed run whose mistake was reported before.
+/// Formats a brief report of a failed run whose mistake was already reported under `earlier`.
 pub(super) fn repeated_report(report: &Report, earlier: &str) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let mut lines = title(&report.run, finding);
@@ -85,7 +85,7 @@ pub(super) fn repeated_report(report: &Report, earlier: &str) -> String {
     lines.join("\n") + "\n"
 }
 
-/// The last notes, or why there are none.
+/// Formats the run's last `labsim::note!` messages to fit `room` lines, or says why there are none.
 fn notes(report: &Report, room: usize) -> Vec<String> {
     if let ProcessState::Died { runs_before } = report.run.process {
         let before = match runs_before {
@@ -142,7 +142,7 @@ fn title(run: &Run, finding: &Finding) -> Vec<String> {
     vec![title, format!("  {name}{section}: {}", finding.sentence())]
 }
 
-/// The steps to a failure, with the source lines that took them; nothing if the failure itself is the only one.
+/// Formats the steps that led to a failure, with their source lines. Returns nothing if the failure is the only step.
 pub(super) fn steps(story: &Story) -> Vec<String> {
     if story.steps.len() < 2 {
         return Vec::new();
@@ -154,7 +154,7 @@ pub(super) fn steps(story: &Story) -> Vec<String> {
     story.steps.iter().map(line).collect()
 }
 
-/// The rule, and further facts about it.
+/// Formats the lines that explain a finding: its rule, its code, a hint, and the rest of its message.
 fn details(report: &Report, finding: &Finding) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(rule) = finding.rule.map(|rule| says(rule.id())).filter(|sentence| !sentence.is_empty()) {
@@ -180,7 +180,7 @@ fn details(report: &Report, finding: &Finding) -> Vec<String> {
     lines
 }
 
-/// The first warning before the failure and the last warnings, each with another code.
+/// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
 pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     let mut causes: Vec<&Finding> = Vec::new();
     for warning in run.warnings.iter().take(1).chain(run.warnings.iter().rev()) {
@@ -196,7 +196,7 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     causes.iter().map(line).collect()
 }
 
-/// How the run would have failed if no disk had been checked.
+/// Describes how the run would have failed later if the check of the persisted state had not failed it first.
 pub(super) fn symptom(report: &Report) -> Option<String> {
     let (symptom, at) = report.symptom?;
     let run = if report.original.is_some() { "the whole" } else { "this" };
@@ -206,14 +206,14 @@ pub(super) fn symptom(report: &Report) -> Option<String> {
     ))
 }
 
-/// True if the finding's place is where a critical section began: a watcher sees a critical section when it ends, and
-/// labsim names the lock that the thread held then. The place of another finding is a call or a wait.
+/// True if the finding's source location is the start of a critical section, and not a call or a wait. The safety
+/// checks run when a critical section ends, and labsim reports where its lock was taken.
 pub(super) fn is_critical_section(run: &Run, finding: &Finding) -> bool {
     let is_watched = matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission;
     is_watched && run.caused_by().is_some_and(|by| by.place == finding.place)
 }
 
-/// The thread that broke the rule, and the place.
+/// Formats the thread that broke the rule, its source location and its callers.
 fn culprit(run: &Run, finding: &Finding) -> Vec<String> {
     let Some(by) = run.caused_by() else { return Vec::new() };
     let mut lines = vec![if finding.is_omission {
@@ -231,7 +231,7 @@ fn culprit(run: &Run, finding: &Finding) -> Vec<String> {
     lines
 }
 
-/// The function at the place of the failure, and the student's frames that have called it, if the stack is known.
+/// Returns the function in which the run failed and its callers in the student's code, if the stack is known.
 pub(super) fn callers(run: &Run) -> (Option<&str>, Vec<&str>) {
     let Some(by) = run.caused_by() else { return (None, Vec::new()) };
     let stack = by.backtrace.as_deref().unwrap_or_default();
@@ -249,7 +249,7 @@ fn is_students(frame: &str) -> bool {
         .all(|given| !frame.contains(&format!(" at {given}")))
 }
 
-/// Returns the path of the run's page, or the command that writes the page.
+/// Returns the path of the run's HTML page, or the command that writes that page.
 pub(super) fn page(report: &Report) -> Option<String> {
     let is_recorded = report.story.is_some() && report.run.has_ended_cleanly();
     let command = || is_recorded.then(|| format!("cargo lab replay {} --open", report.command_arguments()));
@@ -298,7 +298,7 @@ fn rerun_commands(report: &Report) -> Vec<String> {
     end
 }
 
-/// Shortens a line that is too long.
+/// Truncates a line to `LINE_CHARS_MAX` characters, and marks the cut with ` ..`.
 fn shortened(line: &str) -> String {
     if line.chars().count() <= LINE_CHARS_MAX {
         return line.to_owned();
@@ -306,8 +306,7 @@ fn shortened(line: &str) -> String {
     line.chars().take(LINE_CHARS_MAX - 3).chain(" ..".chars()).collect()
 }
 
-/// Returns the first line of a test's faults, which describes the whole run, and the last fault, which was still in
-/// progress.
+/// Returns the first and the last line of a test's fault list: the plan of the run, and the fault still in progress.
 fn fault_summary(faults: &[String]) -> Vec<String> {
     match faults {
         [first, .., last] => vec![first.clone(), last.clone()],
@@ -315,7 +314,7 @@ fn fault_summary(faults: &[String]) -> Vec<String> {
     }
 }
 
-/// The output of the run, as far as it was kept.
+/// Formats the first and the last lines that the run printed.
 fn printed(output: &Output) -> Vec<String> {
     if output.is_empty() {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! `--check-determinism`: makes each run twice, and fails it if the two runs differ.
+//! Implements `--check-determinism`, which runs each seed twice and fails it if the two runs differ.
 //!
 //! Some things are the same in all runs of one process: its id, the addresses of its code, a static that was filled once.
 //! So there are two passes, each with processes of its own. In the second pass a process makes its first run of a test
@@ -20,11 +20,11 @@ use super::pool::{FailFast, Pool, Setting};
 use super::result::{Outcome, Report, Run};
 use super::trace_diff::{self, Processes};
 
-/// How many runs each worker makes before the second pass repeats them. Until then no result is shown, and a sweep that
-/// is stopped loses them. Each pass starts new processes.
+/// How many seeds each worker runs before new processes repeat them for comparison. No result is shown before it is
+/// compared, so a sweep that is stopped loses these runs.
 const BLOCK_RUNS: usize = 25;
 
-/// Makes both runs of each job in worker processes, for [`Pool::sweep`].
+/// Runs each job twice in worker processes and compares the two runs, for [`Pool::sweep`].
 pub(super) fn sweep(
     setting: &Setting,
     jobs: &Jobs,
@@ -57,7 +57,7 @@ pub(super) fn sweep(
     Ok(())
 }
 
-/// Makes both runs in this process, one after the other.
+/// Runs a job twice in this process, and fails the result if the two runs differ.
 pub(super) fn run_twice(job: Job) -> Run {
     let [first, second] = [(); 2].map(|()| Run::once(job, Mode::Simulated));
     compare(first, second, || {
@@ -68,20 +68,20 @@ pub(super) fn run_twice(job: Job) -> Run {
     })
 }
 
-/// False if the run cannot be compared, or if a second run would waste as much time as the first.
+/// True if a run is worth repeating: it can be compared, and it left no stuck thread, which would waste time again.
 fn is_repeatable(run: &Run) -> bool {
     is_comparable(run) && !run.process.is_thread_abandoned()
 }
 
-/// False if the run was skipped, or if the machine decided when it ended. A run is stopped for its use of time or memory
-/// a little earlier or later each time, and the program is not to blame for that difference.
+/// True if a run can be compared with its repetition: it was not skipped, and the host machine did not end it. A time
+/// or memory limit strikes at a different point each time, through no fault of the program.
 fn is_comparable(run: &Run) -> bool {
     let was_skipped = run.finding().is_some_and(|finding| finding.code == Code::NotTried);
     let was_killed = run.process.has_died() && matches!(run.kind(), Some(Kind::Stuck | Kind::Limit));
     !was_skipped && !was_killed && !run.is_unknown() && !run.depends_on_machine()
 }
 
-/// Makes both runs of a job again, and describes their first difference.
+/// Runs a job with tracing in two separate processes, and describes the first difference between the traces.
 fn trace_in_two_processes(job: Job, setting: &Setting) -> io::Result<String> {
     let traces = [TraceFile::create()?, TraceFile::create()?];
     for (trace, rehearses) in traces.iter().zip([false, true]) {
@@ -110,8 +110,8 @@ impl Drop for TraceFile {
     }
 }
 
-/// Joins two runs into one result: the worse run, with the time that both took. If they differ, the result fails, and
-/// `first_difference` is asked where they part.
+/// Merges two runs of one seed into the worse of them, with their times added. If they differ, the result is a failure,
+/// and `first_difference` says where they diverge.
 fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::Result<String>) -> Run {
     let times = (first.stats.cpu + second.stats.cpu, first.stats.wall + second.stats.wall);
     if first.is_same_as(&second) {

@@ -6,10 +6,10 @@ use std::sync::{Arc, LazyLock};
 /// The signals that ask a process to end: Ctrl-C sends SIGINT, and `kill` and job schedulers send SIGTERM.
 const SIGNALS: [i32; 2] = [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM];
 
-/// The exit code that is due after a signal, or 0.
+/// The exit code to use because a signal has arrived, or 0 if none has.
 static EXIT_CODE: LazyLock<Arc<AtomicUsize>> = LazyLock::new(Arc::default);
 
-/// From now on the first signal is noted, and the second one ends the process at once.
+/// Installs the signal handlers: the first SIGINT or SIGTERM is only recorded, and the second ends the process.
 pub fn note_signals() -> std::io::Result<()> {
     let is_second = Arc::new(AtomicBool::new(false));
     for signal in SIGNALS {
@@ -27,8 +27,8 @@ pub fn interrupted() -> Option<u8> {
     u8::try_from(EXIT_CODE.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
 }
 
-/// Returns the exit code for a signal and forgets the signal, so that pools make runs again. A second signal still ends
-/// the process.
+/// Returns the exit code for a pending signal and clears it, so that pools can run tests again. A second signal still
+/// ends the process.
 pub(super) fn take_signal() -> Option<u8> {
     interrupted().inspect(|_| EXIT_CODE.store(0, Ordering::Relaxed))
 }

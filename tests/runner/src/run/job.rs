@@ -1,4 +1,4 @@
-//! What is to be run: a test case, a job with its seed, and a list of jobs.
+//! Defines what is to be run: a test case, a job (a test case with a seed), and a list of jobs.
 
 use std::fmt;
 
@@ -15,24 +15,24 @@ const ONLY: &str = " --only ";
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
-    /// In virtual time, under its seed.
+    /// Runs the test in the simulator, in virtual time and determined by its seed.
     Simulated,
-    /// Simulated, with the record on and every promise checked against the disk. The run takes the same steps, unless
-    /// these checks end it earlier.
+    /// Simulates the test, records its events, and checks that servers persist their state before they act on it. The
+    /// run takes the same steps, unless these checks end it earlier.
     Recorded,
-    /// Simulated twice, and both results must be equal. Worker processes make the two runs in two processes.
+    /// Simulates the test twice, and requires equal results. With worker processes, each run has its own process.
     Twice,
-    /// On OS threads, in real time.
+    /// Runs the test on OS threads, in real time.
     Real,
 }
 
-/// A whole test, or a single scenario of an adversary's test. It prints as `adversary_2b --only 3`.
+/// A whole test, or one fault scenario of an adversary test. It prints as `adversary_2b --only 3`.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct TestCase {
-    /// The whole test.
+    /// The test to run, or the test that the scenario belongs to.
     pub test: &'static LabTest,
-    /// The number of the only scenario to play.
+    /// The number of the only fault scenario to run, or `None` for the whole test.
     pub scenario: Option<u64>,
 }
 
@@ -62,7 +62,7 @@ impl TestCase {
         }
     }
 
-    /// Looks up the name that a sweep record or a `.run` file has stored.
+    /// Finds a test case by the name that a sweep record or a `.run` file has stored.
     pub fn find(registry: &Registry, stored_name: &str) -> Option<Self> {
         match stored_name.split_once(ONLY) {
             Some((name, number)) => Self::new(registry.find(name)?, Some(number.parse().ok()?)).ok(),
@@ -88,7 +88,7 @@ impl fmt::Display for TestCase {
     }
 }
 
-/// One run to be made. It prints as the arguments that select it: `reelection_2a --seed 7`.
+/// A test case and the seed to run it with. It prints as the arguments that select it: `reelection_2a --seed 7`.
 #[derive(Clone, Copy, Debug)]
 pub struct Job {
     /// The test, or its scenario.
@@ -100,7 +100,7 @@ pub struct Job {
 }
 
 impl Job {
-    /// Makes a job for a whole test, in which no warning fails the run.
+    /// Creates a job for a whole test, in which no warning fails the run.
     pub fn new(test: &'static LabTest, seed: u64) -> Self {
         Self { case: TestCase::whole(test), seed, strictness: Strictness::Lenient }
     }
@@ -116,9 +116,9 @@ impl fmt::Display for Job {
 /// jobs than would fit in memory.
 #[derive(Clone, Debug, Default)]
 pub struct Jobs {
-    /// Each range, after the number of jobs that come before it.
+    /// The seed range of each test case, with the number of jobs that come before that range.
     ranges: Vec<(u64, TestCase, SeedRange)>,
-    /// The strictness of all jobs.
+    /// Which warnings fail a run, for all jobs in the list.
     pub(crate) strictness: Strictness,
 }
 

@@ -1,4 +1,4 @@
-//! Finds out whether the machine delayed the threads of a run in real time.
+//! Detects whether a busy host machine delayed the threads of a real-time run.
 //!
 //! On a busy machine threads wait for a processor: a heartbeat comes late, and an election takes longer than a test
 //! allows. So beside the run, another thread sleeps for a moment, again and again. If that thread wakes late, the run's
@@ -15,17 +15,17 @@ use super::result::{Outcome, Run};
 /// How long the probing thread sleeps at a time.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The longest delay that excuses nothing: half of the time between two heartbeats, and a fifth of the shortest
-/// election timeout.
+/// The longest scheduling delay that does not excuse a slow run. It is half of the heartbeat interval, and a fifth of
+/// the shortest election timeout.
 const DELAY_MAX: Duration = Duration::from_millis(50);
 
-/// Makes a run in real time. The result is unknown if the run was too slow, and the machine was too.
+/// Calls `run` while measuring scheduling delays. A run that was too slow on an overloaded machine gets no verdict.
 pub(super) fn measured(run: impl FnOnce() -> Run) -> Run {
     let (run, late) = with_probe(run);
     excused(run, late)
 }
 
-/// Removes the findings that a delay of this length explains.
+/// Removes the timing findings of a run if the machine's scheduling delay, `late`, is long enough to explain them.
 fn excused(mut run: Run, late: Duration) -> Run {
     let is_excused = |kind| late > DELAY_MAX && matches!(kind, Kind::Liveness | Kind::Stuck | Kind::Limit);
     run.warnings.retain(|warning| !is_excused(warning.kind));
@@ -36,7 +36,7 @@ fn excused(mut run: Run, late: Duration) -> Run {
     run
 }
 
-/// Runs `work`, and measures how late a thread beside it was at most.
+/// Runs `work`, and returns the longest time by which a probe thread overslept meanwhile.
 fn with_probe<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     let (work_is_running, running) = mpsc::channel::<()>();
     let probe = std::thread::spawn(move || {

@@ -1,8 +1,8 @@
-//! Runs tests under seeds.
+//! Runs tests with given seeds, in this process or in worker processes.
 //!
-//! A [`Job`] names a test and a seed, and a [`Run`] is its result. [`Run::once`] makes a run in this process. A
-//! [`Pool`] makes runs in worker processes, so that a run may kill its process. Sweeps, shrinking and reruns all use a
-//! pool. A [`Report`] is a run together with what shrinking or a rerun has found out about it.
+//! A [`Job`] names a test and a seed, and a [`Run`] is its result. [`Run::once`] runs a job in this process. A [`Pool`]
+//! runs jobs in worker processes, so that a run may kill its process. Sweeps, shrinking and reruns all use a pool. A
+//! [`Report`] is a run together with what shrinking or a rerun has found out about it.
 //!
 //! Boundary: runs tests and returns their results. It formats no report.
 

@@ -1,4 +1,4 @@
-//! Makes one run in this process: sets up the simulator, runs the test, and turns what happened into an [`Outcome`].
+//! Runs one job in this process: sets up the simulator, runs the test, and turns what happened into an [`Outcome`].
 
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -20,32 +20,32 @@ use super::job::{Job, Mode};
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
 use super::{determinism, machine_delay, variable};
 
-/// The CPU time that a run may use. The solution needs about a second. The rest is for correct Rafts that write their
-/// whole log at each save, and for slow or busy machines: there, one such run has used more than 8 s.
+/// The CPU time that a run may use. The reference solution needs about a second, but a correct Raft that writes its
+/// whole log at each save has used more than 8 s on a slow or busy machine.
 const CPU_LIMIT: Duration = Duration::from_secs(20);
-/// With clients that never stop calling, a log has thousands of entries: a Raft that writes all of
-/// it each time is slow, but correct.
+/// The CPU time that a run of a key/value test may use. Its logs have thousands of entries, and a Raft that writes all
+/// of them at each save is slow but correct.
 const CPU_LIMIT_OF_SERVICES: Duration = Duration::from_secs(40);
 
 /// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
 
-/// After this number of steps without an idle moment, or two seconds, a run counts as a busy loop;
-/// a flooded channel is reported earlier. If services with long logs all start again at once, a few
-/// lines are busy for longer, and correct: then labsim's own limit applies.
+/// The number of steps without an idle moment (or two seconds) after which a run counts as a busy loop. A flooded
+/// channel is reported earlier. Key/value tests use labsim's own limit, since correct servers that all restart with
+/// long logs are busy for longer.
 const BUSY_LIMIT: u64 = 2_000_000;
 
-/// When the system refuses a thread, others may end meanwhile.
+/// How long to wait after the OS refuses to start a thread, so that other threads can end.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
 /// How often a run is tried if the machine does not let it finish.
 const TRIES_MAX: u32 = 3;
 
 impl Run {
-    /// Makes a run in this process, and returns it however it ends.
+    /// Runs a job in this process, and returns the result, however the run ends.
     ///
-    /// [`Mode::Twice`] makes both runs in this process, so it misses differences between processes.
+    /// [`Mode::Twice`] performs both runs in this process, so it misses differences between processes.
     pub fn once(job: Job, mode: Mode) -> Self {
         match mode {
             Mode::Simulated => attempt(job, RunOptions::default()).0,
@@ -58,7 +58,8 @@ impl Run {
     }
 }
 
-/// Repeats a run while the machine does not let it finish. If the last try is unknown too, it gets a remark on that.
+/// Retries `attempt` while the host machine keeps it from finishing. If the last try has no verdict either, adds a
+/// remark.
 pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> Result<Report, E> {
     let mut report = attempt()?;
     for _ in 1..TRIES_MAX {
@@ -73,7 +74,8 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
     Ok(report)
 }
 
-/// Makes a simulated run with the record on, and with the decisions of a trial if there is one. A failed run has its story.
+/// Simulates a job and records its events, with the decisions of `trial` if given. If the run fails, the report lists
+/// the events that led there.
 pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     let options = RunOptions { record: true, watching: Watching::Promises, trial, ..RunOptions::default() };
     let (run, _, mut record) = attempt(job, options);
@@ -83,24 +85,24 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     (Report { story, ..run.into() }, record)
 }
 
-/// Makes a simulated run, and returns it with its trace.
+/// Simulates a job, and returns the run with its trace.
 pub(crate) fn run_traced(job: Job) -> (Run, Trace) {
     let (run, trace, _) = attempt(job, RunOptions { trace: true, ..RunOptions::default() });
     (run, trace)
 }
 
-/// Makes a simulated run with the given watchers, to measure what they and the record cost.
+/// Simulates a job with the given level of checking, to measure what the checks and the recording cost.
 pub(crate) fn run_watching(job: Job, watching: Watching, record: bool) -> Run {
     attempt(job, RunOptions { watching, record, ..RunOptions::default() }).0
 }
 
-/// Makes a simulated run with the decisions and the limits of a trial.
+/// Simulates one candidate of shrinking: a job with only the decisions and the limits of `trial`.
 pub(crate) fn run_trial(job: Job, trial: &Trial, checks_disks: bool) -> Run {
     let watching = if checks_disks { Watching::Promises } else { Watching::Steps };
     attempt(job, RunOptions { watching, trial: Some(trial), ..RunOptions::default() }).0
 }
 
-/// How one attempt is made.
+/// The options for one execution of a test.
 #[derive(Clone, Copy, Default)]
 struct RunOptions<'a> {
     trial: Option<&'a Trial>,
@@ -110,7 +112,7 @@ struct RunOptions<'a> {
     watching: Watching,
 }
 
-/// Makes a run, and returns it with its trace and its record.
+/// Runs a job once, and returns the result with its trace and its recorded events.
 fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let RunOptions { real, watching, .. } = options;
     let (artifacts, log) = (RunArtifacts::default(), FindingLog::new(job.strictness));
@@ -196,7 +198,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
     }
 }
 
-/// Judges the failure with which the simulator has ended a run.
+/// Turns the failure with which the simulator ended a run into the run's outcome.
 fn outcome_of(
     failure: labsim::Failure,
     notes: Vec<labsim::note::Note>,
@@ -223,15 +225,15 @@ fn outcome_of(
     }))
 }
 
-/// True for a verdict of the test that may need a fault which the run has left out. Its `assert!` is one too, and so is
-/// a wait without end.
+/// True if a failure does not count, because the test may rely on a fault that shrinking has left out. This includes
+/// the test's own `assert!`s and endless waits.
 fn is_excused(failure: &labsim::Failure, artifacts: &RunArtifacts) -> bool {
     let is_in_test = failure.place.as_ref().is_some_and(|place| place.split('/').any(|folder| folder == "tests"));
     let is_own = failure.kind == FailureKind::TimeLimit || failure.kind == FailureKind::Panic && is_in_test;
     artifacts.is_excused.load(Ordering::Relaxed) || is_own && artifacts.is_off_script.load(Ordering::Relaxed)
 }
 
-/// The rule that a server broke before it panicked, if that caused the panic.
+/// Returns the finding for a rule that a server broke before it panicked, if that caused the panic.
 fn finding_of_panic(failure: &labsim::Failure, artifacts: &RunArtifacts) -> Option<Finding> {
     let node = failure.node.as_deref().filter(|_| failure.kind == FailureKind::Panic)?;
     // A thread that was abandoned may still hold the lock.
@@ -240,13 +242,12 @@ fn finding_of_panic(failure: &labsim::Failure, artifacts: &RunArtifacts) -> Opti
     Some(finding)
 }
 
-/// How long the locks on this process's output may be held after a run that was abandoned. Any
-/// other thread holds them for moments only.
+/// How long to wait for the locks of stdout and stderr after a run's thread was abandoned. Other threads hold them only
+/// briefly.
 const PRINT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// True unless a thread that is gone, sleeps or spins holds a lock on this process's output: then
-/// the next thread that prints would wait for ever. Prints what a run has left of an unfinished line. If the system
-/// refuses a thread, nothing is known, and the next run will show it.
+/// True if this process can still print, that is, no dead or stuck thread holds the lock of stdout or stderr. It
+/// flushes a run's unfinished line. If the OS refuses the probe thread, it returns true, and the next run will tell.
 pub(crate) fn printing_works(timeout: Duration) -> bool {
     let (done_tx, done_rx) = std::sync::mpsc::channel();
     let printing = std::thread::Builder::new().spawn(move || {

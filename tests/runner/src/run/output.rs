@@ -15,13 +15,13 @@ const LINE_CHARS_MAX: usize = 160;
 /// The printed lines of one run, standard output and standard error together.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Output {
-    /// The first lines.
+    /// The first lines that the run printed.
     pub first: Vec<String>,
-    /// The last lines, without any of the first lines.
+    /// The last lines that the run printed, without those that are already in `first`.
     pub last: VecDeque<String>,
     /// How many lines were dropped between the first and the last lines.
     pub left_out: u64,
-    /// How many bytes there were, line ends included.
+    /// The total number of bytes that the run printed, including line ends.
     pub bytes: u64,
 }
 

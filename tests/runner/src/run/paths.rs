@@ -1,11 +1,11 @@
-//! Where pages, shrunk runs and sweep records are stored. All paths are relative to the root of a workspace.
+//! Names the files of HTML pages, shrunk runs and sweep records. All paths are relative to the root of a workspace.
 
 use std::env;
 use std::path::PathBuf;
 
 use super::job::Job;
 
-/// The folder for these files, unless `CARGO_TARGET_DIR` is set.
+/// The folder for HTML pages, shrunk runs and sweep records, unless `CARGO_TARGET_DIR` is set.
 pub(crate) const DEFAULT_FOLDER: &str = "target/lab";
 
 /// Returns the folder `lab` in cargo's target folder.
@@ -20,7 +20,7 @@ pub(crate) fn lab_folder() -> PathBuf {
     found.map_or_else(|| DEFAULT_FOLDER.into(), |target| target.join("lab"))
 }
 
-/// Returns the path of a test's page, from the root of a workspace.
+/// Returns the path of the HTML page that shows a test's failed run, relative to the workspace root.
 pub fn page_of(test: &str) -> String {
     format!("{}.html", stem(test))
 }

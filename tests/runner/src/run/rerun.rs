@@ -1,4 +1,4 @@
-//! Repeats a failed run with the record on, in a process that makes no other run.
+//! Repeats a failed run in a fresh process, and records its events for the report.
 //!
 //! The rerun gives the report its story and its page. It also checks the command that the report recommends: a run
 //! repeats only if nothing but the seed has decided it, and no earlier run has left something behind in its process.
@@ -13,12 +13,13 @@ use super::pool::protocol::Task;
 use super::result::{Report, Run};
 
 impl Pool {
-    /// Makes a recorded run in a new process. None if no process starts, or the machine does not let the run finish.
+    /// Runs a job in a new process and records its events. Returns `None` if no process starts, or the host machine
+    /// does not let the run finish.
     pub fn rerun(&mut self, job: Job) -> Option<Report> {
         self.run_isolated(job, Task::Recorded)
     }
 
-    /// Repeats a failed, simulated run, and returns it with the story and the page of the rerun.
+    /// Repeats a failed simulated run with recording, to add the events that led to the failure and an HTML page.
     pub fn explain(&mut self, run: Run) -> Report {
         // A run that damaged its process is not repeated, because many such runs take seconds. A run that left the
         // simulation is quick, and its abandoned thread does no harm in another process.
@@ -48,8 +49,8 @@ impl Pool {
     }
 }
 
-/// True if a check of the disks has ended the rerun before the first run failed. Only a recorded run checks every
-/// promise against the disk, so it finds a broken promise when that is made.
+/// True if `rerun` failed the persistence check before the time at which `first` failed. Only a recorded run checks the
+/// disk at every step that needs persisted state, so it finds such a bug sooner.
 pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {
     rerun.stats.elapsed < first.stats.elapsed && fails_disk_check(rerun)
 }
@@ -58,7 +59,7 @@ pub(super) fn fails_disk_check(run: &Run) -> bool {
     run.kind() == Some(Kind::PromisedBeforePersisted)
 }
 
-/// Returns the rule that `first` broke and when, if `cause` breaks another rule.
+/// Returns the rule that `first` broke and when, unless `cause` broke the same rule.
 pub(super) fn symptom(cause: &Run, first: &Run) -> Option<(Rule, Duration)> {
     let rule = |run: &Run| run.finding()?.rule;
     rule(first).filter(|own| Some(*own) != rule(cause)).map(|own| (own, first.stats.elapsed))

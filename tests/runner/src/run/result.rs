@@ -1,4 +1,5 @@
-//! The result of a job: a [`Run`] with its [`Outcome`], and a [`Report`] with what was found out about it later.
+//! Defines the result of a job: a [`Run`] with its [`Outcome`], and a [`Report`] with what was found out about it
+//! later.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use super::saved::Saved;
 use super::sources::quoted;
 use super::strictness;
 
-/// A run that is over. A worker process sends a `Run<()>`, because its pool knows the job.
+/// The result of running one test with one seed. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Run<J = Job> {
@@ -25,9 +26,9 @@ pub struct Run<J = Job> {
     pub job: J,
     /// Whether the run passed.
     pub outcome: Outcome,
-    /// What the run has measured.
+    /// The measurements of the run, such as times, steps and RPCs.
     pub stats: Stats,
-    /// What the run has done to its process.
+    /// The state in which the run left its process: intact, damaged or dead.
     pub process: ProcessState,
     /// The first of each distinct warning that did not end the run, in the order in which they were found.
     pub warnings: Vec<Finding>,
@@ -35,7 +36,7 @@ pub struct Run<J = Job> {
     pub remarks: Vec<String>,
     /// The faults that the test has injected, one per line.
     pub faults: Vec<String>,
-    /// The decisions that were taken. The run of a plain seed does not list them.
+    /// The random decisions of the run, such as faults and preemptions. Only shrinking and `.run` files fill this in.
     pub decisions: Taken,
     /// What the run printed in a worker process, unless that was shown at once.
     #[serde(skip)]
@@ -50,9 +51,9 @@ pub enum Outcome {
     Passed,
     /// A check failed, or the program panicked, hung or died.
     Failed(Box<Failure>),
-    /// The test failed, but that counts as a pass: the test may need a fault that shrinking has left out.
+    /// The test failed, but the run counts as a pass, because the test may rely on a fault that shrinking has left out.
     Excused(Violation),
-    /// The machine did not let the run finish, for this reason.
+    /// The run has no verdict, because the host machine did not let it finish. The string says why.
     Unknown(String),
 }
 
@@ -62,9 +63,9 @@ pub enum Outcome {
 pub struct Failure {
     /// The check that failed, with its facts.
     pub finding: Finding,
-    /// The step during which it was found.
+    /// The thread, time and source line of the step in which the failure was found.
     pub caused_by: Option<CausedBy>,
-    /// The run reached a limit of the machine. Another time, that may happen earlier, later, or not at all.
+    /// True if the run hit a limit that depends on the host machine, so that a rerun may end differently.
     pub depends_on_machine: bool,
     /// The last notes that the program has left with `labsim::note!`.
     pub notes: Vec<Note>,
@@ -95,26 +96,26 @@ pub struct CausedBy {
     pub at: Duration,
     /// The source line, if one is to blame.
     pub place: Option<String>,
-    /// The stack of a panic, if it was asked for.
+    /// The backtrace of a panic, if one was requested.
     pub backtrace: Option<String>,
 }
 
 /// The state in which a run has left its process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum ProcessState {
-    /// The process can make further runs.
+    /// The process is undamaged, and can run further jobs.
     #[default]
     Intact,
     /// The OS thread of the run could not be ended. It still spins or sleeps, with every lock that it holds.
     ThreadAbandoned,
     /// The process has to end, through `labsim::exit`.
     MustExit {
-        /// The OS thread of the run was abandoned too.
+        /// True if the process also has a run's OS thread that could not be ended.
         is_thread_abandoned: bool,
     },
     /// The process died or was killed. Only the run's output and its wall time are known.
     Died {
-        /// How many runs the process had made before. Each may have left something behind.
+        /// How many runs the process had completed before. Each of them may have left state behind.
         runs_before: u64,
     },
 }
@@ -145,25 +146,25 @@ impl ProcessState {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Stats {
-    /// The run was made on OS threads, so no seed reproduces it.
+    /// True if the test ran on OS threads, so that no seed reproduces the run.
     pub is_real: bool,
     /// The number of servers.
     pub servers: usize,
-    /// The virtual time that passed; on OS threads, the real time.
+    /// The simulated time that the run took, or the real time if it ran on OS threads.
     pub elapsed: Duration,
     /// The wall time that passed.
     pub wall: Duration,
     /// The part of the wall time in which a worker process did not wait for a processor.
     pub usable: Duration,
-    /// The CPU time of the simulation's thread; in [`Mode::Twice`](super::Mode::Twice), of both runs.
+    /// The CPU time of the simulation's thread. In [`Mode::Twice`](super::Mode::Twice), it is the sum of both runs.
     pub cpu: Duration,
-    /// The number of steps of all threads.
+    /// The number of scheduling steps that all threads took together.
     pub steps: u64,
-    /// The number of calls.
+    /// The number of RPCs that were sent.
     pub rpcs: u64,
     /// The bytes that crossed the network.
     pub bytes: u64,
-    /// The digest of every step.
+    /// A hash over every scheduling step, which shows whether two runs were identical.
     pub hash: u64,
     /// The coverage goals that the run has reached.
     pub goals: BTreeSet<Goal>,
@@ -171,7 +172,7 @@ pub struct Stats {
     pub usage: BTreeMap<String, ResourceUsage>,
 }
 
-/// How a run fails, without the facts that differ from run to run. A shrunk run has the signature of its original.
+/// The identity of a failure, without the details that vary between runs. Shrinking must preserve it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct FailureSignature {
     finding: Signature,
@@ -188,7 +189,7 @@ impl<J> Run<J> {
 }
 
 impl Run {
-    /// Makes a result of which only the outcome is known.
+    /// Creates a result that has only a job and an outcome, and no measurements.
     pub(crate) fn new(job: Job, outcome: Outcome) -> Self {
         Run { outcome, ..Run::<()>::default() }.with_job(job)
     }
@@ -234,12 +235,13 @@ impl Run {
         self.process == ProcessState::Intact && !self.depends_on_machine()
     }
 
-    /// True if a rerun would leave a record: the run has neither ended its process nor reached a limit of the machine.
+    /// True if a rerun can be recorded: the run neither ended its process nor hit a limit of the host machine.
     pub(crate) fn can_be_recorded(&self) -> bool {
         !self.process.has_died() && !self.process.must_exit() && !self.depends_on_machine()
     }
 
-    /// Returns the test's complaint, if the test waited in vain after a fault was left out. Such a run proves nothing.
+    /// Returns the excused violation if the test timed out waiting after a fault was left out. Such a run proves
+    /// nothing.
     pub(crate) fn excused_wait(&self) -> Option<&Violation> {
         match &self.outcome {
             Outcome::Excused(violation) if violation.waited_since.is_some() => Some(violation),
@@ -276,19 +278,19 @@ impl Run {
 pub struct Report<J = Job> {
     /// The run that is reported. After shrinking, this is the shrunk run.
     pub run: Run<J>,
-    /// The file with the run's decisions, unless it is the run of a plain seed.
+    /// The `.run` file with the run's decisions, or `None` if the seed alone determines the run.
     pub saved: Option<Saved>,
-    /// The run from which this run was shrunk.
+    /// The duration and the decisions of the run before shrinking, if it was shrunk.
     pub original: Option<Original>,
     /// The events that led to the failure, if the run was recorded.
     pub story: Option<Story>,
-    /// The path of the run's page, from the root of the workspace.
+    /// The path of the run's HTML page, relative to the root of the workspace.
     pub page: Option<String>,
-    /// When each fault ended, in the run of a file.
+    /// The time and the description of each repair of a fault, if the run was replayed from a `.run` file.
     pub repairs: Vec<(Duration, String)>,
-    /// The rule that the run breaks later, and when, if a check of the disks does not end it first.
+    /// The rule that the run would break later, and when, if the persistence check did not fail it first.
     pub symptom: Option<(Rule, Duration)>,
-    /// How the run ended in a process that made no other run, if it ended differently there.
+    /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
     pub isolated_ending: Option<String>,
 }
 
@@ -300,7 +302,7 @@ pub struct Original {
     pub elapsed: Duration,
     /// The decisions of the original run.
     pub decisions: Taken,
-    /// The search has shown that the shrunk run needs each of its decisions.
+    /// True if shrinking has shown that the shrunk run needs every one of its decisions in order to fail.
     pub is_fully_shrunk: bool,
 }
 
@@ -320,7 +322,7 @@ impl From<Run> for Report {
 }
 
 impl<J> Report<J> {
-    /// Replaces the job, which does not cross the pipe of a worker process.
+    /// Replaces the report's job. A worker strips the job before it sends the report, and the pool puts it back.
     pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
         let Self { run, saved, original, story, page, repairs, symptom, isolated_ending } = self;
         Report { run: run.with_job(job), saved, original, story, page, repairs, symptom, isolated_ending }
@@ -341,7 +343,7 @@ impl Report {
 
 #[cfg(test)]
 impl Run {
-    /// Makes the result of a lab test that ends with this finding, or passes.
+    /// Builds a sample result for unit tests, which fails with `finding`, or passes if there is none.
     pub(crate) fn sample(test: &str, seed: u64, finding: Option<Finding>) -> Self {
         let case = super::TestCase::find(&grading::suites::Registry::labs(), test).expect("the test exists");
         Self::new(Job { case, ..Job::new(case.test, seed) }, finding.map_or(Outcome::Passed, Outcome::from))

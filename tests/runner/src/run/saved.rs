@@ -1,4 +1,4 @@
-//! Runs that are saved as `.run` files: a seed, and the decisions that shrinking has kept.
+//! Reads and replays `.run` files, each of which holds a seed and the decisions that shrinking has kept.
 
 use std::path::{Path, PathBuf};
 
@@ -15,20 +15,20 @@ use super::result::Report;
 use super::sources::root;
 use crate::units::seconds;
 
-/// The folders of a student's runs, from the root of a workspace.
+/// The folders in which a student keeps `.run` files, relative to the root of the workspace.
 const FOLDERS: [&str; 2] = ["raft/runs", "kvraft/runs"];
 
 /// A `.run` file with its path.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Saved {
-    /// The path, from the working folder or from the root of the workspace.
+    /// The path of the `.run` file, relative to the working folder or to the root of the workspace.
     pub path: String,
     /// The contents of the file.
     pub file: RunFile,
 }
 
 impl Saved {
-    /// Reads a file. Reports name files from the root of the workspace, so it is looked for there too.
+    /// Reads a `.run` file. The path may also be relative to the workspace root, as it is in reports.
     ///
     /// # Errors
     ///
@@ -58,7 +58,7 @@ impl Saved {
         paths.iter().map(read).collect()
     }
 
-    /// Returns the job that the file is a run of, or says that the registry has no such test.
+    /// Returns the job (test and seed) that the file names, or an error if the registry has no such test.
     pub(crate) fn find_job(&self, registry: &Registry, strictness: Strictness) -> Result<Job, String> {
         let Self { path, file: RunFile { test, seed, .. } } = self;
         let case = TestCase::find(registry, test).ok_or_else(|| {
@@ -67,17 +67,17 @@ impl Saved {
         Ok(Job { case, seed: *seed, strictness })
     }
 
-    /// True if the file is a run of this test, or of one of its scenarios.
+    /// True if the file was saved from `test`, or from one of its scenarios.
     pub fn is_of(&self, test: &LabTest) -> bool {
         self.file.test == test.name || self.file.test.split(' ').next() == Some(test.name)
     }
 
-    /// True if the file is a run of this scenario; or, for a whole test, of any of its scenarios.
+    /// True if the file was saved from `case`. A whole test also matches the files of its scenarios.
     pub(crate) fn belongs_to(&self, case: TestCase) -> bool {
         if case.scenario.is_some() { self.file.test == case.to_string() } else { self.is_of(case.test) }
     }
 
-    /// Makes the run in this process, with the record on.
+    /// Replays the file in this process, and records the events.
     pub(crate) fn record(&self, job: Job) -> (Report, Record) {
         let trial = Trial::whole(self.file.kept.clone());
         let (mut report, record) = once::record(Job { seed: self.file.seed, ..job }, Some(&trial));
@@ -96,7 +96,7 @@ impl Saved {
         (report, record)
     }
 
-    /// Returns this run without the decision that it needs in order to fail, if such a decision is known.
+    /// Returns a copy of this saved run without one decision that it needs in order to fail, if one is known.
     pub fn neighbour(&self) -> Option<Self> {
         let mut other = self.clone();
         let name = other.file.neighbour.take()?;
@@ -104,7 +104,8 @@ impl Saved {
         other.file.kept.names.remove(&name).then_some(other)
     }
 
-    /// Makes the run and its neighbour. The file in the result says what happened in them.
+    /// Replays the file with and without a decision that its failure needs, and describes both runs in the returned
+    /// file.
     pub(crate) fn describe(&self, job: Job) -> Report {
         let (report, record) = self.record(job);
         let Report { run, story, .. } = &report;

@@ -1,14 +1,14 @@
-//! Seeds as they are written: `17`, `0x11`, `20` for 0..20, `100..200`.
+//! Parses seeds, such as `17` or `0x11`, and seed ranges, such as `100..200`, or `20` for `0..20`.
 
-/// The greatest seed that is read: a range has to end after it.
+/// The greatest seed that the parser accepts. It is below `u64::MAX`, so that a half-open range can include it.
 const SEED_MAX: u64 = u64::MAX - 1;
 
-/// Consecutive seeds; `end` is excluded.
+/// A range of consecutive seeds, from `first` up to but not including `end`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SeedRange {
     /// The first seed.
     pub first: u64,
-    /// The seed after the last seed.
+    /// The exclusive end of the range.
     pub end: u64,
 }
 
@@ -43,7 +43,7 @@ impl std::fmt::Display for SeedRange {
 impl std::str::FromStr for SeedRange {
     type Err = String;
 
-    /// Reads `N` as 0..N, and `A..B`, without B.
+    /// Parses `N` as the range `0..N`, and `A..B` as a range that excludes `B`.
     fn from_str(text: &str) -> Result<Self, String> {
         let range = match text.split_once("..") {
             None => Self { first: 0, end: parse_seed(text)? },
@@ -64,11 +64,11 @@ impl std::str::FromStr for SeedRange {
     }
 }
 
-/// Reads a seed, decimal or with `0x`.
+/// Parses a seed in decimal, or in hexadecimal with the prefix `0x`.
 ///
 /// # Errors
 ///
-/// If the text is not a number, or does not fit in 64 bits.
+/// If the text is not a number, or is not less than `u64::MAX`.
 pub fn parse_seed(text: &str) -> Result<u64, String> {
     parse_up_to(text, SEED_MAX)
 }

@@ -1,4 +1,4 @@
-//! Shrinks a failed run: labsim chooses the trials, and a pool of workers makes them.
+//! Shrinks a failed run. labsim's search picks the candidate runs (trials), and a pool of workers executes them.
 
 use std::time::Duration;
 
@@ -16,27 +16,29 @@ use super::result::{Original, Outcome, Report, Run};
 use super::saved::Saved;
 use super::sources::root;
 
-/// The overhead of a trial in steps: the worker's request and reply, and setting up a cluster.
+/// The fixed cost of one candidate run in the shrinking budget, in steps. It covers the worker's messages and the
+/// cluster's setup.
 const RUN_STEPS: u64 = 1000;
-/// The overhead of a call in steps.
+/// The number of steps that each RPC is charged in the shrinking budget.
 const CALL_STEPS: u64 = 5;
-/// The overhead of a call in steps, if a server is started from a copy of the disk to check each promise.
+/// The number of steps that each RPC is charged if the persistence check is on, which starts a server from a copy of
+/// the disk.
 const CHECKED_CALL_STEPS: u64 = 70;
-/// How many bytes of messages cost as much as a step.
+/// How many bytes of messages count as one step in the shrinking budget.
 const BYTES_PER_STEP: u64 = 50;
 
 /// How much shrinking may cost.
 #[derive(Clone, Copy, Debug)]
 pub struct ShrinkBudget {
-    /// The number of steps of all trials together.
+    /// The limit on the steps of all candidate runs together.
     pub steps: u64,
-    /// The CPU time of all trials, for programs whose steps are very slow. A search that reaches this limit depends on
-    /// the machine.
+    /// The limit on the CPU time of all candidate runs, for programs with very slow steps. If a search reaches it, the
+    /// result depends on the machine.
     pub cpu: Duration,
 }
 
 impl ShrinkBudget {
-    /// The budget for the run in a report: about two seconds of CPU time.
+    /// The budget for shrinking a run automatically for its report, which takes about two seconds of CPU time.
     pub const REPORT: Self = Self { steps: 4_000_000, cpu: Duration::from_secs(20) };
 }
 
@@ -44,13 +46,13 @@ impl ShrinkBudget {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ShrinkResult {
-    /// The smallest run that was found, with its file.
+    /// The report of the smallest failing run that was found, with its `.run` file.
     pub report: Report,
     /// How many runs were tried.
     pub trials: u64,
-    /// The CPU time of all trials.
+    /// The CPU time that all candidate runs used together.
     pub cpu: Duration,
-    /// The run needs each of its decisions in order to fail.
+    /// True if the shrunk run needs every one of its decisions in order to fail.
     pub is_minimal: bool,
     /// The exit code for the signal that has ended the search.
     pub signal: Option<u8>,
@@ -60,26 +62,28 @@ pub struct ShrinkResult {
 pub(crate) struct Search<'a> {
     pool: &'a mut Pool,
     kept: Kept,
-    /// The run to be shrunk, in which every promise was checked against the disk.
+    /// The failed run that is being shrunk, as repeated with all persistence checks on.
     pub(crate) original: Run,
     budget: ShrinkBudget,
     cpu: Duration,
-    /// Shows the progress to a user. If it is set, a signal ends only the search, which still has a result.
+    /// The callback that shows progress to a user. If it is set, a signal ends only the search, which still has a
+    /// result.
     pub(crate) on_progress: Option<ProgressCallback<'a>>,
 }
 
-/// Receives the number of steps that are spent, and the best run so far.
+/// A callback that receives the number of steps spent on shrinking, and the smallest failing run so far.
 type ProgressCallback<'a> = &'a dyn Fn(u64, &TrialResult);
 
 impl<'a> Search<'a> {
-    /// Makes the run to be shrunk. None after a signal, or if the machine does not let the run finish.
+    /// Starts a search by repeating the run to be shrunk. Returns `None` after a signal, or if the host machine does
+    /// not let the run finish.
     pub(crate) fn begin(pool: &'a mut Pool, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
         let task = Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None };
         let original = pool.run_batch(job, vec![task])?.pop()?.run;
         Some(Self { pool, kept, original, budget, cpu: Duration::ZERO, on_progress: None })
     }
 
-    /// Shrinks the run, and writes no file. None if the smallest run does not fail again in a new process.
+    /// Shrinks the run, without writing a file. Returns `None` if the shrunk run does not fail again in a new process.
     pub(crate) fn finish(mut self, path: &str) -> Option<ShrinkResult> {
         let job = self.original.job;
         let shrunk = shrink(self.kept.clone(), self.judge(&self.original), self.budget.steps, &mut self);
@@ -101,7 +105,7 @@ impl<'a> Search<'a> {
         run.failure_signature() == self.original.failure_signature()
     }
 
-    /// Translates the run of a trial for labsim's search.
+    /// Converts the result of a candidate run into the verdict and the cost that labsim's search needs.
     fn judge(&self, run: &Run) -> TrialResult {
         let rule = self.original.finding().and_then(|finding| finding.rule).map(Rule::id);
         let verdict = match &run.outcome {
@@ -147,7 +151,7 @@ impl Runner for Search<'_> {
 }
 
 impl Pool {
-    /// Shrinks the failed run of a plain seed for a report, and writes the file of the shrunk run.
+    /// Shrinks the failed run of a seed within the budget for reports, and writes the result to a `.run` file.
     ///
     /// None if the run has no decision, damaged its process, or does not repeat; or if the file cannot be written.
     pub fn shrink(&mut self, run: &Run) -> Option<ShrinkResult> {

@@ -1,4 +1,4 @@
-//! Checks whether this program was built from the sources around it.
+//! Checks whether this program was built from the source files of the workspace in which it is run.
 //!
 //! A program of the labs runs the Raft that was compiled into it. If the program was installed, or built for another
 //! workspace that shares the target folder, that is not its caller's Raft: an empty one would be graded 20 of 20. So
@@ -23,32 +23,32 @@ fn compiled_packages() -> Vec<Package<'static>> {
     packages(STUDENTS.first().map_or("", |student| student.sources()))
 }
 
-/// A crate as it was compiled.
+/// The source files of a package, as the build script listed them when this program was compiled.
 struct Package<'a> {
     name: &'a str,
-    /// When the list was made. Cargo regards older files as compiled.
+    /// The time at which the build script listed the files. Cargo regards older files as already compiled.
     at: SystemTime,
-    /// Digests, and paths from the root of the workspace.
+    /// The hash of each source file, and its path from the root of the workspace.
     files: Vec<(u64, &'a str)>,
 }
 
-/// How a Raft differs from the one that this program runs.
+/// How the source files on disk differ from those that this program was built from.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Difference {
-    /// The folder that has the other Raft.
+    /// The folder whose source files were compared with the compiled ones.
     root: PathBuf,
-    /// The folder is a workspace, so a build is possible there.
+    /// True if `root` is a whole workspace, so that cargo can build there.
     is_workspace: bool,
-    /// The files that differ, by their paths from there.
+    /// The paths of the files that differ, relative to `root`.
     files: Vec<String>,
-    /// The crates whose changes cargo does not notice.
+    /// The changed crates that cargo would not rebuild, because their files are older than the last build.
     missed_crates: BTreeSet<String>,
-    /// When the last change was saved.
+    /// The latest modification time among the files that differ.
     saved: Option<SystemTime>,
 }
 
 impl Difference {
-    /// True if cargo has built this program here just now, and all differences were saved in the meantime.
+    /// True if cargo has just built and started this program, and all differing files were saved during that build.
     pub fn is_of_late(&self) -> bool {
         let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(&self.root));
         let linked = std::env::current_exe().and_then(fs::metadata).and_then(|program| program.modified());
@@ -57,7 +57,7 @@ impl Difference {
             && linked.is_ok_and(|linked| self.saved.is_some_and(|saved| saved <= linked))
     }
 
-    /// True if cargo regards this program as built from the present files.
+    /// True if cargo would not rebuild some changed crate, because its files are older than the last build.
     pub fn is_missed_by_cargo(&self) -> bool {
         !self.missed_crates.is_empty()
     }
@@ -75,7 +75,7 @@ impl Difference {
         }
     }
 
-    /// The command that makes cargo build the changes that it would miss. `folder` is where it is typed.
+    /// Returns the `touch` command, to be typed in `folder`, that makes cargo rebuild the changes that it has missed.
     pub fn touch(&self, folder: &Path) -> String {
         let files = self.missed_crates.iter().map(|package| {
             let file = Path::new(package).join("src/lib.rs");
@@ -84,7 +84,7 @@ impl Difference {
         format!("touch {}", files.collect::<Vec<_>>().join(" "))
     }
 
-    /// Why a test that cargo has started is not run, and the remedy.
+    /// Returns the error for a `cargo test` binary that was built from other sources, with the command that fixes it.
     pub fn refusal_of_tests(&self) -> String {
         let here = std::env::current_dir().unwrap_or_default();
         format!(
@@ -94,7 +94,8 @@ impl Difference {
         )
     }
 
-    /// Why `lab` does not run here with these arguments, and the command that does what they ask for.
+    /// Returns the error for a `lab` that was built from other sources, with a command that runs `arguments` on the
+    /// current ones.
     pub fn refusal(&self, arguments: &[String]) -> String {
         let why = self.why("this `lab`");
         let words: Vec<_> = arguments.iter().map(|word| quoted(word)).collect();
@@ -142,8 +143,8 @@ pub(crate) fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
 
-/// The contents of a source file, by its path from the root of the workspace. None if it cannot be read, or has changed
-/// since this program was built.
+/// Reads a source file by its path from the workspace root. Returns `None` if it cannot be read, or has changed since
+/// this program was built.
 pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
     let bytes = fs::read(root()?.join(path)).ok()?;
     let packages = compiled_packages();
@@ -156,7 +157,7 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
     compiled_packages().iter().map(|package| (package.name, package.files.len())).collect()
 }
 
-/// The version of the tests, with a digest of their sources and the simulator's. A student's programs are not in it.
+/// Returns the version of the tests, with a hash of their sources and the simulator's, but not of the student's code.
 pub fn version() -> &'static str {
     static VERSION: LazyLock<String> = LazyLock::new(|| {
         let packages = compiled_packages();
@@ -167,7 +168,7 @@ pub fn version() -> &'static str {
     &VERSION
 }
 
-/// A digest of everything that can change a run. Programs with the same digest make the same runs.
+/// Returns a hash of all sources that can affect a run. Programs with the same hash give the same run for a seed.
 pub fn digest() -> &'static str {
     static DIGEST: LazyLock<String> = LazyLock::new(|| format!("{:016x}", digest_of_files(compiled_packages().iter())));
     &DIGEST
@@ -183,20 +184,20 @@ fn digest_of_files<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {
     hasher.finish()
 }
 
-/// A digest of the program itself. It changes with each build that differs in any way.
+/// Returns a checksum of this program's executable, which changes whenever the build differs in any way.
 pub fn digest_of_program() -> String {
     // With its debug information a program has some hundred megabytes, which a checksum reads in milliseconds.
     let bytes = std::env::current_exe().and_then(fs::read).unwrap_or_default();
     format!("{:08x}{:08x}", bytes.len() as u32, crc32fast::hash(&bytes))
 }
 
-/// How this program's Raft differs from the one around the working folder, or else from the one that cargo was asked to
-/// run. None if they are equal, or if there is no other Raft.
+/// Compares this program's sources with the files in the workspace that `root` finds. Returns `None` if they are equal,
+/// or if there is no workspace.
 pub fn difference() -> Option<Difference> {
     compare(&root()?, &compiled_packages())
 }
 
-/// True if there is any Raft, around the working folder or where cargo was asked to run one.
+/// True if the working folder, or the package that cargo runs, lies in a folder that has `raft/src/lib.rs`.
 pub fn has_raft() -> bool {
     root().is_some()
 }
@@ -207,12 +208,12 @@ pub fn root() -> Option<PathBuf> {
     folders.iter().flatten().find_map(|folder| root_above(folder))
 }
 
-/// The package that cargo runs, if it has started this program.
+/// Returns the folder of the package that cargo runs, if cargo has started this program.
 fn cargo_package() -> Option<PathBuf> {
     fs::canonicalize(std::env::var_os("CARGO_MANIFEST_DIR")?).ok()
 }
 
-/// The nearest folder with a Raft in it.
+/// Returns the nearest folder at or above `folder` that has `raft/src/lib.rs`.
 fn root_above(folder: &Path) -> Option<PathBuf> {
     folder.ancestors().find(|folder| folder.join("raft/src/lib.rs").is_file()).map(Path::to_owned)
 }
@@ -273,7 +274,7 @@ mod tests {
 
     const HOUR: Duration = Duration::from_secs(3600);
 
-    /// A workspace with a Raft and a service, and the list of a program that was built from it an hour ago.
+    /// Creates a fake workspace, and returns it with the source list of a program that was built from it an hour ago.
     fn built(name: &str) -> (PathBuf, String) {
         let root = std::env::temp_dir().join(format!("raftlab-sources-{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&root);
@@ -291,7 +292,7 @@ mod tests {
         (root, list)
     }
 
-    /// Writes a file, as if that had happened this long ago.
+    /// Writes a file, and sets its modification time to `ago` before now.
     fn save(root: &Path, name: &str, text: &str, ago: Duration) {
         let path = root.join(name);
         fs::create_dir_all(path.parent().expect("it is in a folder")).expect("there is room");
@@ -336,7 +337,7 @@ mod tests {
         fs::remove_dir_all(root).expect("it can go");
     }
 
-    /// A student may hand in nothing but two folders.
+    /// The sources are also compared if a student hands in only source folders, without a workspace.
     #[test]
     fn a_raft_without_a_workspace_is_one_too() {
         let (root, list) = built("handed-in");

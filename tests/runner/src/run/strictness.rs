@@ -1,9 +1,9 @@
-//! Strictness as it is written: `--strict`, `--strict=CODE`, and the variable `LAB_STRICT`.
+//! Parses and formats the setting that makes warnings fail a run: `--strict`, `--strict=CODE` or `LAB_STRICT`.
 
 use grading::check::{Class, Code};
 use grading::watch::Strictness;
 
-/// Reads `1` for all warnings, `0` for none, or the code of a warning.
+/// Parses a strictness: `1` makes all warnings fail a run, `0` none, and the code of a warning only that one.
 pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
     match (text, Code::from_name(text)) {
         ("1" | "true", _) => Ok(Strictness::Strict),
@@ -23,7 +23,7 @@ pub(crate) fn value(strictness: Strictness) -> Option<&'static str> {
     }
 }
 
-/// Returns the flag that asks for this strictness, after a space. It is empty for the default.
+/// Returns the `--strict` flag for this strictness, with a leading space. It is empty for the default.
 pub(crate) fn flag(strictness: Strictness) -> String {
     match strictness {
         Strictness::Lenient => String::new(),

@@ -12,22 +12,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::units::seconds;
 
-/// In how many processes two runs of one seed were made, which limits the possible causes of a difference.
+/// Whether two runs of one seed shared a process, which narrows down why they can differ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Processes {
-    /// One process made both runs.
+    /// Both runs took place in the same process.
     One,
     /// Each run had a process of its own.
     Two,
 }
 
-/// A switch to a thread.
+/// One step of a trace, in which the scheduler switches to a thread.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Step {
     hash: u64,
     nanos: u64,
     thread: u32,
-    /// The thread's name, and the place where it goes on.
+    /// The thread's name, and the source location at which it resumes.
     who: String,
 }
 
@@ -53,8 +53,8 @@ fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<Step>>> {
     steps.map(|step| step.map_err(io::Error::from)).chain([Err(io::ErrorKind::UnexpectedEof.into())])
 }
 
-/// Describes the first difference of two recordings, and where to look for its cause. An error means that one of them
-/// ends in the middle, because its run did.
+/// Describes the first difference between two traces, and where to look for its cause. Fails if a trace is truncated,
+/// because its run ended abruptly.
 pub(super) fn first_difference(one: impl Read, other: impl Read, processes: Processes) -> io::Result<String> {
     let mut before = "nobody had run before".to_owned();
     for (switch, (a, b)) in steps(one).zip(steps(other)).enumerate() {
@@ -87,7 +87,7 @@ pub(super) fn first_difference(one: impl Read, other: impl Read, processes: Proc
     Ok("traced, the two were the same: something outside labsim decides, and rarely".to_owned())
 }
 
-/// The usual causes of differences between two runs of a program that bypasses labsim.
+/// Returns the usual causes of nondeterminism in a program that bypasses labsim, as text for a report.
 fn usual_causes(processes: Processes) -> &'static str {
     // Elsewhere std obeys the seed too: `labsim::interpose!`.
     let std_obeys = cfg!(all(target_os = "linux", target_env = "gnu"));
@@ -116,7 +116,7 @@ mod tests {
 
     use super::*;
 
-    /// A trace of steps, each with its thread, place, time and hash.
+    /// Builds a serialized trace from steps, each given as its thread, source location, time and hash.
     fn recorded(steps: &[(u32, &'static Location<'static>, u64, u64)]) -> Vec<u8> {
         let step = |&(thread, place, nanos, hash): &(u32, _, u64, u64)| TraceStep { hash, nanos, thread, place };
         let threads = vec!["main".into(), "other".into()];

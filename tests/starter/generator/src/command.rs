@@ -1,4 +1,4 @@
-//! The command `lab starter`, of the installed program and of the repository with the solution.
+//! Implements `lab starter`, which creates or updates a student's workspace, from a clone or from embedded files.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -17,18 +17,18 @@ pub struct StarterArguments {
     /// The folder to make; it must not exist yet, or be empty
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The parts that the student writes, as 2a,2b. A crate that they need, and in which none of them
-    /// is written, is given solved: 3a,3b gives Raft [default: all]
+    /// The parts that the student writes, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives
+    /// Raft [default: all]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
-    /// Bring a workspace that is there to today's tests. The student's own files stay
+    /// Update an existing workspace to the current tests. The student's own files stay
     #[arg(long, conflicts_with = "parts")]
     update: bool,
 }
 
 impl StarterArguments {
-    /// Makes the workspace from these files, or updates it. `clone` is the folder that they are from, if they are
-    /// not carried by a program: no workspace is made in it.
+    /// Creates or updates a student's workspace from `sources`. `clone` is the repository that they were read from, if
+    /// any, and the workspace must lie outside it.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
         let all: Vec<String> = sources.course()?.parts.into_iter().map(|part| part.name).collect();
         let starter =
@@ -46,7 +46,7 @@ impl StarterArguments {
         ))
     }
 
-    /// The absolute path of the workspace's folder, which must not lie in the clone.
+    /// Returns the absolute path of the workspace's folder, or an error if it lies inside the repository `clone`.
     fn folder_outside_of(&self, clone: Option<&Path>) -> Result<PathBuf, String> {
         let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
         let folder = resolved(&here.join(&self.folder));
@@ -72,7 +72,8 @@ impl StarterArguments {
     }
 }
 
-/// Says which files of a clone are not handed out, or that none is left out.
+/// Warns about files that are left out because git does not track them, or that everything is handed out if there is no
+/// git repository.
 fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     match sources.untracked.as_deref() {
         None if clone.is_some() => {
@@ -86,14 +87,14 @@ fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     }
 }
 
-/// Prints to standard output, which may be closed or full.
+/// Prints to standard output, and returns an error instead of panicking if that is closed or full.
 fn print(text: &str) -> Result<(), String> {
     let mut out = std::io::stdout().lock();
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
     written.map_err(|error| format!("what there is to say cannot be written: {error}"))
 }
 
-/// A folder in a form that a shell reads as one word, whatever its name is.
+/// Quotes the path of a folder so that a shell reads it as one word.
 fn shell_word(folder: &Path) -> String {
     let name = folder.as_os_str();
     // `cd` would take such a name for an option.
@@ -106,7 +107,7 @@ fn shell_word(folder: &Path) -> String {
     }
 }
 
-/// The real path of a folder, as far as the folder exists: `..` and links are resolved.
+/// Resolves `..` and symbolic links in the part of a path that exists, and keeps the rest as it is.
 fn resolved(folder: &Path) -> PathBuf {
     let there = folder.ancestors().find_map(|part| Some((part, part.canonicalize().ok()?)));
     let Some((part, real)) = there else { return folder.to_owned() };

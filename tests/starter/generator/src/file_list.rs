@@ -1,4 +1,5 @@
-//! The list of what a starter was given. An update removes only what this list names and a new starter lacks.
+//! Reads and writes the list of files that a student's workspace was given. An update removes only files on this list
+//! that a new workspace lacks.
 //!
 //! The first line has the version of the format. Each other line is the path of a file. After the path of a manifest
 //! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`.
@@ -10,17 +11,17 @@ use std::path::{Component, Path, PathBuf};
 
 use crate::{Files, manifest, merge};
 
-/// The path of the list in a starter.
+/// The path of the list of handed-out files in a student's workspace.
 pub(crate) const FILE_LIST: &str = "tests/handed-out.txt";
 const HEADER: &str = "# The files that `lab starter` has written, for `--update`. Version 1";
-/// Everything that was handed out before starters had a list. This file is frozen.
+/// The list of handed-out files that is assumed for old workspaces, which have no list of their own. It is frozen.
 const FORMER: &str = include_str!("former.txt");
 
 /// The files that were handed out, each with its keys if it is a manifest.
 pub(crate) struct FileList(pub(crate) BTreeMap<PathBuf, BTreeSet<String>>);
 
 impl FileList {
-    /// The text of the list of these files.
+    /// Formats the list of handed-out files for `files`, with the keys of each manifest.
     pub(crate) fn text_of(files: &Files) -> Result<String, String> {
         let mut text = format!("{HEADER}\n");
         for path in files.keys() {
@@ -34,7 +35,7 @@ impl FileList {
         Ok(text)
     }
 
-    /// The list of the workspace in `folder`. None if the workspace has no list.
+    /// Reads the list of handed-out files from the workspace in `folder`. Returns `None` if it has no list.
     pub(crate) fn read(folder: &Path) -> Result<Option<Self>, String> {
         let path = folder.join(FILE_LIST);
         let list = match fs::read_to_string(&path) {
@@ -45,7 +46,7 @@ impl FileList {
         list.map_err(|error| format!("{}: {error}; restore the file with git, or use a newer `lab`", path.display()))
     }
 
-    /// The list that stands in for a workspace without a list.
+    /// Returns the list of handed-out files that is assumed for an old workspace without a list of its own.
     pub(crate) fn former() -> Self {
         Self::parse(FORMER).expect("former.txt is a list")
     }

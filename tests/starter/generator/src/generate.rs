@@ -1,4 +1,4 @@
-//! The files that a student begins with.
+//! Assembles the files of a starter, which is the workspace that a student begins with.
 //!
 //! A student's crates begin with the files of their `skeleton` folders. These are crates of the repository too, so
 //! the given code is known to compile. Most other files are copied.
@@ -12,10 +12,10 @@ use crate::file_list::{FILE_LIST, FileList};
 use crate::sources::{Files, Sources, TEMPLATES};
 use crate::{manifest, pages, rust_files};
 
-/// A page that shows the solution of Raft in a debugger.
+/// The path of the debugger guide, which quotes source lines of the Raft solution.
 const DEBUGGER: &str = "labsim/docs/debugger.md";
 
-/// A student's workspace that is not written yet.
+/// The files of a student's workspace, held in memory before they are written to disk.
 #[derive(Clone, Debug)]
 pub struct Starter {
     files: Files,
@@ -23,8 +23,8 @@ pub struct Starter {
 }
 
 impl Starter {
-    /// A workspace for the parts with these names. A crate that they need, and in which none of them is written, is
-    /// given solved.
+    /// Assembles a workspace in which the student writes the named parts. A crate that they only depend on is given
+    /// solved.
     ///
     /// # Errors
     ///
@@ -78,7 +78,7 @@ impl Starter {
         Ok(())
     }
 
-    /// Removes the pages of a crate's parts that the student does not write, and what its README says about them.
+    /// Removes the handouts of a crate's parts that the student does not write, and adapts the crate's README.
     fn fit_pages(&mut self, course: &Course, package: &str, is_solved: bool) -> Result<(), String> {
         let readme = format!("{package}/README.md");
         let of_crate = course.parts.iter().filter(|part| part.package == package);
@@ -108,7 +108,7 @@ impl Starter {
         self.edit(&format!("{package}/Cargo.toml"), manifest::without_library_tests)
     }
 
-    /// Removes all files of a folder, and returns them by their paths from there.
+    /// Removes all files in `folder` from the starter, and returns them by their paths relative to it.
     fn take(&mut self, folder: &str) -> Files {
         let (taken, kept): (Files, Files) =
             std::mem::take(&mut self.files).into_iter().partition(|(path, _)| path.starts_with(folder));
@@ -125,7 +125,7 @@ impl Starter {
     }
 }
 
-/// Refuses marks such as `// BEGIN 2A`: an instructor who adds them expects the text between them to be taken out.
+/// Fails if a file has a marker such as `// BEGIN 2A`, since its author expects the marked solution to be removed.
 fn refuse_marks(files: &Files) -> Result<(), String> {
     let is_mark = |line: &str| {
         let comment = ["// BEGIN ", "# BEGIN ", "<!-- BEGIN "].iter().find_map(|mark| line.trim().strip_prefix(mark));
@@ -145,7 +145,7 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
     ))
 }
 
-/// The crates that are given solved to a student of these parts: the parts need them, and none is written in them.
+/// Returns the crates that the student gets solved: those that `parts` depend on, and that hold none of `parts`.
 fn solved_crates<'a>(course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<&'a str>, String> {
     let (mut solved, mut due) = (BTreeSet::new(), parts.to_vec());
     while let Some(part) = due.pop() {

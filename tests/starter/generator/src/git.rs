@@ -1,13 +1,13 @@
-//! Calls of git.
+//! Runs git commands, and lists the files that git tracks.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Runs git in `folder`, and returns its output or its complaint. Git looks at no other folder: inside a git hook,
-/// variables point to the hook's repository, and git would change that repository.
+/// Runs git in `folder`, and returns its output or its error text. It first clears the variables that a git hook sets,
+/// which would make git change the hook's repository.
 pub(crate) fn git(folder: &Path, arguments: &[&str]) -> std::io::Result<Result<String, String>> {
-    /// The variables in the list of `git rev-parse --local-env-vars` that give the place of a repository.
+    /// The environment variables from `git rev-parse --local-env-vars` that tell git where a repository is.
     const PLACES: [&str; 8] = [
         "GIT_DIR",
         "GIT_WORK_TREE",
@@ -49,7 +49,7 @@ mod tests {
 
     use super::*;
 
-    /// A workspace whose repository git cannot read is not handed out with all of its files.
+    /// A repository that git cannot read is an error, so that its untracked files are not handed out.
     #[test]
     fn a_damaged_repository_is_an_error() {
         let folder = std::env::temp_dir().join(format!("raftlab-tracked-{}", std::process::id()));

@@ -1,4 +1,4 @@
-//! The `Cargo.toml` files of a workspace, and its `Cargo.lock`.
+//! Trims the `Cargo.toml` files and the `Cargo.lock` to what a student's workspace contains.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -8,13 +8,13 @@ use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value, value};
 
 use crate::Files;
 
-/// The number of the handout whose demands a new starter has to meet.
+/// The version of the assignment's requirements that a new student workspace has to meet.
 const HANDOUT: i64 = 3;
-/// Lists of programs, tests and the like, each with the folder of its files.
+/// The kinds of Cargo targets, each with the folder in which cargo looks for their files.
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
-/// Makes these files a workspace of their own: the manifests name only packages and programs that are there.
+/// Rewrites the manifests and the lock file in `files`, so that they name only packages and targets that are present.
 pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), String> {
     let has = |folder: &str| files.contains_key(&Path::new(folder).join("Cargo.toml"));
     let mut workspace = read(files, Path::new("Cargo.toml"))?;
@@ -52,7 +52,7 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     Ok(())
 }
 
-/// The path from the workspace to a file that the manifest in `folder` names, without any `..`.
+/// Joins `folder` and a path from the manifest in it, and resolves each `..` without touching the disk.
 pub(crate) fn within(folder: &Path, file: &Path) -> PathBuf {
     let mut path = folder.to_owned();
     for component in file.components() {
@@ -63,7 +63,7 @@ pub(crate) fn within(folder: &Path, file: &Path) -> PathBuf {
     path
 }
 
-/// A manifest with the unit tests and doctests of its library turned off.
+/// Returns the text of a manifest with the unit tests and the doctests of its library turned off.
 pub(crate) fn without_library_tests(text: &str) -> String {
     let Ok(mut manifest) = text.parse::<DocumentMut>() else { return text.to_owned() };
     if let Ok(library) = table(&mut manifest, "lib") {
@@ -73,7 +73,7 @@ pub(crate) fn without_library_tests(text: &str) -> String {
     manifest.to_string()
 }
 
-/// Removes programs, tests and the like without a file.
+/// Removes the targets from a manifest whose source files do not exist, according to `has`.
 pub(crate) fn keep_targets(manifest: &mut DocumentMut, has: &dyn Fn(&Path) -> bool) {
     for (kind, folder) in TARGETS {
         let Some(list) = manifest.get_mut(kind).and_then(Item::as_array_of_tables_mut) else { continue };
@@ -93,7 +93,7 @@ pub(crate) fn keep_targets(manifest: &mut DocumentMut, has: &dyn Fn(&Path) -> bo
     }
 }
 
-/// A `Cargo.lock` with only these packages of the workspace, and what they need.
+/// Returns the `Cargo.lock` with only the packages in `members` and their transitive dependencies.
 fn pruned(mut lock: DocumentMut, members: &BTreeSet<String>) -> Result<DocumentMut, String> {
     let all = lock.get("package").and_then(Item::as_array_of_tables).into_iter().flatten();
     let all: Vec<Table> = all.cloned().collect();
@@ -118,7 +118,7 @@ fn pruned(mut lock: DocumentMut, members: &BTreeSet<String>) -> Result<DocumentM
     Ok(lock)
 }
 
-/// The names of the packages with these files.
+/// Returns the names of the packages whose manifests are in `files`.
 fn names_in(files: &Files) -> Result<BTreeSet<String>, String> {
     let mut names = BTreeSet::new();
     for path in files.keys().filter(|path| path.ends_with("Cargo.toml")) {

@@ -17,7 +17,7 @@ pub(crate) fn keys(manifest: &Table) -> Vec<String> {
     keys
 }
 
-/// Keeps the entries of a table whose [`keys`] are accepted, and removes the tables that are empty then.
+/// Keeps the entries of a table whose [`keys`] `keep` accepts, and removes the tables that this leaves empty.
 fn retain(table: &mut Table, prefix: &str, keep: &mut dyn FnMut(String) -> bool) {
     table.retain(|name, item| match item {
         Item::Table(table) if !prefix.ends_with("dependencies.") => {
@@ -33,7 +33,7 @@ fn retain(table: &mut Table, prefix: &str, keep: &mut dyn FnMut(String) -> bool)
     });
 }
 
-/// A newer `Cargo.toml` or `Cargo.lock` with everything that somebody has added to the older file.
+/// Returns the `newer` text of a `Cargo.toml` or `Cargo.lock`, with the student's additions to `older` merged in.
 ///
 /// `is_ours` says whether a key of the older file was handed out. `has` says whether a file or folder is there, seen
 /// from the manifest.
@@ -72,7 +72,7 @@ fn lines_by_table(text: &str) -> Vec<BTreeSet<&str>> {
     text.split("\n[").map(|table| table.lines().collect()).collect()
 }
 
-/// Adds to a table what only `other` has.
+/// Copies the entries that only `other` has into the TOML table `to`, recursively.
 fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
     for (name, item) in other {
         let (key, _) = other.get_key_value(name).expect("it was listed just now");
@@ -91,7 +91,7 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
     }
 }
 
-/// Adds to a dependency the features that it had.
+/// Adds the features of the old dependency `other` to the new dependency `to`.
 fn add_features(to: &mut Item, other: &Item) {
     if let Some(version) = to.as_str() {
         *to = value(InlineTable::from_iter([("version", version)]));
@@ -105,7 +105,7 @@ fn add_features(to: &mut Item, other: &Item) {
     }
 }
 
-/// Adds the packages of the older list that are still there.
+/// Adds the workspace members of the old list `other` to the new list `to`, if their packages still exist.
 fn add_members(to: &mut Array, other: &Array, has: &dyn Fn(&Path) -> bool) {
     let known: Vec<String> = to.iter().filter_map(Value::as_str).map(str::to_owned).collect();
     let is_new = |word: &&str| !known.iter().any(|known| known == word);

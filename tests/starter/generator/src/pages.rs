@@ -1,13 +1,13 @@
-//! The pages of a workspace, limited to the parts that its student writes.
+//! Adapts the Markdown documents of a student's workspace to the parts that the student writes.
 //!
 //! A part has a page of its own (`raft/docs/2c.md`), and a row in the table of its crate's first page.
 
 use course_config::Part;
 
-/// The sections of a crate's README that are of use where the crate is given solved.
+/// The headings of the README sections that are kept when a crate is given to the student solved.
 const SECTIONS_FOR_ALL: [&str; 2] = ["How to read a report", "Where to read on"];
 
-/// The README of a crate that is given solved, without the sections that only its writers need.
+/// Returns the README for a crate that is given solved, without the sections about implementing it.
 pub(crate) fn of_solved_crate(page: &str, parts: &[&Part]) -> String {
     let introduction = format!(
         "{}
@@ -23,7 +23,7 @@ for you, and what it [promises](docs/interface.md#what-you-may-rely-on-and-what-
     [introduction.as_str()].into_iter().chain(sections).collect::<Vec<_>>().join("\n## ")
 }
 
-/// The README of a crate that the student neither writes nor needs.
+/// Returns the short README for a crate that the student neither writes nor needs.
 pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
     let (title, labs) = (page.lines().next().unwrap_or_default(), in_words(parts));
     format!(
@@ -31,13 +31,13 @@ pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
     )
 }
 
-/// The page without the row of this part: `| [2C](docs/2c.md) | ..`.
+/// Removes the table row of a part, such as `| [2C](docs/2c.md) | ..`, from a README.
 pub(crate) fn without_row_of(page: &str, part: &str) -> String {
     let row = format!("| [{}](", part.to_uppercase());
     page.lines().filter(|line| !line.starts_with(&row)).map(|line| format!("{line}\n")).collect()
 }
 
-/// A page may quote a debugger that shows the solution's source: the code is removed, and the line's number stays.
+/// Removes the solution's source code from the debugger output that a document quotes, and keeps the line numbers.
 pub(crate) fn without_source(page: &str) -> String {
     let line = |line: &str| match line.split_once('\t') {
         Some((number, _)) if is_line_number(number) => format!("{number}\t..\n"),
@@ -52,7 +52,7 @@ fn is_line_number(text: &str) -> bool {
     !number.is_empty() && number.chars().all(|char| char.is_ascii_digit())
 }
 
-/// Fills in the first page: what the student builds, and where to begin.
+/// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
 pub(crate) fn fill(page: &str, parts: &[&Part]) -> String {
     let (raft, service): (Vec<&Part>, Vec<&Part>) = parts.iter().partition(|part| part.package == "raft");
     let (raft, service) = (&raft[..], &service[..]);
@@ -89,7 +89,7 @@ pub(crate) fn fill(page: &str, parts: &[&Part]) -> String {
     filled.iter().fold(page.to_owned(), |page, (place, what)| page.replace(place, what))
 }
 
-/// Parts in a sentence: `lab 2A`, `labs 2A and 2B`, `labs 2A to 2D`.
+/// Formats a list of parts for a sentence, as `lab 2A`, `labs 2A and 2B` or `labs 2A to 2D`.
 fn in_words(parts: &[&Part]) -> String {
     let names: Vec<String> = parts.iter().map(|part| part.name.to_uppercase()).collect();
     match &names[..] {

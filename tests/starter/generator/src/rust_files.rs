@@ -1,4 +1,4 @@
-//! The two Rust files that list a workspace's parts and tests for the compiler. They are generated from the course.
+//! Generates the two Rust files that list a workspace's parts and tests, from `tests/course.toml`.
 
 use course_config::Part;
 
@@ -37,7 +37,7 @@ use grading::suites::Part;
 pub const PARTS: &[Part] = &[
 ";
 
-/// The generated Rust files of a workspace with these parts.
+/// Generates `labs.rs`, with a `#[test]` for each test of `parts`, and `parts.rs`, which lists the parts.
 pub fn rust_files(parts: &[&Part]) -> Files {
     let tests = parts.iter().flat_map(|part| part.tests.keys());
     let tests: String =

@@ -1,4 +1,4 @@
-//! The files that students' workspaces are made from.
+//! Collects the files of the repository from which students' workspaces are generated.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,7 +8,7 @@ use course_config::{COURSE_FILE, Course};
 
 use crate::git::tracked;
 
-/// Contents by path, from the root of a workspace.
+/// The contents of files, keyed by their paths from the root of a workspace.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// The folder of the files that go to the root of a student's workspace.
@@ -17,15 +17,15 @@ pub(crate) const TEMPLATES: &str = "tests/starter/templates";
 /// Everything that a student's workspace may be made from.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
-    /// The files, with the solution.
+    /// The contents of all source files by path, including the solution.
     pub files: Files,
-    /// Files of the repository that are not among them because git does not track them. None if the files are in no
-    /// repository: then all of them are handed out.
+    /// The files that are left out because git does not track them. It is `None` if there is no repository, and then
+    /// nothing is left out.
     pub untracked: Option<Vec<PathBuf>>,
 }
 
 impl Sources {
-    /// The files of the repository at `root`.
+    /// Reads the files for students' workspaces from the repository at `root`.
     ///
     /// # Errors
     ///
@@ -55,7 +55,7 @@ impl Sources {
         Ok(Self { files, untracked })
     }
 
-    /// The course that these files describe.
+    /// Parses the course's configuration, `tests/course.toml`, from the source files.
     ///
     /// # Errors
     ///
@@ -65,7 +65,7 @@ impl Sources {
         Course::parse(bytes.map(Vec::as_slice)).map_err(|error| format!("{COURSE_FILE}: {error}"))
     }
 
-    /// Removes the solutions that no starter is given, so that the files can be published.
+    /// Removes the solutions of the crates that students never get solved, so that the files can be published.
     pub fn remove_secret_solutions(&mut self, course: &Course) {
         for part in course.parts.iter().filter(|part| !course.starter.given_solved.contains(&part.package)) {
             self.files.retain(|path, _| !path.starts_with(Path::new(&part.package).join("src")));
@@ -73,7 +73,7 @@ impl Sources {
     }
 }
 
-/// The files with these names in `root`, and all files in the folders of these names.
+/// Reads the named files in `root`, and all files in the named folders.
 pub fn collect<'a>(root: &Path, names: impl IntoIterator<Item = &'a str>) -> Result<Files, String> {
     let mut files = Files::new();
     names.into_iter().try_for_each(|name| add(root, Path::new(name), &mut files))?;

@@ -1,4 +1,4 @@
-//! Today's tests, simulator and pages for a workspace in which a student has worked.
+//! Updates a student's workspace to the current tests, simulator and documents, and keeps the student's work.
 //!
 //! The student's files stay: the sources of the parts' crates, the settings of an editor, and all files that were not
 //! handed out. Manifests keep what was added to them. Everything else is replaced; git has the earlier state, or
@@ -15,10 +15,10 @@ use crate::file_list::{FILE_LIST, FileList};
 use crate::git::git;
 use crate::{Files, Sources, Starter, manifest, merge, write_over};
 
-/// The files that say which parts a workspace has, if its `Cargo.toml` does not. This list is frozen.
+/// The files that list the parts of an old workspace, whose `Cargo.toml` does not. This list is frozen.
 const FORMER_PARTS_FILES: [&str; 2] = ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs"];
 
-/// The differences between a student's workspace and today's.
+/// The changes that bring a student's workspace up to the current release.
 #[derive(Debug)]
 pub(crate) struct Update {
     folder: PathBuf,
@@ -90,7 +90,7 @@ impl Update {
         }
     }
 
-    /// Files that would be lost: they are changed by this update, and git cannot restore them.
+    /// Returns the files that the update would replace or remove, and that git could not restore.
     fn not_in_git(&self) -> Vec<PathBuf> {
         let replaced = self.written.keys().filter(|path| self.folder.join(path).exists()).chain(&self.removed);
         let listed = |arguments: &[&str]| {
@@ -103,7 +103,7 @@ impl Update {
         replaced.filter(|path| !committed.contains(*path) || changed.contains(*path)).cloned().collect()
     }
 
-    /// Writes the differences.
+    /// Writes and removes the files of the update in the student's workspace.
     ///
     /// # Errors
     ///
@@ -122,7 +122,8 @@ impl Update {
     }
 }
 
-/// The new contents of a file that is there already. `is_ours` and `has` are passed to [`merge::merged`].
+/// Returns the updated contents of an existing file, and merges manifests and `.gitignore`. `is_ours` and `has` are
+/// passed to [`merge::merged`].
 fn joined(
     path: &Path,
     newer: &[u8],

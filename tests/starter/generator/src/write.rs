@@ -1,4 +1,4 @@
-//! A new folder with a student's workspace in it, which is a git repository.
+//! Writes a student's workspace into a new folder, and turns it into a git repository.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,8 +7,8 @@ use std::path::Path;
 use crate::Files;
 use crate::git::git;
 
-/// Writes the files into a folder that is new, or empty, and makes it a git repository with one commit. Returns the step
-/// that failed, if git is the reason.
+/// Writes the files into a new or empty folder, and commits them to a new git repository. If only git fails, returns
+/// `Ok` with git's error.
 ///
 /// # Errors
 ///

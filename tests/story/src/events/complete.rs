@@ -1,4 +1,4 @@
-//! Fields that are known only when a run is over, since they depend on later events.
+//! Adds the fields to a run's events that depend on later events, and so are known only when the run is over.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use labsim::record::{Field, Record, Value};
 
 use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent};
 
-/// Links that change within this time count as one change.
+/// The time within which changes to several network links count as one change.
 const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds `groups`, `led_to`, `answered_by` and `entry` to the events that lack them.
@@ -30,14 +30,14 @@ pub(crate) fn add_fields(record: &mut Record, fields: Vec<(u64, Field)>) {
 
 /// A change of the network. A partition changes many links, each with an event of its own.
 pub(crate) struct LinkChange<'a> {
-    /// The last of those events.
+    /// The last of the link events that make up this change.
     pub(crate) event: &'a TypedEvent<'a>,
-    /// The links before and after all of them.
+    /// The state of the links before the change.
     pub(crate) before: ClusterState,
     pub(crate) after: ClusterState,
 }
 
-/// The changes of the links between servers, in order.
+/// Returns the changes of the links between servers in order, with nearly simultaneous events merged into one.
 pub(crate) fn link_changes<'a>(events: &'a [TypedEvent<'a>], servers: usize) -> Vec<LinkChange<'a>> {
     let is_link = |event: &&TypedEvent<'_>| matches!(event.what, RaftEvent::Link { from, to, .. } if (from.max(to).0 as usize) < servers);
     let links: Vec<_> = events.iter().filter(is_link).collect();
@@ -50,7 +50,7 @@ pub(crate) fn link_changes<'a>(events: &'a [TypedEvent<'a>], servers: usize) -> 
     links.chunk_by(|one, next| next.at < one.at + TOGETHER).filter_map(change).collect()
 }
 
-/// Which servers of a group reach each other, where that changes.
+/// Returns a `groups` field, which says which servers reach each other, for each event that changes the partition.
 fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     let field = |change: LinkChange<'_>| {
         let now = Some(change.after.groups()).filter(|now| *now != change.before.groups())?;
@@ -59,7 +59,7 @@ fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     link_changes(&Trace::new(&group.record).events, group.servers()).into_iter().filter_map(field).collect()
 }
 
-/// The first message or change of state that each timer has led to.
+/// Returns a `led_to` field for each timer event, with the first message or change of state that the timer caused.
 fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
     use RaftEvent::{Append, Applied, Commit, Role, Send, Term, Timer};
     let mut led_to: BTreeMap<u64, Option<u64>> = BTreeMap::new();
@@ -77,7 +77,8 @@ fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
     led_to.into_iter().map(|(timer, effect)| (timer, ("led_to", effect.into()))).collect()
 }
 
-/// The server whose reply ended a client's call, and the entry that it appended for the request.
+/// Returns the `answered_by` and `entry` fields for each client result: the server that replied, and the entry that it
+/// appended.
 fn answers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
     let appended = |event: &TypedEvent<'_>| {
         let RaftEvent::Append { from, .. } = event.what else { return None };

@@ -1,4 +1,4 @@
-//! An event as a readable line.
+//! Formats recorded events as readable lines of text.
 //!
 //! Which events matter is decided in `story`.
 
@@ -11,7 +11,7 @@ use raft_interface::{Index, PeerProgress, ServerId, Term};
 use super::typed::{Body, Message, RaftEvent, TypedEvent, node_of, numbers, role_name, server_id};
 pub(crate) use grading::events::values::{listed, names};
 
-/// An event without its time, node and thread.
+/// Describes an event in words, without its time, node and thread.
 pub fn words(record: &Record, event: &Event) -> String {
     match TypedEvent::decode(event).what {
         RaftEvent::Send(sent) => format!("{} to {}", message(&sent), machine(record, sent.to)),
@@ -75,7 +75,7 @@ pub fn words(record: &Record, event: &Event) -> String {
     }
 }
 
-/// An event whose fields are needed for nothing but this line.
+/// Describes an event straight from its raw fields, for the kinds whose fields `RaftEvent` does not decode.
 fn fields_in_words(event: &Event) -> String {
     let text = |name| event.text_of(name).unwrap_or_default();
     let call = event.number_of("call").unwrap_or_default();
@@ -103,7 +103,7 @@ fn fields_in_words(event: &Event) -> String {
     }
 }
 
-/// The contents of a message, as a line of a log has them.
+/// Describes the contents of a message in one line of text.
 pub(crate) fn message(message: &Message<'_>) -> String {
     let Message { method, term, .. } = *message;
     match message.body {
@@ -128,7 +128,7 @@ pub(crate) fn message(message: &Message<'_>) -> String {
     }
 }
 
-/// The entries at some indexes: `entry 4`, or `entries 4 to 7`.
+/// Formats a range of log indexes as `entry 4` or `entries 4 to 7`.
 pub(crate) fn span(indexes: &Range<Index>) -> String {
     let (first, last) = (indexes.start, indexes.end.saturating_sub(1));
     if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") }
@@ -142,22 +142,22 @@ fn of_terms(terms: &[Term]) -> String {
     }
 }
 
-/// A moment in seconds, with all microseconds.
+/// Formats a time as seconds with six decimals.
 pub(crate) fn exactly(moment: Duration) -> String {
     format!("{}.{:06}", moment.as_secs(), moment.subsec_micros())
 }
 
-/// A moment or a span for which milliseconds are exact enough.
+/// Formats a time or a duration as seconds with three decimals.
 pub(crate) fn seconds(moment: Duration) -> String {
     format!("{}.{:03}", moment.as_secs(), moment.subsec_millis())
 }
 
-/// The thread of an event, by name.
+/// Returns the name of the thread in which an event happened.
 pub(crate) fn thread<'a>(record: &'a Record, event: &Event) -> &'a str {
     record.threads.get(event.thread as usize).map_or("", |thread| &thread.name)
 }
 
-/// A line: seconds, node, thread, and what happened.
+/// Formats an event as a line with its time in seconds, its node, its thread and what happened.
 pub(crate) fn line(record: &Record, event: &Event) -> String {
     let mut what = words(record, event).replace('\n', " ");
     if let Some(place) = event.text_of("place") {
@@ -175,12 +175,12 @@ pub(super) fn node_width(record: &Record) -> usize {
     record.nodes.iter().map(String::len).fold(4, usize::max)
 }
 
-/// A place in a source without its column, which is of no use. One that was read off a stack has none.
+/// Strips the column from a `file:line:column` location. A location without a column stays as it is.
 pub(crate) fn source_line(place: &str) -> String {
     place.rsplit_once(':').map(|(line, _)| line).filter(|line| line.contains(':')).unwrap_or(place).to_owned()
 }
 
-/// The node of an event.
+/// Returns the name of the node that an event belongs to, or `-` if it has none.
 pub(crate) fn node(record: &Record, event: &Event) -> String {
     node_of(event).map_or("-".to_owned(), |node| machine(record, server_id(node)))
 }
@@ -190,7 +190,7 @@ pub(crate) fn machine(record: &Record, node: ServerId) -> String {
     record.nodes.get(node.0 as usize).map_or_else(|| node.to_string(), String::clone)
 }
 
-/// The beginning of a text, up to this number of characters.
+/// Truncates a text to `width` characters, and ends it with `~` if it was cut.
 pub(crate) fn short(text: &str, width: usize) -> String {
     if text.chars().count() <= width { text.to_owned() } else { text.chars().take(width - 1).chain(['~']).collect() }
 }

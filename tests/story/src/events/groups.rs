@@ -1,4 +1,4 @@
-//! The groups of servers in a record, and the record of one group.
+//! Finds the groups of servers in a recorded run, and extracts the events of one group.
 //!
 //! Stories and labels are made for servers that are the first nodes of a record. The record of a named group is a copy in
 //! which that is so: its nodes are renumbered, and the events of other groups' servers are left out.
@@ -13,8 +13,8 @@ use raft_interface::ServerId;
 
 use super::typed::{is, node_of, server_id};
 
-/// The groups of a recorded run whose setup has asked for this number of servers. A group that has nodes which the record
-/// lacks, or that overlaps the group before it, is left out: only a damaged file has one.
+/// Returns the server groups of a recorded run whose setup asked for `servers` servers. A group with unknown nodes, or
+/// one that overlaps the previous group, can only come from a damaged file and is left out.
 pub fn topology(record: &Record, servers: usize) -> Topology {
     let mut topology = Topology::default();
     topology.groups.extend((servers > 0).then(|| GroupLayout::unnamed(servers)));
@@ -38,7 +38,7 @@ pub(crate) struct GroupRecord<'a> {
 }
 
 impl<'a> GroupRecord<'a> {
-    /// The record of each group. A run without servers has one, of an empty group.
+    /// Splits a record into one record for each server group. A run without servers gets one for an empty group.
     pub(crate) fn all(record: &'a Record, servers: usize) -> Vec<Self> {
         let topology = topology(record, servers);
         if topology.groups.is_empty() {
@@ -47,8 +47,8 @@ impl<'a> GroupRecord<'a> {
         topology.groups.iter().map(|group| Self::new(record, &topology, group.clone())).collect()
     }
 
-    /// The record of the group that a finding names. If it names none, the group is that of the thread at fault, or else
-    /// that of the test's setup, or else the group that has acted last.
+    /// Returns the record of the server group that a finding names. Otherwise it picks, in this order, the group of the
+    /// thread at fault, of the test's setup, or the one that acted last.
     pub(crate) fn of_finding(record: &'a Record, servers: usize, finding: &Finding) -> Self {
         let topology = topology(record, servers);
         let group_of = |event: &Event| Some(topology.locate(event.node?)?.0);
@@ -111,7 +111,7 @@ impl<'a> GroupRecord<'a> {
         servers.iter().map(|server| self.layout.node(*server).0.into()).collect()
     }
 
-    /// A sentence about the group's servers, for a reader who sees other groups too.
+    /// Prefixes a sentence with the name of the server group, if the group has a name.
     pub(crate) fn named(&self, sentence: &str) -> String {
         self.layout.name.as_ref().map_or_else(|| sentence.to_owned(), |group| format!("{group}: {sentence}"))
     }

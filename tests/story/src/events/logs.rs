@@ -1,4 +1,4 @@
-//! The whole record as lines for other tools.
+//! Writes the events of a recorded run as a text log, for other tools to read.
 //!
 //! `dslogs`: the format that students of the course print by hand, for a script that many of them
 //! share. The script gives each server a column and each topic a colour. A line has the time in
@@ -16,21 +16,20 @@ use labsim::record::{Event, Record};
 use super::format::{exactly, node, node_width, thread, words};
 use super::{node_of, topology};
 
-/// A format of log.
+/// The format in which the events of a run are written as a text log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LogFormat {
-    /// Tenths of a millisecond, topic, server, text.
+    /// The format of the course's `dslogs` script: time in tenths of a millisecond, topic, server and text.
     Dslogs,
-    /// Number, time, node, kind, thread, text, in columns.
+    /// A format with fixed columns: event number, time, node, kind, thread and text.
     Short,
 }
 
-/// Writes a line for each event that matters. A timer without effect does not: a thread that polls
-/// every few milliseconds has thousands of them.
+/// Writes the events of a run as a text log. Timers without effect are left out, since a polling thread has thousands.
 ///
 /// # Errors
 ///
-/// The errors of `to`.
+/// Returns any error from writing to `to`.
 pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
     let led_on: BTreeSet<u64> =
@@ -45,8 +44,8 @@ pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::
     to.flush()
 }
 
-/// As `003051 VOTE S0 votes for S2 in term 1`. The column of a server in a named group is the number of its node:
-/// `003051 VOTE N3 shard/S0 votes for S2 in term 1`.
+/// Writes an event as a `dslogs` line, such as `003051 VOTE S0 votes for S2 in term 1`. A server in a named group uses
+/// its node number as the column: `003051 VOTE N3 shard/S0 votes for S2 in term 1`.
 fn write_dslogs(record: &Record, named_groups: &Topology, event: &Event, to: &mut dyn Write) -> io::Result<()> {
     let Some(topic) = topic(event) else { return Ok(()) };
     let (node, what) = (node(record, event), words(record, event).replace('\n', " "));
@@ -59,8 +58,7 @@ fn write_dslogs(record: &Record, named_groups: &Topology, event: &Event, to: &mu
     writeln!(to, "{:06} {topic} {}", event.at.as_micros() / 100, plain(&text))
 }
 
-/// The text in a form that the script shows unchanged: the script reads square brackets as a colour
-/// or a style, unless a backslash is before them.
+/// Escapes the square brackets in `text` that the `dslogs` script would read as a colour or a style.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut backslashes = 0;
@@ -77,7 +75,7 @@ fn plain(text: &str) -> String {
     plain
 }
 
-/// The topics in the course's handouts and scripts.
+/// Returns the four-letter `dslogs` topic of an event, as the course's handouts and scripts use it.
 fn topic(event: &Event) -> Option<&'static str> {
     Some(match (event.kind, event.text_of("method").unwrap_or_default()) {
         ("vote", _) | ("send" | "deliver", "RequestVote") => "VOTE",
@@ -99,7 +97,7 @@ fn topic(event: &Event) -> Option<&'static str> {
     })
 }
 
-/// The text after a bracket: the name or the end of a style, up to the other bracket.
+/// True if `rest`, the text after an opening square bracket, would be read as a style tag by the `dslogs` script.
 fn is_tag(rest: &str) -> bool {
     let begins = rest.starts_with(|next: char| next.is_ascii_lowercase() || matches!(next, '#' | '/' | '@'));
     let end = rest.find(['[', ']']);

@@ -1,4 +1,4 @@
-//! Reads a run's record, and converts it to and from files.
+//! Decodes the recorded events of a run, and converts them to and from files.
 //!
 //! [`grading::events`] lists the kinds of events. A reader that takes the events in order has every server's state at
 //! any moment, and can trace each change back to its cause.

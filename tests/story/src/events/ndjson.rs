@@ -1,4 +1,4 @@
-//! The whole record as lines of JSON.
+//! Writes a recorded run as newline-delimited JSON.
 //!
 //! The first line is the header; each further line is an event, in labsim's format. A reader checks
 //! `version`: it rises when the meaning of a field changes, or a field is removed.
@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::why::is_evidence;
 use grading::check::{Finding, Violation};
 
-/// The version of the format.
+/// The version of the JSON format of recorded runs.
 ///
 /// | version | has |
 /// |---|---|
@@ -27,19 +27,19 @@ pub const VERSION: u32 = 2;
 /// The header of a recorded run.
 #[derive(Clone, Default, Debug, Serialize)]
 pub struct Header {
-    /// [`VERSION`].
+    /// The version of the file format, which is [`VERSION`].
     pub version: u32,
-    /// The fingerprint of the build that made the run: in another build, the seed makes another run.
+    /// The fingerprint of the build that recorded the run. In another build, the same seed gives another run.
     pub fingerprint: String,
-    /// The test.
+    /// The name of the test that was run.
     pub test: &'static str,
-    /// The test's part.
+    /// The part of a lab that the test belongs to, such as `2b`.
     pub part: &'static str,
-    /// The seed, in decimal, as text: a web page reads numbers as floating-point numbers, which have fewer digits.
+    /// The seed as a decimal string, because JavaScript would round a 64-bit number.
     pub seed: String,
-    /// The command that runs it again.
+    /// The command that repeats the run.
     pub rerun: String,
-    /// The text of its `.run` file, if it is not the run of the plain seed.
+    /// The text of the run's `.run` file, or `None` if the seed alone determines the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
     /// The number of servers that the test's setup has asked for: they are the first nodes. If the test has added groups, the
@@ -53,34 +53,34 @@ pub struct Header {
     pub faults: Vec<String>,
     /// Virtual time at the end, in microseconds.
     pub end_us: u64,
-    /// `pass` or `fail`.
+    /// The verdict of the run, which is `pass` or `fail`.
     pub verdict: &'static str,
     /// The kind of failure.
     pub kind: Option<&'static str>,
-    /// The promise or rule.
+    /// The id of the rule that the run broke, such as `Leaders.4`.
     pub rule: Option<&'static str>,
     /// The message of the finding.
     pub message: Option<String>,
-    /// The numbers of the events that are the evidence.
+    /// The numbers of the events that are evidence for the failure.
     pub evidence: Vec<u64>,
     /// The number of events.
     pub events: u64,
-    /// The number of events that are missing here.
+    /// The number of events that were dropped from the record, and so are not in the file.
     pub dropped: u64,
-    /// Steps of all threads.
+    /// The number of scheduling steps that all threads took together.
     pub steps: u64,
-    /// The number of calls.
+    /// The number of RPCs that were sent.
     pub rpcs: u64,
     /// Bytes that crossed the network.
     pub bytes: u64,
-    /// The digest of every step, in hexadecimal.
+    /// A hash over every scheduling step of the run, in hexadecimal.
     pub hash: String,
-    /// What happened, in a few steps: a [`Story`](crate::Story).
+    /// The short explanation of the run, as a serialized [`Story`](crate::Story).
     pub story: serde_json::Value,
 }
 
 impl Header {
-    /// Fills in the record's evidence for `broken`.
+    /// Fills in the header's names and counts from `record`, and its verdict and evidence from the violation `broken`.
     pub fn take(&mut self, record: &Record, broken: Option<&Violation>) {
         self.threads.clone_from(&record.threads);
         self.nodes.clone_from(&record.nodes);
@@ -96,22 +96,22 @@ impl Header {
     }
 }
 
-/// Writes a header and all events, a line each.
+/// Writes a recorded run as JSON lines: one for the header, and one for each event.
 ///
 /// # Errors
 ///
-/// The errors of `to`.
+/// Returns any error from writing to `to`.
 pub fn write_ndjson(header: &Header, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     serde_json::to_writer(&mut *to, header)?;
     to.write_all(b"\n")?;
     write_events(&header.evidence, record, to)
 }
 
-/// Writes the lines that follow a header with this [evidence](Header::evidence).
+/// Writes each event as a JSON line, and adds the [evidence](Header::evidence) to the causes of the violation.
 ///
 /// # Errors
 ///
-/// The errors of `to`.
+/// Returns any error from writing to `to`.
 pub fn write_events(evidence: &[u64], record: &Record, to: &mut dyn Write) -> io::Result<()> {
     for event in &record.events {
         let mut event = Cow::Borrowed(event);

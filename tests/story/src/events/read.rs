@@ -1,4 +1,4 @@
-//! Reads what `ndjson.rs` has written, of this version and of all earlier ones.
+//! Reads a recorded run from the JSON lines that `ndjson.rs` writes, in this format version or an earlier one.
 
 use std::io::BufRead;
 use std::time::Duration;
@@ -16,15 +16,15 @@ use grading::check::{Finding, IDS, Kind, Violation};
 /// A recorded run from a file.
 #[derive(Debug)]
 pub struct Recorded {
-    /// The first line of the file, as it is.
+    /// The header of the file, which is its first line, as uninterpreted JSON.
     pub header: serde_json::Map<String, Json>,
-    /// The file's events, up to the first line that is none.
+    /// The file's events, up to the first line that is not a valid event.
     pub record: Record,
-    /// The line after which nothing could be read, and why.
+    /// Where and why reading stopped early, if the file is truncated or damaged.
     pub ends_at: Option<String>,
 }
 
-/// A line of a file, before its names are known to live long enough.
+/// An event as it is parsed from a JSON line, before its kind and its field names are interned.
 #[derive(Deserialize)]
 struct Line {
     number: u64,
@@ -117,7 +117,7 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
     })
 }
 
-/// The event, if it has the lists that a state is made of.
+/// Checks that an event has the lists that its kind needs, with matching lengths, and returns it.
 fn whole(event: Event) -> Result<Event, String> {
     let count = |name| numbers(&event, name).len();
     let has_log = count("terms") == count("digests");
@@ -131,7 +131,7 @@ fn whole(event: Event) -> Result<Event, String> {
     if is_whole { Ok(event) } else { Err(format!("this `{}` event lacks a field", event.kind)) }
 }
 
-/// The finding of which `broken` is the view, as fully as the record has it.
+/// Returns the recorded finding that matches the violation `broken`, or else converts the violation to a finding.
 pub(crate) fn finding_of(record: &Record, broken: &Violation) -> Finding {
     findings(record, "violation").find(|finding| finding.message() == broken.message).unwrap_or_else(|| broken.into())
 }
@@ -148,8 +148,8 @@ impl Recorded {
         usize::try_from(servers).unwrap_or_default()
     }
 
-    /// The finding that ended the run. Of a file without the field `finding`, it has only what [`broken`](Self::broken)
-    /// has.
+    /// Returns the finding that ended the run. If the file has no field `finding`, it has only the data of
+    /// [`broken`](Self::broken).
     pub fn finding(&self) -> Option<Finding> {
         Some(finding_of(&self.record, &self.broken()?))
     }
@@ -159,7 +159,7 @@ impl Recorded {
         findings(&self.record, "warning").collect()
     }
 
-    /// The violation that ended the run, as far as the file says it.
+    /// Returns the violation that ended the run, with as much detail as the file has.
     pub fn broken(&self) -> Option<Violation> {
         let text = |name: &str| self.header.get(name).and_then(Json::as_str);
         let kind = Kind::ALL.into_iter().find(|kind| Some(kind.name()) == text("kind"))?;

@@ -1,4 +1,4 @@
-//! Events into states: the state of every server and link after any event.
+//! Replays recorded events to rebuild the state of every server and network link at any point of a run.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -9,17 +9,17 @@ use raft_interface::{Index, PeerProgress, RoleName, ServerId, Term};
 use super::typed::{RaftEvent, TypedEvent};
 use grading::model::{Log, quorum};
 
-/// The servers and their links after the events so far.
+/// The state of all servers and their network links, after the events that have been replayed so far.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct ClusterState {
-    /// None for a server that is down, or has published nothing since its start.
+    /// The state of each server, or `None` if it is down or has published nothing since it started.
     pub(crate) servers: Vec<Option<ServerState>>,
     pub(crate) down: Vec<bool>,
     /// The directed links that are cut, those of clients included.
     pub(crate) cut: Vec<(ServerId, ServerId)>,
-    /// The number of servers in the first configuration, if it does not have all.
+    /// The number of servers in the initial configuration, or `None` if all servers are members.
     pub(crate) first_members: Option<usize>,
-    /// The latest configuration in each log that has or had one.
+    /// The latest cluster configuration of each server whose log has, or once had, a configuration entry.
     pub(crate) configurations: BTreeMap<ServerId, Configuration>,
 }
 
@@ -32,9 +32,9 @@ pub(crate) struct ServerState {
     pub(crate) log: Log,
     pub(crate) commit: Index,
     pub(crate) applied: Index,
-    /// The last index of its log that may be on its disk.
+    /// The last log index that the server may have on its disk.
     pub(crate) saved: Index,
-    /// The term and the vote that may be on its disk, if the record has them.
+    /// The term and the vote that the server may have on its disk, if they were recorded.
     pub(crate) disk: Option<(Term, Option<ServerId>)>,
     pub(crate) progress: Vec<PeerProgress>,
 }
@@ -61,27 +61,27 @@ impl ServerState {
 }
 
 impl ClusterState {
-    /// This number of servers, before any event.
+    /// Creates the state of a cluster with this number of servers, before any event.
     pub(crate) fn new(servers: usize) -> Self {
         Self { servers: vec![None; servers], down: vec![false; servers], ..Self::default() }
     }
 
-    /// All servers, in order.
+    /// Returns the ids of all servers, in order.
     pub(crate) fn ids(&self) -> impl Iterator<Item = ServerId> + use<> {
         (0..).map(ServerId).take(self.servers.len())
     }
 
-    /// False for a client.
+    /// True if `node` is a server, and not a client.
     pub(crate) fn is_server(&self, node: ServerId) -> bool {
         (node.0 as usize) < self.servers.len()
     }
 
-    /// None if the server is down, or has published nothing.
+    /// Returns the state of a server, or `None` if it is down or has published nothing.
     pub(crate) fn server(&self, server: ServerId) -> Option<&ServerState> {
         self.servers.get(server.0 as usize)?.as_ref()
     }
 
-    /// The servers that have a state.
+    /// Returns the id and the state of each server that is up and has published its state.
     pub(crate) fn states(&self) -> impl Iterator<Item = (ServerId, &ServerState)> {
         self.ids().filter_map(|server| Some((server, self.server(server)?)))
     }
@@ -95,7 +95,7 @@ impl ClusterState {
         self.cut.iter().copied().filter(|(from, to)| self.is_server(*from) && self.is_server(*to)).collect()
     }
 
-    /// The configuration by which a server has to count.
+    /// Returns the cluster configuration in which a server has to count its majorities.
     pub(crate) fn configuration(&self, server: ServerId) -> Cow<'_, Configuration> {
         let first = || Configuration::Stable(quorum::servers_of(0..self.first_members.unwrap_or(self.servers.len())));
         self.configurations.get(&server).map_or_else(|| Cow::Owned(first()), Cow::Borrowed)
@@ -117,7 +117,7 @@ impl ClusterState {
         self.ids().filter(|server| !self.is_down(*server) && !reaches_majority(*server)).collect()
     }
 
-    /// The servers in groups. Each is in the first group in which it reaches all others.
+    /// Splits the servers into connected groups. Each server joins the first group in which it reaches all others.
     pub(crate) fn groups(&self) -> Vec<Vec<ServerId>> {
         let mut groups: Vec<Vec<ServerId>> = Vec::new();
         for server in self.ids() {
@@ -130,7 +130,7 @@ impl ClusterState {
         groups
     }
 
-    /// Takes the next event.
+    /// Updates the cluster's state with the next recorded event.
     pub(crate) fn step(&mut self, event: &TypedEvent<'_>) {
         if let RaftEvent::Link { from, to, is_cut, .. } = event.what {
             self.cut.retain(|link| *link != (from, to));

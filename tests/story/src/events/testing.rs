@@ -1,11 +1,11 @@
-//! Records that a test writes itself.
+//! Builds records of events by hand, for unit tests.
 
 use std::time::Duration;
 
 use labsim::node::NodeId;
 use labsim::record::{Event, Record, ThreadName, Value};
 
-/// Events of one thread on each of three nodes.
+/// A hand-written list of events for unit tests, on three nodes with one thread each.
 #[derive(Default)]
 pub(crate) struct Written(pub(crate) Vec<Event>);
 
@@ -27,14 +27,14 @@ impl Written {
         number
     }
 
-    /// The first view of a server: its term, and a snapshot up to `base`.
+    /// Adds a `boot` event, in which a server starts as a follower in `term`, with a snapshot up to `base`.
     pub(crate) fn boots(&mut self, server: u32, term: u64, base: u64) -> u64 {
         let numbers = [("server", server.into()), ("term", term), ("base", base), ("commit", base), ("applied", base)];
         let fields = numbers.map(|(name, number): (_, u64)| (name, Value::Number(number)));
         self.add(server, "boot", 0, &[&fields[..], &[("role", "follower".into())]].concat())
     }
 
-    /// A server has new entries.
+    /// Adds an event in which a server appends entries of these `terms`, beginning at index `from`.
     pub(crate) fn appends(&mut self, server: u32, cause: u64, from: u64, terms: &[u64]) -> u64 {
         let fields = [
             ("server", server.into()),
@@ -45,7 +45,7 @@ impl Written {
         self.add(server, "append", cause, &fields)
     }
 
-    /// A request or a reply leaves or arrives.
+    /// Adds an event in which a request or a reply is sent or delivered.
     pub(crate) fn message(
         &mut self,
         kind: &'static str,
@@ -64,7 +64,7 @@ impl Written {
         self.add(if kind == "send" { from } else { to }, kind, cause, &[&ends[..], fields].concat())
     }
 
-    /// The whole record, as a run leaves it.
+    /// Turns the events into a whole `Record`, with the names of nodes and threads.
     pub(crate) fn record(self) -> Record {
         let threads = (0..3).map(|node| ThreadName { name: "work".into(), node: Some(NodeId(node)) });
         let nodes = (0..3).map(|node| format!("S{node}"));

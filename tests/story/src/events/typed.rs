@@ -1,4 +1,4 @@
-//! The events of a record as types. This is the only file that knows the names of the fields of Raft's events.
+//! Decodes recorded events into typed values. This is the only file that knows the field names of Raft's events.
 //!
 //! A field that an older or damaged file lacks counts as zero, or as none.
 //!
@@ -34,7 +34,8 @@ pub(crate) struct TypedEvent<'a> {
     pub(crate) what: RaftEvent<'a>,
 }
 
-/// What has happened. The tables in [`grading::events`] and in [`labsim::record`] explain each kind.
+/// The kind of a recorded event, with its decoded fields. The tables in [`grading::events`] and [`labsim::record`]
+/// explain each kind.
 #[derive(Debug)]
 pub(crate) enum RaftEvent<'a> {
     Boot(Box<WholeState>),
@@ -139,14 +140,14 @@ pub(crate) enum RaftEvent<'a> {
     Other,
 }
 
-/// All that a `boot` or `state` event says.
+/// The complete state of a server, as a `boot` or `state` event records it.
 #[derive(Debug)]
 pub(crate) struct WholeState {
     pub(crate) state: ServerState,
-    /// The last index on the disk, if the event has it.
+    /// The last log index on the server's disk, if the event has it.
     pub(crate) saved: Option<Index>,
     pub(crate) deadline: Option<Duration>,
-    /// The number of servers in the first configuration, if it does not have all.
+    /// The number of servers in the initial configuration, or `None` if all servers are members.
     pub(crate) first_members: Option<usize>,
 }
 
@@ -159,9 +160,9 @@ pub(crate) struct Message<'a> {
     pub(crate) method: &'a str,
     pub(crate) is_request: bool,
     pub(crate) bytes: u64,
-    /// Of a reply: the event with which its request arrived.
+    /// For a reply, the number of the event in which its request was delivered.
     pub(crate) delivery: Option<u64>,
-    /// Zero for a message that is not one of Raft's.
+    /// The term in the message, or 0 if it is not a Raft message.
     pub(crate) term: Term,
     pub(crate) body: Body<'a>,
 }
@@ -187,7 +188,7 @@ pub(crate) enum Body<'a> {
         last: EntryId,
     },
     SnapshotReply,
-    /// A message of the student's own, as `Debug` prints it.
+    /// A message that is not one of Raft's standard RPCs, with its `Debug` text if that was recorded.
     Other(Option<&'a str>),
 }
 
@@ -201,7 +202,7 @@ impl<'a> Trace<'a> {
         self.events.get(self.events.binary_search_by_key(&number, |event| event.number).ok()?)
     }
 
-    /// Where the causes of an event begin: with a message that arrived, a timer, a client, or a machine.
+    /// Returns the trigger of an event: the nearest delivery, timer, client command, crash or restart among its causes.
     pub(crate) fn origin(&self, event: &TypedEvent<'_>) -> Option<&TypedEvent<'a>> {
         self.event(origin(self.record, event.raw)?.number)
     }
@@ -222,12 +223,13 @@ impl<'a> TypedEvent<'a> {
         if let RaftEvent::Deliver(message) = self.what { Some(message) } else { None }
     }
 
-    /// The term whose leader the server becomes with this event.
+    /// Returns the term that the server wins, if it becomes the leader in this event.
     pub(crate) fn won_term(&self) -> Option<Term> {
         if let RaftEvent::Role { role: RoleName::Leader, term, .. } = self.what { Some(term) } else { None }
     }
 
-    /// The term in which the server votes for itself. A candidate that begins another election keeps its role.
+    /// Returns the term of the election that the server starts in this event, by voting for itself. The role would not
+    /// show this for a repeated election.
     pub(crate) fn candidacy(&self) -> Option<Term> {
         let RaftEvent::Vote { candidate: Some(candidate), term } = self.what else { return None };
         (Some(candidate) == self.node).then_some(term)
@@ -239,7 +241,7 @@ impl<'a> TypedEvent<'a> {
         entries.get(usize::try_from(index.checked_sub(*from)?).ok()?).copied()
     }
 
-    /// A field that holds a whole structure, such as the `finding` of a `violation`.
+    /// Deserializes a field that holds a whole structure, such as the `finding` of a `violation`.
     pub(crate) fn structure<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         serde_json::from_value(serde_json::to_value(self.raw.field(name)?).ok()?).ok()
     }
@@ -251,7 +253,7 @@ impl Message<'_> {
         matches!(self.body, Body::AppendRequest { .. } | Body::SnapshotRequest { .. })
     }
 
-    /// True for a reply that says no.
+    /// True for a reply that denies a vote or rejects an AppendEntries.
     pub(crate) fn is_refusal(&self) -> bool {
         matches!(self.body, Body::VoteReply { granted: false } | Body::AppendReply { success: false })
     }
@@ -427,7 +429,7 @@ pub(super) fn is(event: &Event, name: &str) -> bool {
     event.field(name) == Some(&Value::Flag(true))
 }
 
-/// The moment that the field `name` has in microseconds.
+/// Returns the time in the field `name`, which is stored in microseconds.
 pub(super) fn moment(event: &Event, name: &str) -> Option<Duration> {
     match event.field(name)? {
         Value::Fraction(micros) => from_micros(*micros),
@@ -436,7 +438,7 @@ pub(super) fn moment(event: &Event, name: &str) -> Option<Duration> {
     }
 }
 
-/// Moments are written in microseconds, and are exact to the nanosecond.
+/// Converts fractional microseconds to a `Duration`, rounded to nanoseconds. Returns `None` if they are out of range.
 pub(crate) fn from_micros(micros: f64) -> Option<Duration> {
     let nanos = (micros * 1000.0).round();
     (0.0..u64::MAX as f64).contains(&nanos).then(|| Duration::from_nanos(nanos as u64))

@@ -1,4 +1,4 @@
-//! Every change of one field on one server, with its causes.
+//! Traces recorded events back to their causes, such as each change of one field of a server.
 //!
 //! The wording of events is in `format.rs`.
 
@@ -13,7 +13,7 @@ use grading::check::{Finding, Kind, Rule};
 /// How far back a chain of causes is followed.
 const CHAIN_MAX: usize = 200;
 
-/// Every change of a server's `field`: a line for each, with its causes below it.
+/// Lists every change of a server's `field`, as one line for each change with its cause below it.
 ///
 /// # Errors
 ///
@@ -49,19 +49,19 @@ pub fn why(record: &Record, servers: usize, server: usize, field: &str) -> Resul
     Ok(lines)
 }
 
-/// An event, its cause, the cause of that, and so on.
+/// Iterates from the event with the number `last` back along its chain of causes.
 pub fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event> {
     let find = |number: Option<u64>| record.event(number?);
     successors(find(last), move |event| find(event.causes.last().copied())).take(CHAIN_MAX)
 }
 
-/// Where the causes of an event begin: with a message that arrived, a timer, a client, or a machine.
+/// Returns the trigger of an event: the nearest delivery, timer, client command, crash or restart among its causes.
 pub(super) fn origin<'a>(record: &'a Record, event: &Event) -> Option<&'a Event> {
     let is_origin = |event: &&Event| matches!(event.kind, "deliver" | "timer" | "call" | "restart" | "crash");
     chain(record, event.causes.last().copied()).find(is_origin)
 }
 
-/// True if an event is evidence of a finding: one of its facts.
+/// True if an event is evidence for a finding: it is of a relevant kind, and at a time that the finding cites.
 pub(crate) fn is_evidence(event: &Event, finding: &Finding) -> bool {
     let is_relevant = match event.kind {
         "write" | "sync" => finding.kind == Kind::PromisedBeforePersisted,

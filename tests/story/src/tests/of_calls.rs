@@ -1,4 +1,4 @@
-//! Stories of clients' calls. S0 and S1 are the servers, and the client is on node 2.
+//! Tests the explanations of failed client calls. S0 and S1 are the servers, and the client is on node 2.
 
 use super::*;
 
@@ -9,7 +9,7 @@ struct Run {
     call: u64,
 }
 
-/// A request: its server, its number, and the event with which it left or arrived.
+/// A client's request: its server, its RPC number, and the event in which it was sent or delivered.
 type Request = (u32, u64, u64);
 
 impl Run {
@@ -28,7 +28,7 @@ impl Run {
         (server, self.call, self.written.message("send", (2, server), (method, "request", self.call), 0, &[]))
     }
 
-    /// The request arrives, and may be appended at an index.
+    /// Records that a request is delivered, and that the server appends it at `index`, if one is given.
     fn arrives(&mut self, (server, call, sent): Request, index: Option<u64>) -> Request {
         let arrival = self.written.message("deliver", (2, server), ("Ask", "request", call), sent, &[]);
         index.into_iter().for_each(|index| _ = self.written.appends(server, arrival, index, &[1]));
@@ -40,7 +40,7 @@ impl Run {
         self.arrives(request, index)
     }
 
-    /// The server applies up to an index and replies, which ends the client's call.
+    /// Records that the server applies up to `applied` and replies, which ends the client's call.
     fn answers(&mut self, (server, call, arrival): Request, applied: u64) {
         self.written.add(server, "applied", 0, &numbers([("index", applied)]));
         let (reply, fields) = (("Ask", "reply", call), [("delivery", arrival.into()), ("says", "Ok".into())]);
@@ -49,14 +49,14 @@ impl Run {
         self.written.add(2, "result", sent, &numbers([("invoke", *self.invokes.last().unwrap())]));
     }
 
-    /// A whole call.
+    /// Records a complete client call, from its invocation to the server's reply.
     fn calls(&mut self, what: &'static str, server: u32, index: Option<u64>, applied: u64) {
         self.invokes(what);
         let request = self.asks(server, index);
         self.answers(request, applied);
     }
 
-    /// The last two calls are the evidence.
+    /// Ends the run with a finding of `code` that cites the last two calls, and returns its story.
     fn story(mut self, code: Code) -> Story {
         self.written.add(2, "violation", 0, &[]);
         let evidence = self.invokes.iter().rev().take(2).map(|invoke| Duration::from_millis(*invoke));
@@ -85,7 +85,8 @@ fn an_answer_to_a_call_whose_entry_was_replaced_is_found_3a() {
     assert_eq!((texts(&story), story.mistake.as_deref()), (steps.to_vec(), Some("Replaced")));
 }
 
-/// S0 is deposed with the call's entry, and waits; S1 crashes with it.
+/// The story of an unanswered call shows each server's fate: S0 is deposed with the call's entry, and S1 crashes with
+/// it.
 #[test]
 fn a_call_that_is_never_answered_is_followed_to_its_end_3a() {
     let mut run = Run::new();
@@ -142,7 +143,8 @@ fn only_a_read_without_an_entry_has_the_hint_about_reads_3a() {
     assert_eq!(story(Some(2)).hint, None);
 }
 
-/// An append is entries 2 and 4, and S1 answers a get after `between`. Then `after` happens.
+/// Builds a run in which one append is logged as entries 2 and 4, and S1 then answers a get. `between` and `after` add
+/// events before and after the get.
 fn doubled(has_late_copy: bool, between: fn(&mut Written), after: fn(&mut Written)) -> Run {
     let mut run = Run::new();
     run.invokes("Put");

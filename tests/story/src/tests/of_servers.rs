@@ -1,10 +1,10 @@
-//! Stories of wrong logs, roles, disks and timers. Each begins with the same cluster.
+//! Tests the explanations of wrong logs, roles, disks and timers. Each test begins with the same cluster.
 
 use super::*;
 
 pub(super) const WON: &str = "S0 becomes the leader of term 2";
 
-/// S0 leads term 2, and has two entries of it. S1 follows, and has none. S2 has an entry of term 1.
+/// Records a cluster in which S0 leads term 2 with two entries, S1 follows with none, and S2 has one of term 1.
 pub(super) fn cluster() -> Written {
     let mut written = begun();
     written.appends(2, 0, 1, &[1]);
@@ -14,7 +14,7 @@ pub(super) fn cluster() -> Written {
     written
 }
 
-/// A heartbeat of S0 for S1 leaves or arrives.
+/// Records that a heartbeat from S0 to S1 is sent or delivered, depending on `kind`.
 pub(super) fn heartbeat(written: &mut Written, kind: &'static str, (prev, prev_term): (u64, u64)) -> u64 {
     let fields = numbers([("term", 2), ("prev", prev), ("prev_term", prev_term), ("leader_commit", 0)]);
     written.message(kind, (0, 1), ("AppendEntries", "request", 1), 0, &fields)
@@ -34,7 +34,7 @@ fn commits(written: &mut Written, server: u32, cause: u64, before: u64, index: u
     written.add(server, "commit", cause, &numbers([("before", before), ("index", index)]));
 }
 
-/// The last event breaks a rule: these are the steps before the last one, and the facts.
+/// Ends the record with `finding`, and asserts that its story has these leading `steps` and the facts `both`.
 #[track_caller]
 fn check(mut written: Written, finding: &Finding, steps: &[&str], both: &[&str]) {
     let last = written.0.last().expect("there are events").clone();
@@ -245,7 +245,7 @@ fn progress(written: &mut Written, cause: u64, next: u64, matched: u64) {
     written.add(0, "progress", cause, &[("peers", peers), ("next", next), ("matched", matched)]);
 }
 
-/// The reply to the first request arrives after the reply to the second.
+/// The story of a falling match index shows the two replies, which arrived out of order.
 #[test]
 fn a_match_index_that_goes_back_has_the_replies() {
     let mut written = cluster();

@@ -1,4 +1,4 @@
-//! Stories of small programs whose threads go wrong.
+//! Tests the explanations of deadlocks and other threading bugs, on small simulated programs.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use labsim::{Config, simulate, thread};
 
 use super::*;
 
-/// The story of threads on S0 that share three locks. Each begins 10 ms after the one before it.
+/// Simulates threads on S0 that share three locks and start 10 ms apart, and returns the story of their failure.
 fn story(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> Story {
     let outcome = simulate(Config { lock_order: true, ..Config::seed(1).record(true) }, move || {
         let (node, locks) = (Node::new("S0"), Arc::new([false; 3].map(Mutex::new)));

@@ -1,8 +1,8 @@
-//! Stories of election timers, and the timers in the table of servers.
+//! Tests the explanations of election timer bugs, and the timer column in the table of servers.
 
 use super::*;
 
-/// S0 follows in term 3, and may show a timer that rings at 0.3 s.
+/// Records that S0 is a follower in term 3, with an election timer due at 0.3 s if `shows_timer` is set.
 fn follower(shows_timer: bool) -> Written {
     let mut written = Written::default();
     written.boots(0, 3, 0);
@@ -16,7 +16,7 @@ fn sets(written: &mut Written, cause: u64, due_ms: u64) {
     written.add(0, "deadline", cause, &numbers([("due_us", due_ms * 1000)]));
 }
 
-/// A request of S1 in term 3 reaches S0, which replies. Returns the arrival.
+/// Records that a request of S1 in term 3 reaches S0, and that S0 replies. Returns the number of the delivery event.
 fn asked(written: &mut Written, method: &'static str, says_yes: bool) -> u64 {
     let arrival = written.message("deliver", (1, 0), (method, "request", 1), 0, &numbers([("term", 3)]));
     let fields = [("term", 3_u64.into()), ("delivery", arrival.into()), ("granted", says_yes.into())];
@@ -61,7 +61,8 @@ fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
     assert_eq!((lead_up(&unseen), &unseen.hint), (vec![refused], &None));
 }
 
-/// Details are the first events to be dropped from a long record, and the setting of a timer is a detail.
+/// The table shows a timer only if its last setting is surely in the record, since a long record drops such events
+/// first.
 #[test]
 fn a_timer_is_in_the_table_only_if_its_last_setting_is_recorded() {
     let mut written = Written::default();

@@ -1,4 +1,4 @@
-//! Stories of tests that have waited in vain.
+//! Tests the explanations of runs in which a test timed out while it waited for a leader or for progress.
 
 use super::of_servers::{WON, answer, cluster, heartbeat};
 use super::*;
@@ -16,7 +16,7 @@ fn cuts(written: &mut Written, server: u64, peers: &[u64]) -> u64 {
     links.fold(0, |_, (from, to)| written.add(0, "cut", 0, &numbers([("from", from), ("to", to)])))
 }
 
-/// S0 is cut off; the other two become candidates at once, term after term.
+/// The story of a missing leader shows the partition of S0, and the split votes of the other two, term after term.
 #[test]
 fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
     let mut written = begun();
@@ -37,7 +37,7 @@ fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
     assert_eq!(story.faults.last().map(String::as_str), Some("0.007 S0 | S1 S2"));
 }
 
-/// Of five servers, S3 and S4 are no members at first. They are down, and S2 is cut off.
+/// Whether a server is cut off from a majority depends on its configuration, and not on the number of all servers.
 #[test]
 fn a_majority_is_that_of_the_configuration() {
     let run = |new_members: Option<Vec<u64>>| {

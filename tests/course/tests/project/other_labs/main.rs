@@ -1,4 +1,4 @@
-//! The `lab` command of another course, whose tests are the files of this folder. `mod.rs` runs it.
+//! The `lab` command of a sample course, whose tests are in this folder. The tests in `mod.rs` run it.
 
 mod mistakes;
 mod tickets;

@@ -1,4 +1,4 @@
-//! The tests of this folder with a mistake in each, so that they fail.
+//! Variants of this folder's sample lab tests that each have a planted bug, so that they fail.
 
 use labrpc::Service;
 use labsim::disk::Image;
@@ -16,7 +16,8 @@ pub(crate) const LOST_DISK: LabTest =
 pub(crate) const UNSYNCED_TICKETS: LabTest =
     LabTest { name: "unsynced_tickets_1a", body: |lab| take_tickets(lab, unsynced_server), ..tickets::TEST };
 
-/// S1 of the second group restarts with an empty disk. The faults before that have no part in the failure.
+/// Restarts S1 of the `shard` group with an empty disk, which fails the test. The earlier faults are irrelevant to
+/// that.
 fn lost_disk(testbed: &Testbed) {
     let controller = testbed.raft_group("controller", &Setup::reliable(3));
     let shard = testbed.raft_group("shard", &Setup::reliable(5));

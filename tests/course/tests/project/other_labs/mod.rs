@@ -1,5 +1,5 @@
-//! A test with two Raft groups, and a test without Raft, get what a test of one group gets: watchers, a report with a
-//! story, shrinking, logs and a page.
+//! Tests that lab tests with two Raft groups, or without Raft, also get rule checks, reports, shrinking, logs and HTML
+//! pages.
 
 mod mistakes;
 mod tickets;
@@ -15,7 +15,7 @@ use super::command::own_workspace;
 use super::page::red;
 use super::root;
 
-/// The exit code and the output of the command in `main.rs`.
+/// Runs the sample course's `lab` command from `main.rs`, and returns its exit code and output.
 fn lab(arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_other-labs"));
     let output = command.args(arguments).current_dir(own_workspace()).env_remove("CARGO_TARGET_DIR").output();
@@ -23,7 +23,8 @@ fn lab(arguments: &[&str]) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
-/// The report of a failing test under `cargo test`. The calling test is run again in another process, and fails there.
+/// Returns the report that a failing lab test gets under `cargo test`, by rerunning the calling test in another
+/// process.
 fn report_of_cargo_test(test: &'static LabTest) -> String {
     const FAILS: &str = "OTHER_LABS_FAIL";
     if std::env::var_os(FAILS).is_some() {
@@ -47,8 +48,8 @@ fn assert_has(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(words.contains(part), "`{part}` is missing from:\n{text}"));
 }
 
-/// Checks the report of a failing test under both runners. Returns the decisions of the shrunk run, and the header of the
-/// whole run's record. The page of that record is left for the browser.
+/// Checks the report of a failing lab test under both `cargo test` and `lab`. Returns the shrunk run's file and the
+/// header of the full run's record. Leaves that record's HTML page for the browser tests.
 fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Value) {
     assert_has(&report_of_cargo_test(test), parts);
     let files = [".html", "-0.run"].map(|ending| root().join(format!("target/lab/{}{ending}", test.name)));

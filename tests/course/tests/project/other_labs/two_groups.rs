@@ -1,4 +1,4 @@
-//! Two Raft groups on one network, each with its own S0.
+//! A sample lab test with two Raft groups on one network, each of which numbers its servers from S0.
 
 use tests::harness::{ELECTION_TIME, Retry, Testbed, command};
 use tests::suites::{LabTest, PART_2C, Setup};

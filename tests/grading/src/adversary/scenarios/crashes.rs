@@ -1,16 +1,16 @@
-//! Servers that crash, by themselves or all at once.
+//! Scenarios in which single servers or all servers crash.
 
 use super::*;
 
-/// All servers crash, and then all come back, or all but one. The commands that they agreed on are
-/// on their disks.
+/// Builds a scenario in which all servers crash, and all or all but one restart. Committed commands must survive on
+/// disk.
 pub(super) fn all_crash(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     struct Round {
         commands: usize,
         after: u64,
-        /// How long all are down.
+        /// How long all servers stay crashed, in milliseconds.
         down: u64,
-        /// The server that stays down.
+        /// A random number that selects the server that restarts later than the others, if there is one.
         but: Option<usize>,
         next: usize,
         rest: u64,
@@ -49,9 +49,8 @@ pub(super) fn all_crash(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// A command that is a thousand times as long as others is committed, and all servers crash. A
-/// server that stores lengths in too few bits, or saves only as much as fits a buffer, cannot read
-/// its disk again (Persistent).
+/// Builds a scenario that commits a command a thousand times the usual size, and then crashes all servers. A server
+/// that stores lengths in too few bits, or saves only what fits a buffer, cannot read its disk again (Persistent).
 pub(super) fn large_command(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const BYTES: usize = 100_000;
 
@@ -78,9 +77,8 @@ pub(super) fn large_command(rng: &mut Rng, context: &ScenarioContext) -> Scenari
     })
 }
 
-/// Entries are committed by a bare majority, and some of its servers crash just after they have
-/// acknowledged them. If they come back without the entries, the other servers are a majority that
-/// lacks committed entries (Persistent).
+/// Builds a scenario in which a bare majority commits entries, and servers crash right after acknowledging them. If
+/// they restart without the entries, a majority lacks committed entries (Persistent).
 pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let commands = context.commands(rng, 1, 3);
     let after = rng.from(5, 40);
@@ -112,11 +110,11 @@ pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 
 #[derive(Debug)]
 struct Move {
-    /// The pause before it.
+    /// The pause before this fault or repair, in milliseconds.
     after: u64,
-    /// The fault affects the leader; if false, any server.
+    /// Whether the fault hits the leader, instead of the server that `which` selects.
     leader: bool,
-    /// The server that it affects, or how the cluster is split.
+    /// A random number that selects the affected server, or whose bits give the two sides of a partition.
     which: usize,
     action: Action,
 }
@@ -124,13 +122,13 @@ struct Move {
 #[derive(Debug)]
 enum Action {
     Do(FaultAction),
-    /// Two groups, by the bits of a number.
+    /// Partitions the cluster into two groups, according to the bits of `Move::which`.
     Split,
-    /// All links are up again.
+    /// Reconnects all servers, and restarts the crashed ones.
     Heal,
 }
 
-/// Frequent faults of any kind, on any server.
+/// Builds a scenario with frequent random faults of any kind, on any server.
 pub(super) fn churn(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let moves = moves(rng, context);
     let total: u64 = moves.iter().map(|one| one.after).sum();

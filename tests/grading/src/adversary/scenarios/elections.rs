@@ -1,9 +1,8 @@
-//! Votes, candidates, and servers that can only receive or only send.
+//! Scenarios about elections: split votes, late votes, and servers that can only receive or only send.
 
 use super::*;
 
-/// Messages are slow and several servers become candidates: votes are split, and another election
-/// follows.
+/// Builds a scenario in which messages are slow and several candidates split the votes, so another election follows.
 pub(super) fn contest(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     let slow = rng.from(0, 150);
     let leader_only = rng.chance(0.5);
@@ -28,8 +27,8 @@ pub(super) fn contest(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Candidates compete, and voters crash while they vote: a voter that has forgotten its vote gives
-/// another one in the same term (§5.2).
+/// Builds a scenario in which candidates compete and voters crash as they vote. A voter that forgets its vote then
+/// votes twice in one term (§5.2).
 pub(super) fn double_vote(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let contest = contest(rng, context);
     let voter = Trigger { at: Moment::VoteLeft, deed: FaultAction::Crash(rng.from(1, 40)), p: 0.6, times: 4 };
@@ -37,7 +36,7 @@ pub(super) fn double_vote(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
     Scenario { triggers: vec![voter, candidate], ..contest }
 }
 
-/// A candidate's requests for votes arrive after their term has been won.
+/// Builds a scenario in which a candidate's RequestVotes arrive after another server has won their term.
 pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const ASKS_IN_MS: u64 = 550;
 
@@ -68,7 +67,7 @@ pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario
     })
 }
 
-/// Votes are held back, and arrive when their candidate asks for votes again. The triggers cause this.
+/// Builds a scenario in which votes are held back until their candidate asks for votes again. Its triggers do this.
 pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     const REST_MS: u64 = 100;
 
@@ -86,8 +85,8 @@ pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     Scenario { triggers: vec![voter, candidate], ..scenario }
 }
 
-/// The term of a server that receives nothing rises, and reaches a candidate at the moment when it
-/// asks for votes.
+/// Builds a scenario in which a server that receives nothing keeps raising its term. Its held-back messages then reach
+/// a candidate just as that one asks for votes.
 pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
     let held = rng.from(600, 1400);
@@ -110,7 +109,7 @@ pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     Scenario { triggers: vec![candidate], ..scenario }
 }
 
-/// A server receives no messages, or its messages reach no server.
+/// Builds a scenario in which one server either cannot receive or cannot send messages.
 pub(super) fn one_way(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let is_leader = rng.chance(0.7);
     let which = rng.count(0, context.servers);
@@ -136,7 +135,7 @@ pub(super) fn one_way(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Three leaders in a row are lost as soon as they have begun.
+/// Builds a scenario in which three leaders in a row are crashed or isolated soon after their election.
 pub(super) fn flap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // The number of commands at the leader, a pause, how the leader is taken down, and a pause after the next election.
     let rounds = [(); 3].map(|()| (context.commands(rng, 0, 3), rng.from(0, 20), context.down(rng), rng.from(0, 120)));

@@ -1,9 +1,9 @@
-//! Logs that differ: leaders with entries that no other server has, and followers that lack some.
+//! Scenarios that make logs diverge: leaders have entries that no other server has, and followers lack entries.
 
 use super::*;
 
-/// Figure 8 of the paper. An old entry reaches a majority under a new leader that has added no entry of its own, and
-/// must not count as committed (§5.4.2).
+/// Builds the scenario of Figure 8. An old entry reaches a majority under a new leader that has added no entry of its
+/// own, and must not count as committed (§5.4.2).
 pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // How many followers L1 can reach.
     let usual = (context.servers / 2).saturating_sub(1);
@@ -77,17 +77,17 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// The fate of the leader after the one that was cut off.
+/// What happens in the `old_leader` scenario to the second leader, which replaced the one that was cut off.
 #[derive(Clone, Copy)]
 enum End {
     Down(Down),
-    /// The leader keeps half of the others.
+    /// The second leader stays connected to only half of the other servers.
     HalfCut,
     Left,
 }
 
-/// A leader accepts commands that it shares with no server, is deposed, and comes back to a cluster
-/// that has moved on (§5.3).
+/// Builds a scenario in which a cut-off leader accepts commands, is deposed, and rejoins a cluster that has moved on
+/// (§5.3).
 pub(super) fn old_leader(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let cut = rng.one_of(&["isolated", "isolated", "mute", "deaf"]);
     let alone = context.commands(rng, 1, 12);
@@ -137,7 +137,7 @@ pub(super) fn old_leader(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// A follower comes back to a long log just when the leader is lost.
+/// Builds a scenario in which a follower that is far behind reconnects just as the leader is lost.
 pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // The commands while it is away, and the pause after them.
     let count = rng.count(1, 4);
@@ -164,8 +164,8 @@ pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// A follower's answers to L1 arrive when L1 leads again, in a later term, and the follower's
-/// entries have been replaced (StaleReply).
+/// Builds a scenario in which a follower's old replies reach a leader that has been re-elected in a later term. By then
+/// the entries that they acknowledge have been replaced (StaleReply).
 pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // Entries for which L1 waits because an answer is held back go with the next heartbeat.
     const HEARTBEAT_MS: u64 = 110;
@@ -231,8 +231,8 @@ pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
     })
 }
 
-/// Cuts off each leader until L1 is elected. But first L1 has time to get the entries that it lacks, or no server would
-/// vote for it. Returns the server that was cut off last, and L1 with its new term.
+/// Isolates each new leader until `l1` is elected again. Before that, `l1` gets time to catch up, or it would get no
+/// votes. Returns the server that was isolated last, and `l1` with its new term.
 fn lead_again(director: &mut Director<'_>, l1: Leader, l2: Leader) -> Option<(usize, Leader)> {
     const TRIES: u32 = 5;
     const LEARN_MS: u64 = 150;

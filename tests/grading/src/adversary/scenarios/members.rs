@@ -1,13 +1,13 @@
-//! Scenarios about changes of members (§6).
+//! Scenarios about membership changes (§6).
 
 use raft_config::Configuration;
 
 use super::{DEAF_LIMIT_MS, Director, NEXT_LIMIT_MS, Rng, Scenario, ScenarioContext};
 
-/// The steps of a change, as a report names them.
+/// The names of the three phases of a membership change, for reports.
 const STEPS: [&str; 3] = ["CatchingUp", "Joint", "Stable"];
 
-/// At least one of the servers, in order.
+/// Draws a sorted, non-empty subset of the servers.
 fn some_servers(rng: &mut Rng, context: &ScenarioContext) -> Vec<usize> {
     let mut servers: Vec<usize> = (0..context.servers).collect();
     rng.shuffle(&mut servers);
@@ -16,7 +16,7 @@ fn some_servers(rng: &mut Rng, context: &ScenarioContext) -> Vec<usize> {
     servers
 }
 
-/// Waits until that step of a change is the latest in a server's log, or not for long.
+/// Waits until the latest configuration of `server` is in phase `step` of a membership change, or `DEAF_LIMIT_MS` pass.
 fn reach(director: &mut Director<'_>, server: usize, step: usize) {
     director.wait(DEAF_LIMIT_MS, |director| match (director.lab.configuration_of(server), step) {
         (Configuration::CatchingUp { .. }, 0) | (Configuration::Joint { .. }, 1) | (Configuration::Stable(_), 2) => {
@@ -26,7 +26,8 @@ fn reach(director: &mut Director<'_>, server: usize, step: usize) {
     });
 }
 
-/// A change is interrupted at one of its steps, and the next leader is asked for another one.
+/// Builds a scenario that interrupts a membership change in one of its phases, and asks the next leader for another
+/// change.
 pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let [first, group, second] = [(); 3].map(|()| some_servers(rng, context));
     let (step, down, apart_ms) = (rng.count(0, 2), context.down(rng), rng.one_of(&[0, 20, 700]));
@@ -55,9 +56,9 @@ pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Sc
     })
 }
 
-/// Leaders in a row are each cut off with a change of one server that no other has. If such changes skip the joint
-/// configuration, two of them have majorities that share no server (Ongaro, "bug in single-server membership changes",
-/// 2015). Else the entries are replaced, and their servers have to forget them.
+/// Builds a scenario in which successive leaders are each cut off with a one-server membership change that no other
+/// server has. If such changes skip the joint configuration, two of them have disjoint majorities (Ongaro, "bug in
+/// single-server membership changes", 2015). Otherwise the entries are replaced, and their servers have to forget them.
 pub(super) fn rival_changes(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let changed = [(); 3].map(|()| rng.count(0, context.servers - 1));
     let (step, gives) = (rng.count(0, 1), rng.chance(0.7));

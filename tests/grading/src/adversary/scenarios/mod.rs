@@ -1,4 +1,4 @@
-//! The scenarios: each is a function that draws its numbers, and returns its text and its actions.
+//! The adversary's scenarios. Each is a function that draws random parameters and returns a description and actions.
 //!
 //! To add one, write its function, list it in [`ScenarioKind`], and put it at the end of a bag in `recipes.rs`.
 //!
@@ -18,7 +18,7 @@ use super::rng::Rng;
 use super::scenario::{Down, Scenario, ScenarioContext};
 use super::triggers::{FaultAction, Moment, Trigger, without_crash};
 
-/// A scenario as it is listed in a bag, before its numbers are drawn.
+/// The kind of a fault scenario, without its random parameters. The recipes pick scenarios from lists of these.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "the function of each says what it is")]
 pub enum ScenarioKind {
@@ -46,7 +46,7 @@ pub enum ScenarioKind {
 }
 
 impl ScenarioKind {
-    /// The scenario's name in a report, and its function.
+    /// Returns the scenario's name in a report, and the function that builds the scenario.
     fn entry(self) -> (&'static str, fn(&mut Rng, &ScenarioContext) -> Scenario) {
         match self {
             Self::AllCrash => ("all crash", crashes::all_crash),
@@ -78,13 +78,13 @@ impl ScenarioKind {
         self.entry().0
     }
 
-    /// Draws its numbers.
+    /// Builds a scenario of this kind with random parameters.
     pub(super) fn draw(self, rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         self.entry().1(rng, context)
     }
 
-    /// True if other faults would spoil it: it depends on a precise order of messages, so most of its networks are
-    /// clean.
+    /// Returns true if the scenario needs a precise order of messages, which other faults would spoil. Most of its
+    /// networks are therefore free of faults.
     pub fn is_delicate(self) -> bool {
         use ScenarioKind::*;
         matches!(
@@ -102,13 +102,13 @@ impl ScenarioKind {
         )
     }
 
-    /// True if it needs threads that start late, by at least up to 30 ms.
+    /// Returns true if the scenario needs new threads to start late, with a maximum delay of at least 30 ms.
     pub(super) fn has_late_threads(self) -> bool {
         matches!(self, Self::Bump | Self::LostAck)
     }
 
-    /// True if its triggers wait until it calls [`Director::arm_drawn`]. The triggers of all others are armed when they
-    /// begin.
+    /// Returns true if the scenario arms its own triggers, with [`Director::arm_drawn`]. The triggers of other
+    /// scenarios are armed when the scenario begins.
     pub(super) fn arms_itself(self) -> bool {
         self == Self::Bump
     }

@@ -1,9 +1,9 @@
-//! Servers that need a snapshot, and messages that a snapshot has overtaken (§7).
+//! Scenarios in which a server needs a snapshot, or in which a snapshot overtakes other messages (§7).
 
 use super::*;
 
-/// One server misses entries that the others have only in a snapshot. Then servers that have just
-/// been restarted must bring others up to date.
+/// Builds a scenario in which one server misses entries that the others have only in a snapshot. Afterwards, servers
+/// that have just restarted must bring others up to date.
 pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let k = context.snapshot_every;
     let count = rng.count(1, 3);
@@ -87,7 +87,8 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     Scenario { triggers: crash.into_iter().collect(), ..scenario }
 }
 
-/// The servers other than `away` receive commands, and their leader may change after each round. Returns their leader.
+/// Submits rounds of commands to the servers other than `away`, and changes their leader after the marked rounds.
+/// Returns their last leader.
 fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, bool)]) -> Option<Leader> {
     let mut leader = director.leader_but(Some(away), 0, NEXT_LIMIT_MS)?;
     for (commands, changes) in rounds {
@@ -104,8 +105,8 @@ fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, boo
     Some(leader)
 }
 
-/// The leader's last entry is in its snapshot, and there is no new command. A follower that missed
-/// those entries must still get them, through heartbeats and the messages that follow them.
+/// Builds a scenario in which a follower misses entries, the leader's whole log is in its snapshot, and no new command
+/// comes. Heartbeats and the messages that follow them must bring the follower up to date.
 pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
     let missed = rng.count(1, context.snapshot_every);
@@ -124,10 +125,10 @@ pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// A request with many entries is delayed for long. Meanwhile they are committed without the
-/// follower, and it receives a snapshot of the first of them. So the request begins before the
-/// follower's snapshot and ends after it: the entries that the follower lacks must be appended
-/// (AppendEntries.4). The snapshot comes twice, and a third time when the follower has moved on.
+/// Builds a scenario in which a delayed AppendEntries begins inside the follower's snapshot and ends after it. While
+/// the request is delayed, its entries are committed and the follower receives a snapshot of the first ones. The
+/// follower must append the rest (AppendEntries.4). The snapshot comes twice, and again after the follower has moved
+/// on.
 pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // Entries without an answer are sent again with the next heartbeat, together with all later ones.
     const HEARTBEAT_MS: u64 = 110;
@@ -179,8 +180,9 @@ pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// A follower with a higher term refuses L1's snapshot. Its answer arrives when L1 leads again, in
-/// a term that is as high: the answer is no evidence of the follower's log (StaleReply).
+/// Builds a scenario in which a follower with a higher term refuses the first leader's snapshot, and the reply is
+/// delayed. It arrives when that server leads again, in a term as high, and says nothing about the follower's log
+/// (StaleReply).
 pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const TRIES: u32 = 3;
     const LEARN_MS: u64 = 150;

@@ -4,10 +4,10 @@ use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 
-/// How long a history may be. A gigabyte has some ten million operations.
+/// The maximum size of a history, in bytes. A gigabyte holds some ten million operations.
 const BYTES_MAX: u64 = 1 << 30;
 
-/// The name of standard input.
+/// The file name that stands for standard input.
 const STANDARD: &str = "-";
 
 /// Returns the name of an input for a message.
@@ -15,12 +15,12 @@ pub(super) fn name(path: &Path) -> String {
     if path == Path::new(STANDARD) { "standard input".to_owned() } else { path.display().to_string() }
 }
 
-/// Whether something is piped into this process, or it is read from a file.
+/// Returns true if standard input is a pipe or a file, and not a terminal.
 pub(super) fn is_piped() -> bool {
     !io::stdin().is_terminal()
 }
 
-/// Reads all bytes of an input. The text of an error continues the line after the input's name.
+/// Reads all bytes of a file, or of standard input for `-`. An error's text is to follow the input's name.
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
     let cannot = |error: io::Error| format!(" cannot be read: {error}");
     let (input, length): (Box<dyn Read>, u64) = if path == Path::new(STANDARD) {

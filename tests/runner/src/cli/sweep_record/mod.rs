@@ -1,6 +1,7 @@
-//! The record of a sweep: the runs that it is to make, and a line for each run that it has made.
+//! Reads and writes a sweep's record, which is the file that lists its planned runs and the result of each finished
+//! one.
 //!
-//! The first line lists the runs to make, and a digest of the sources. When a run is over, its line is added, as in
+//! The first line lists the planned runs, and a digest of the sources. When a run is over, its line is added, as in
 //! `--json` with a little more. So the record of a sweep that was killed is complete up to its last run, and the report
 //! card can be made again from it.
 //!
@@ -30,21 +31,21 @@ use grading::watch::Strictness;
 
 /// The version of the format. It rises when an older program would misread what a newer one writes.
 const VERSION: u32 = 2;
-/// The longest line that is read: the first line of a sweep of failed runs lists each of their seeds.
+/// The maximum length of a line in a record. It is large because the plan of a `--failed` sweep lists each seed.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
-/// The runs that a sweep is to make.
+/// The runs that a sweep is to execute, and their settings. It is the first line of the sweep's record.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct SweepPlan {
     version: u32,
-    /// A digest of the program's sources: with other sources, the same seeds make other runs.
+    /// A digest of the program's sources. With other sources, the same seeds lead to different runs.
     pub(super) sources: String,
-    /// A digest of the points and the weights at the start of the sweep.
+    /// A digest of the course's points and scoring weights when the sweep began.
     course: Option<String>,
     pub(super) mode: Mode,
     #[serde(default)]
     pub(super) strictness: Strictness,
-    /// All these runs failed in an earlier sweep, and count as failed until they are made again.
+    /// True if all these runs failed in an earlier sweep (`--failed`). They count as failed until they are repeated.
     #[serde(default)]
     pub(super) have_failed: bool,
     pub(super) runs: RunSet,
@@ -63,7 +64,7 @@ impl SweepPlan {
         }
     }
 
-    /// Reads the first line of a record.
+    /// Reads the plan from the first line of the record file at `path`.
     fn of(path: &Path) -> Option<Self> {
         let mut line = Vec::new();
         BufReader::new(File::open(path).ok()?).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).ok()?;
@@ -76,12 +77,12 @@ impl SweepPlan {
     }
 }
 
-/// The first line of a record of earlier releases.
+/// The plan of a sweep in version 1 of the record format, which earlier releases wrote.
 #[derive(Deserialize)]
 struct PlanVersion1 {
     fingerprint: String,
     tests: Vec<String>,
-    /// `A..B`, or `graded` if each test had the seeds of a graded run.
+    /// The seed range as `A..B`, or `graded` if each test ran its default seeds for grading.
     seeds: String,
     mode: Mode,
 }
@@ -101,7 +102,7 @@ impl PlanVersion1 {
     }
 }
 
-/// The part of a summary that is read: a summary counts runs that are in the file already.
+/// The fields that are read from the summary line at the end of `--json` output. Its runs have their own lines.
 #[derive(Deserialize)]
 struct SummaryLine {
     #[serde(rename = "summary")]
@@ -112,7 +113,7 @@ struct SummaryLine {
     strict: Option<String>,
 }
 
-/// The runs that a sweep has made, and their totals.
+/// The results of the runs that a sweep has finished, and their totals.
 #[derive(Debug, Default)]
 pub(super) struct SweepResults {
     pub(super) card: Card,
@@ -123,11 +124,11 @@ pub(super) struct SweepResults {
     pub(super) wall: Duration,
     /// Counts the runs that had to be stopped, to skip a test that keeps hanging.
     pub(super) fail_fast: FailFast,
-    /// How many runs were read a second time, and not counted again.
+    /// The number of duplicate lines, which were about a known run and were not counted again.
     pub(super) repeated: u64,
     /// Runs that passed in one file, and failed in another. They count as failed.
     pub(super) contradicted: RunSet,
-    /// Runs of which nothing is known yet.
+    /// The runs, by test and seed, whose only verdict so far is `Unknown`.
     unknown: BTreeSet<(String, u64)>,
 }
 
@@ -157,8 +158,8 @@ impl SweepResults {
         self.mistakes.add_line(run, strictness, is_real);
     }
 
-    /// When two lines are about the same run, the result does not depend on which was read first. Returns true if this
-    /// line counts in place of the other.
+    /// Merges a second line about the same run, so that a failure beats a pass, and a pass beats an unknown result.
+    /// Returns true if this line replaces the earlier one.
     fn compare(&mut self, run: &RunSummary) -> bool {
         let has_failed = self.failed.contains(&run.test, run.seed);
         let was_unknown = run.verdict != Verdict::Unknown && self.unknown.remove(&(run.test.clone(), run.seed));
@@ -177,28 +178,29 @@ impl SweepResults {
     }
 }
 
-/// What a sweep record or the output of `--json` says besides its runs.
+/// The metadata of a sweep's record file, or of `--json` output: everything except the runs' results.
 #[derive(Debug, Default)]
 pub(super) struct SweepFile {
     /// The plan of the sweep. `--json` does not print it.
     pub(super) plan: Option<SweepPlan>,
-    /// A digest of the sources that its runs were made from.
+    /// A digest of the sources of the program that executed the runs.
     pub(super) sources: Option<String>,
-    /// A digest of the points and the weights with which the file was written.
+    /// A digest of the course's points and scoring weights when the file was written.
     course: Option<String>,
-    /// Which warnings have ended its runs.
+    /// The `--strict` setting of the runs, which says which warnings failed them.
     pub(super) strictness: Strictness,
     /// The number of runs in the file.
     pub(super) runs: u64,
     /// The number of runs in the summary that `--json` prints at the end.
     pub(super) summed: Option<u64>,
-    /// The end of the last line that could be read.
+    /// The byte offset of the end of the last line that could be read.
     pub(super) end: u64,
     /// How many lines are damaged, and the number of the first.
     pub(super) damaged: Option<(u64, u64)>,
 }
 
-/// Reads a file, and adds its runs to those that are known. A run whose line is damaged counts as not made.
+/// Reads a sweep's record or `--json` output, and adds its runs to `results`. A run whose line is damaged counts as not
+/// run.
 pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults) -> Result<SweepFile, String> {
     let name = path.display();
     let failed = |error: std::io::Error| format!("{name}: {error}");
@@ -251,26 +253,26 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     Ok(file)
 }
 
-/// Marks a run without times: its process died, or its test was given up before. It is not the shortest that failed.
-/// The output of `--json` does not have this mark.
+/// Marks a run without steps or virtual time as `died`, so that it is not reported as the shortest failure. Its process
+/// died or its test was given up, which `--json` output does not mark.
 pub(super) fn mark_untimed(run: &mut RunLine) {
     run.died |= run.steps == 0 && run.virtual_us == 0;
 }
 
 impl SweepFile {
-    /// Prints a note if the file was written with other points or weights than a card would use now.
+    /// Prints a note if the file was written with other points or scoring weights than the course has now.
     pub(super) fn note_other_points(&self, name: &str) {
         if self.course.as_ref().is_some_and(|course| *course != points_digest()) {
             eprintln!("note: {name} was made with other points or weights; this card uses today's tests/course.toml");
         }
     }
 
-    /// True if all runs of the sweep were made.
+    /// Returns true if `results` has every run that the sweep has planned.
     pub(super) fn is_complete(&self, results: &SweepResults) -> bool {
         self.plan.as_ref().is_some_and(|plan| plan.runs.without(&results.runs).is_empty())
     }
 
-    /// An error says why the runs of one file cannot be combined with those of the other.
+    /// Checks that the runs of two files may share a report card, which needs the same sources, mode and strictness.
     pub(super) fn may_be_joined(&self, other: &Self) -> Result<(), String> {
         let mode = |file: &Self| file.plan.as_ref().map(|plan| plan.mode);
         match (&self.sources, &other.sources) {
@@ -328,7 +330,7 @@ mod tests {
 
     use super::*;
 
-    /// The line of a run of `reelection_2a`, as every release has written it.
+    /// Returns a record line for a run of `reelection_2a`, with only the fields that every release writes.
     fn run(seed: u64, verdict: &str) -> String {
         let kind = if verdict == "fail" { r#""liveness""# } else { "null" };
         format!(
@@ -342,7 +344,7 @@ mod tests {
         )
     }
 
-    /// The result of reading a file with these lines.
+    /// Writes `lines` to a temporary file, and reads it as a sweep's record.
     fn reading(lines: &[&str]) -> Result<(SweepFile, SweepResults), String> {
         let name = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
         let path = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
@@ -391,7 +393,7 @@ mod tests {
         assert_eq!(counts(&reading(&[&first, &one, &two, &one]).expect("a record").1), (2, 0, 1));
     }
 
-    /// The order of the two lines does not matter.
+    /// A run that is recorded both as passed and as failed counts as failed, whichever line comes first.
     #[test]
     fn a_run_that_failed_somewhere_has_failed() {
         let first = first_line("5", "0..4") + "\n";
@@ -417,7 +419,7 @@ mod tests {
         assert_eq!(results.card.worst(), Some(Kind::Harness));
     }
 
-    /// If a test was given up, no user can examine the seeds that were not tried.
+    /// A seed that was skipped because its test was given up is never named as the shortest failure.
     #[test]
     fn a_run_that_was_not_made_is_not_the_shortest() {
         let failed = run(0, "fail") + "\n";

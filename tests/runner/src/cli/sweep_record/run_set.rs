@@ -1,6 +1,6 @@
-//! Sets of runs: tests, and the seeds of each.
+//! Defines `RunSet`, a set of pairs of a test and a seed, which is stored as ranges of seeds.
 //!
-//! A sweep makes its runs seed by seed, so a set of a million is a few ranges.
+//! A sweep executes its runs seed by seed, so a set of a million is a few ranges.
 
 use std::collections::BTreeMap;
 
@@ -50,7 +50,7 @@ impl RunSet {
         self.0.keys().flat_map(|test| self.seeds(test).map(move |seeds| (test.as_str(), seeds)))
     }
 
-    /// The runs that are not in `others`.
+    /// Returns the runs of this set that are not in `others`.
     pub(in crate::cli) fn without(&self, others: &Self) -> Self {
         let mut left = Self::default();
         for (test, seeds) in self.ranges() {
@@ -64,13 +64,13 @@ impl RunSet {
         left
     }
 
-    /// The runs of both sets.
+    /// Returns the union of this set and `others`.
     pub(in crate::cli) fn and(mut self, others: &Self) -> Self {
         others.ranges().for_each(|(test, seeds)| self.add(test, seeds));
         self
     }
 
-    /// The runs as jobs: tests in the order of the registry, and then single scenarios, which are in no registry.
+    /// Converts the runs to jobs, with whole tests in the order of the registry, followed by single scenarios.
     pub(in crate::cli) fn jobs(&self, registry: &Registry, strictness: Strictness) -> Jobs {
         let scenarios =
             self.0.keys().filter_map(|name| TestCase::find(registry, name)).filter(|case| case.scenario.is_some());
@@ -79,7 +79,7 @@ impl RunSet {
         Jobs::new(cases.flat_map(ranges), strictness)
     }
 
-    /// The tests that this workspace does not have.
+    /// Returns the names of the tests in this set that `registry` does not have.
     pub(in crate::cli) fn unknown<'a>(&'a self, registry: &'a Registry) -> impl Iterator<Item = &'a str> {
         self.0.keys().map(String::as_str).filter(|test| TestCase::find(registry, test).is_none())
     }
@@ -117,7 +117,7 @@ mod tests {
 
     use super::*;
 
-    /// Ranges of two tests, and the runs in them one by one.
+    /// Generates a random `RunSet` of two tests, together with the same runs as a plain set.
     fn some() -> impl Strategy<Value = (RunSet, BTreeSet<(&'static str, u64)>)> {
         let range = (prop::sample::select(vec!["a_2a", "b_2a"]), 0..30_u64, 0..10_u64);
         prop::collection::vec(range, 0..8).prop_map(|ranges| {

@@ -1,4 +1,4 @@
-//! The folder of a workspace with the records of its sweeps: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
+//! Manages the folder with the result files (records) of past sweeps: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
 //!
 //! Each sweep has a number, which is also the name of its record: `target/lab/12.ndjson`. The latest records are kept.
 //! `last.ndjson` is the newest, for programs that look for it there: earlier releases had no other.
@@ -16,17 +16,18 @@ use crate::report::RunLine;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder};
 use grading::suites::Registry;
 
-/// How many records are kept, and their greatest total size.
+/// The most sweep records that the folder keeps.
 const KEPT_MAX: usize = 20;
 const KEPT_BYTES_MAX: u64 = 2 << 30;
-/// The name of the last record. If it is a file of its own, an earlier release has written it.
+/// The name of the symbolic link to the newest record. A regular file of this name is from an earlier release.
 const LAST: &str = "last.ndjson";
 
 /// The folder with the records of a workspace's sweeps.
 #[derive(Debug)]
 pub(in crate::cli) struct SweepStore {
     folder: PathBuf,
-    /// `target/lab`, if that is another folder. Its records are found too, and none is added or removed there.
+    /// The default folder `target/lab`, if `folder` is another one. Its records are found too, but none is added or
+    /// removed.
     usual: Option<PathBuf>,
 }
 
@@ -39,7 +40,7 @@ struct StoredRecord {
 }
 
 impl SweepStore {
-    /// The folder of the workspace around the working folder.
+    /// Returns the store of the workspace that contains the current directory.
     pub(in crate::cli) fn here() -> Result<Self, String> {
         Ok(Self::of(&crate::cli::workspace()?, &lab_folder()))
     }
@@ -54,7 +55,7 @@ impl SweepStore {
         std::iter::once(&self.folder).chain(&self.usual)
     }
 
-    /// Begins the record of a sweep, and removes the oldest ones.
+    /// Creates the record file of a new sweep, and removes the oldest records.
     pub(in crate::cli) fn begin(&self, plan: &SweepPlan) -> Result<RecordWriter, String> {
         let first_line = serde_json::to_string(plan).expect("names and numbers are valid JSON");
         let failed = |error: std::io::Error| format!("{}: {error}", self.folder.display());
@@ -78,7 +79,7 @@ impl SweepStore {
         }
     }
 
-    /// Gives the record of an earlier release a number, because its name must become a link to another record.
+    /// Renames an earlier release's `last.ndjson` file to a numbered record, to free that name for the link.
     fn number_old_record(&self) {
         let earlier = self.folder.join(LAST);
         if earlier.symlink_metadata().is_ok_and(|file| file.is_file()) {
@@ -95,7 +96,7 @@ impl SweepStore {
         }
     }
 
-    /// The record that a word names: a number, or a file. If there is none, the error has the numbers that exist.
+    /// Returns the path of the record that `word` names by number or as a file. The error lists the numbers that exist.
     pub(in crate::cli) fn find(&self, word: &str) -> Result<PathBuf, String> {
         let is_number = !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
         if !is_number || Path::new(word).exists() {
@@ -113,8 +114,8 @@ impl SweepStore {
         Err(format!("there is no sweep {word}: {} has {known}", self.folder.display()))
     }
 
-    /// The record that was written last. The record of a single run is skipped if `is_over` is true for it, and if
-    /// there is another record.
+    /// Returns the path of the newest record. That of a single run is skipped if `is_over` is true for it and another
+    /// exists.
     pub(in crate::cli) fn last(
         &self,
         registry: &Registry,
@@ -129,7 +130,8 @@ impl SweepStore {
         chosen.map(|record| record.path.clone())
     }
 
-    /// The sweeps of these sources that were stopped, by their numbers.
+    /// Returns the numbers of the sweeps that were stopped before their end, and whose sources have the digest
+    /// `sources`.
     pub(in crate::cli) fn stopped(&self, sources: &str, registry: &Registry) -> Vec<u64> {
         let is_stopped = |record: &&StoredRecord| {
             let plan = SweepPlan::of(&record.path).filter(|plan| plan.sources == sources);
@@ -192,9 +194,9 @@ fn link(_to: &str, _from: &Path) -> std::io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 
-/// The last run in a record, without reading the whole file.
+/// Returns the test and the seed of the last run in a record file, by reading only its end.
 fn last_run(path: &Path) -> Option<(String, u64)> {
-    /// More than the length of most lines.
+    /// How many bytes to read from the end of the file, which is more than most lines have.
     const TAIL_BYTES: u64 = 64 << 10;
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();

@@ -1,4 +1,4 @@
-//! Appends the lines of a running sweep to its record.
+//! Appends the results of a running sweep to its record file.
 //!
 //! The file is locked meanwhile, so that no other command continues the sweep. An added line is on disk at once, unless
 //! the power fails.
@@ -7,7 +7,7 @@ use std::fs::{File, TryLockError};
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-/// The record of a running sweep.
+/// The open and locked record file of a running sweep.
 #[derive(Debug)]
 pub(in crate::cli) struct RecordWriter {
     path: PathBuf,
@@ -34,7 +34,7 @@ impl RecordWriter {
         Ok(Self { path: path.to_owned(), file })
     }
 
-    /// Continues after the line that ends at `end`: the text after it is incomplete.
+    /// Truncates the file at offset `end`, which drops an incomplete last line, and prepares to append there.
     pub(in crate::cli) fn resume_after(&mut self, end: u64) -> std::io::Result<()> {
         self.file.set_len(end)?;
         let mut last = [0];
@@ -56,8 +56,7 @@ impl RecordWriter {
         &self.path
     }
 
-    /// Returns the word that selects this record in a command, which [`SweepStore::find`](super::SweepStore::find)
-    /// reads.
+    /// Returns the record's name on the command line, which [`SweepStore::find`](super::SweepStore::find) accepts.
     pub(in crate::cli) fn name(&self) -> String {
         self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }

@@ -12,26 +12,26 @@ use grading::check::{Code, Finding, Kind};
 pub(super) enum KillReason {
     /// The run took too long.
     Timeout,
-    /// The run had no processor for that time.
+    /// The run got almost no CPU time for the whole length of its time limit.
     Starved,
     /// The process took too much memory.
     Memory,
     /// The run printed too much.
     Output,
-    /// The process did not begin a run that was requested; or it closed its pipe, and did not end.
+    /// The process did not begin a requested run, or it closed its pipe without exiting.
     Silent,
 }
 
-/// A process that used less than this part of its memory limit is not the cause of a lack of memory.
+/// A process is not blamed for an out-of-memory kill if it used less than its memory limit divided by this number.
 const SMALL_PART: u64 = 4;
 
 const SIGKILL: i32 = 9;
 const SIGSEGV: i32 = 11;
-/// Some systems send this signal for an access to a guard page.
+/// The number of SIGBUS, which some systems send for an access to a stack's guard page.
 const SIGBUS: i32 = if cfg!(target_os = "linux") { 7 } else { 10 };
 
-/// Returns why the result of the run is unknown, if the machine ended it. `out_of_memory_at` is the memory of the run's
-/// process, in KiB, if the system has ended some process for lack of memory.
+/// Returns why a run has no verdict, if the host machine is to blame for its end. `out_of_memory_at` is the worker's
+/// memory in KiB, if the OOM killer has ended some process.
 pub(super) fn machine_fault(
     status: ExitStatus,
     killed: Option<KillReason>,
@@ -46,7 +46,7 @@ pub(super) fn machine_fault(
     Some(format!("the system had no memory left, and ended it at {}", size(kib >> 10 << 10)))
 }
 
-/// Returns the finding that fails the run.
+/// Returns the finding that explains why a worker process died, or why the pool killed it.
 pub(super) fn finding(status: ExitStatus, killed: Option<KillReason>, output: &Output, setting: &Setting) -> Finding {
     let Setting { limits, mode, .. } = setting;
     match killed {
@@ -75,7 +75,7 @@ fn limit(resource: &str, message: String) -> Finding {
     finding
 }
 
-/// Judges a process that the pool has not killed. Only std's last messages tell some causes apart.
+/// Explains the death of a process that the pool did not kill, from its exit status and std's last messages.
 fn finding_of_exit(status: ExitStatus, output: &Output) -> Finding {
     let outside = |message: String| Finding::quoting(Code::OutsideWorld, message);
     if output.contains("memory allocation of") {
@@ -176,7 +176,7 @@ mod tests {
         assert_eq!(says(KillReason::Silent).0, Kind::Stuck);
     }
 
-    /// If the machine ended the run, that is no fault of the program; if the program ended itself, it is.
+    /// A run has no verdict only if the host machine ended it, and not if the program is to blame.
     #[test]
     fn only_the_machine_makes_a_run_unknown() {
         let says = |raw_status, killed, memory| {

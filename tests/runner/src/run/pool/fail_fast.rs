@@ -1,4 +1,4 @@
-//! Gives up a test whose runs only cost time.
+//! Skips the remaining seeds of a test that keeps hanging.
 //!
 //! A run that spins or blocks costs some seconds until that is certain, and a test that hangs under one seed mostly hangs
 //! under all. So after three runs in a row that had to be stopped, the remaining seeds are not tried, and count as failed.
@@ -10,11 +10,11 @@ use grading::check::{Code, Finding, Kind};
 
 use crate::run::{Job, Mode, Run};
 
-/// After this number of runs in a row that had to be stopped, a test is given up.
+/// The number of aborted runs in a row after which the remaining seeds of a test are skipped.
 const STOPPED_MAX: u32 = 3;
 
-/// A run that was stopped sooner does not count. Only time in which the run had a processor is counted, or else a busy
-/// machine would decide which seeds are tried.
+/// The least time that an aborted run must have taken to count as a hang. Waiting for a processor is not included, or
+/// else a busy machine would decide which seeds are tried.
 const WASTED_TIME_MIN: Duration = Duration::from_secs(1);
 
 /// Counts the runs that had to be stopped, to skip a test that keeps hanging.
@@ -23,24 +23,25 @@ pub struct FailFast {
     is_disabled: bool,
     /// The current test, and how many of its latest runs in a row had to be stopped.
     streak: Option<(String, u32)>,
-    /// The tests that were given up, each with the kind of its last failure, and whether the user was told.
+    /// The tests whose remaining seeds are skipped, each with the kind of its last failure and whether the user was
+    /// told.
     given_up: BTreeMap<String, (Kind, bool)>,
 }
 
 impl FailFast {
-    /// Makes a counter that gives up no test.
+    /// Creates a `FailFast` that never skips a test.
     pub(in crate::run) fn disabled() -> Self {
         Self { is_disabled: true, ..Self::default() }
     }
 
-    /// Counts the next result. An unknown result is no evidence about its test.
+    /// Updates the count of consecutive hangs with a run's result. A run without a verdict is ignored.
     pub(super) fn learn(&mut self, run: &Run) {
         if !self.is_disabled && !run.is_unknown() {
             self.learn_of(&run.job.case.to_string(), run.kind().filter(|_| run.had_to_be_stopped()));
         }
     }
 
-    /// Counts a run that is known from a record. `stopped` is the kind of its failure, if it had to be stopped.
+    /// Updates the count of consecutive hangs with a stored run. `stopped` is its failure kind, if it was aborted.
     pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
         let before = self.streak.take().filter(|(last, _)| last == test).map_or(0, |(_, count)| count);
         match stopped {
@@ -54,7 +55,7 @@ impl FailFast {
         self.given_up.contains_key(&job.case.to_string())
     }
 
-    /// Returns the failed result that stands in for a run, if its test was given up.
+    /// Returns a failed result in place of running `job`, if its test is being skipped.
     pub(super) fn skipped_run(&mut self, job: Job, mode: Mode) -> Option<Run> {
         let (kind, is_announced) = self.given_up.get_mut(&job.case.to_string())?;
         let message = format!("not tried: {STOPPED_MAX} seeds in a row had to be stopped before");
@@ -69,7 +70,7 @@ impl FailFast {
 }
 
 impl Run {
-    /// True if the run did not end by itself, and it took a while to find that out.
+    /// True if the run had to be aborted, and had used at least `WASTED_TIME_MIN` by then.
     pub(crate) fn had_to_be_stopped(&self) -> bool {
         let was_stopped = self.process.is_thread_abandoned() || self.process.has_died() || self.depends_on_machine();
         was_stopped && self.stats.usable >= WASTED_TIME_MIN
@@ -81,7 +82,7 @@ mod tests {
     use super::*;
     use crate::run::ProcessState;
 
-    /// Makes a run that passes (`.`), fails (`f`), is stopped (`s`), or is stopped quickly (`q`).
+    /// Builds a run result that passes (`.`), fails (`f`), is aborted (`s`), or is aborted quickly (`q`).
     fn run(letter: char) -> Run {
         let mut run = Run::sample("reelection_2a", 0, (letter != '.').then(|| Finding::new(Code::ThreadStuck)));
         run.process = ProcessState::new(matches!(letter, 's' | 'q'), false);

@@ -1,4 +1,4 @@
-//! The limits of a run, and what Linux reports about a process.
+//! Defines the resource limits of a run, and reads a process's memory use and status from `/proc`.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use crate::run::Mode;
 /// The resources that a run may use before its process is ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// Wall time of a simulated run, without the time that it waited for a processor. A run on OS
-    /// threads has more: see [`Limits::wall_of`].
+    /// The wall-clock limit of a simulated run, not counting waits for a processor. A run on OS threads gets more: see
+    /// [`Limits::wall_of`].
     pub wall: Duration,
-    /// Resident memory of the worker process, in KiB. It is enforced only on Linux.
+    /// The limit on the worker process's resident memory, in KiB. It is enforced only on Linux.
     pub memory_kib: u64,
-    /// Standard output and standard error together, in KiB.
+    /// The limit on what a run prints to standard output and standard error together, in KiB.
     pub output_kib: u64,
 }
 
@@ -37,17 +37,16 @@ impl Limits {
     }
 }
 
-/// Linux's data on a process.
+/// The facts about a process that are read from `/proc/PID/status` on Linux.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Status {
-    /// Memory that is in RAM.
+    /// The resident memory of the process, in KiB.
     pub(super) resident_kib: u64,
-    /// A debugger is attached: the process may be stopped for as long as its user thinks.
+    /// True if a debugger is attached, which may pause the process for any length of time.
     pub(super) is_traced: bool,
 }
 
-/// How many processes the system has ended since it started, for lack of memory. 0 if the system
-/// does not report it.
+/// Returns how many processes the OOM killer has ended since boot, or 0 if the system does not report it.
 pub(super) fn oom_kills() -> u64 {
     let counts = std::fs::read_to_string("/proc/vmstat").unwrap_or_default();
     counts.lines().find_map(|line| line.strip_prefix("oom_kill ")?.trim().parse().ok()).unwrap_or(0)

@@ -1,4 +1,4 @@
-//! A pool of worker processes, so that a run that dies, hangs or floods harms no other run.
+//! Runs tests in a pool of worker processes, so that a run that crashes, hangs or prints without end harms no other.
 //!
 //! A worker is this program, started again. It receives one request at a time, and reports when it begins the run: if it
 //! dies after that, the run has killed it. A process that exceeds its [`Limits`] is killed, and its run fails.
@@ -34,12 +34,12 @@ use super::job::{Job, Jobs, Mode};
 use super::result::Report;
 use super::saved::Saved;
 
-/// How many results may wait for an earlier, slow run.
+/// How many results may be buffered, to keep their order, while an earlier run is still in progress.
 const AHEAD_MAX: usize = 10_000;
 /// How often the pool checks for a signal while no worker reports.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How a pool makes its runs.
+/// The configuration of a worker pool.
 #[derive(Clone, Debug)]
 pub struct Setting {
     /// How many processes run at a time.
@@ -48,30 +48,30 @@ pub struct Setting {
     pub mode: Mode,
     /// The resources that each run may use.
     pub limits: Limits,
-    /// The output of runs goes to standard error as it comes, and not into reports.
+    /// True if the output of runs is passed to standard error at once, and not kept for their reports.
     pub shows_output: bool,
-    /// Another build of this program, which makes the runs in its place.
+    /// The path of another build of this program to start as the workers, in place of this one.
     pub program: Option<PathBuf>,
 }
 
 impl Setting {
-    /// Makes the setting for simulated runs of this program, with the default limits.
+    /// Creates the configuration for simulated runs of this program, with the default limits.
     pub fn of(workers: usize) -> Self {
         Self { workers, mode: Mode::Simulated, limits: Limits::default(), shows_output: false, program: None }
     }
 }
 
-/// A function that carries out a request in this process.
+/// A function that runs a job in this process, in place of a worker process.
 pub(crate) type Executor = fn(Job, Mode, &Task) -> Report;
 
-/// Workers that make runs. Each process is started when it is first needed, and is killed with the pool.
+/// A set of workers that run tests. Each worker process is started on demand, and killed when the pool is dropped.
 pub struct Pool {
     launcher: Launcher,
     slots: Vec<WorkerSlot>,
     events: Receiver<WorkerEvent>,
 }
 
-/// A run to be made, with its position among the results.
+/// A job that is handed to a worker, with its position in the order of the results.
 struct Assignment {
     number: usize,
     job: Job,
@@ -80,26 +80,26 @@ struct Assignment {
 
 /// What the threads of the workers tell the caller's thread.
 enum WorkerEvent {
-    /// A run has printed this text, which is to be shown.
+    /// Text that a run has printed, which the pool passes on to standard error.
     Printed(Vec<u8>),
     /// The worker has finished the assignment with this number.
     Finished { worker: usize, number: usize, report: Box<Report> },
-    /// A worker cannot start a process, for this reason. It returns its assignment, and takes no other.
+    /// A worker cannot start its process, for the given reason. It hands back its assignment, and takes no other.
     Lost(Box<Assignment>, String),
 }
 
 impl Pool {
-    /// Makes a pool whose workers are processes of the `lab` command.
+    /// Creates a pool whose workers are processes of the `lab` command.
     pub fn new(setting: &Setting) -> Self {
         Self::of_kind(setting, WorkerKind::Command)
     }
 
-    /// Makes a pool whose workers are processes of this test program, each running the `#[test]` of this name.
+    /// Creates a pool whose workers are processes of this test program, each running the `#[test]` called `name`.
     pub(crate) fn of_test(setting: &Setting, name: &str) -> Self {
         Self::of_kind(setting, WorkerKind::Test(name.to_owned()))
     }
 
-    /// Makes a pool whose workers are threads of this process. No limits apply, and a run that dies ends the process.
+    /// Creates a pool whose workers are threads of this process. No limits apply, and a run that dies ends the process.
     pub(crate) fn in_process(setting: &Setting, executor: Executor) -> Self {
         Self::of_kind(setting, WorkerKind::InProcess(executor))
     }
@@ -110,7 +110,7 @@ impl Pool {
         Self { launcher, slots: (0..setting.workers.max(1)).map(|_| WorkerSlot::default()).collect(), events }
     }
 
-    /// Lets each process make its first run of a test twice, and discard the first result.
+    /// Sets whether each worker process runs its first job of each test twice, and discards the first result.
     pub(super) fn rehearsing(mut self, rehearses: bool) -> Self {
         self.launcher.rehearses = rehearses;
         self
@@ -120,20 +120,21 @@ impl Pool {
         matches!(self.launcher.kind, WorkerKind::InProcess(_))
     }
 
-    /// Returns how many runs the pool makes at a time.
+    /// Returns the number of workers, which is how many jobs can run at a time.
     pub(super) fn width(&self) -> usize {
         self.slots.len()
     }
 
-    /// Makes all runs, and passes the results to `each` in the order of `jobs`, until `each` breaks or a signal arrives.
-    /// `begins` is called before each run, with the number of its worker.
+    /// Runs all jobs, and passes the results to `each` in order, until `each` breaks or a signal arrives. `begins` is
+    /// called before each run, with the number of its worker.
     ///
-    /// A run whose process dies or is killed fails, and the other runs go on. A run that the machine does not let finish
-    /// is tried again. Once `fail_fast` has given up a test, its other runs fail without being made.
+    /// A run whose process dies or is killed fails, and the other runs go on. A run that the machine does not let
+    /// finish is tried again. Once `fail_fast` has given up a test, its other jobs fail without being run.
     ///
     /// # Errors
     ///
-    /// If no worker stays alive until it begins a run. The runs that `each` has not received by then were not made.
+    /// If no worker stays alive until it begins a run. The jobs whose results `each` has not received by then were not
+    /// run.
     pub fn sweep(
         &mut self,
         jobs: &Jobs,
@@ -147,20 +148,20 @@ impl Pool {
         self.execute(jobs.iter().map(|job| (job, Task::Seed)), fail_fast, begins, each)
     }
 
-    /// Makes the run of a file in a new process, with its story and its page. None after a signal, or if the machine does
-    /// not let the run finish.
+    /// Replays a `.run` file in a new process, and returns the report with its story and HTML page. Returns `None`
+    /// after a signal, or if the host machine does not let the run finish.
     pub fn replay(&mut self, job: Job, saved: &Saved) -> Option<Report> {
         let report = self.run_isolated(job, Task::Replay(saved.clone()))?;
         Some(Report { saved: Some(saved.clone()), ..report })
     }
 
-    /// Makes a run in a new process, in which no earlier run has left something behind.
+    /// Runs a job in a new process, so that no state of an earlier run can affect it.
     pub(super) fn run_isolated(&mut self, job: Job, task: Task) -> Option<Report> {
         self.slots.fill_with(WorkerSlot::default);
         self.run_batch(job, vec![task])?.pop()
     }
 
-    /// Carries out tasks for one job. None after a signal, or if the result of a task is unknown.
+    /// Runs several tasks for one job. Returns `None` after a signal, or if a task gets no verdict.
     pub(super) fn run_batch(&mut self, job: Job, tasks: Vec<Task>) -> Option<Vec<Report>> {
         let (count, requests) = (tasks.len(), tasks.into_iter().map(|task| (job, task)));
         let reports = self.collect(requests, &mut FailFast::disabled(), |_, _| {}).ok()?;
@@ -254,7 +255,7 @@ impl Drop for CancelOnDrop<'_> {
     }
 }
 
-/// The requests of one call, from before they are handed out until their results are delivered.
+/// The requests of one `Pool::execute` call, tracked until their results are delivered in order.
 struct Queue<I: Iterator> {
     requests: std::iter::Peekable<I>,
     ahead_max: usize,
@@ -262,9 +263,9 @@ struct Queue<I: Iterator> {
     delivered: usize,
     /// The jobs that were taken from `requests`, and whose results are not delivered yet.
     pending: VecDeque<Job>,
-    /// The assignments of lost workers.
+    /// The assignments that were handed back by workers that could not start a process.
     returned: Vec<Assignment>,
-    /// The results that wait for their turn, by their numbers.
+    /// The results that wait until all earlier ones are delivered, keyed by assignment number.
     finished: BTreeMap<usize, Report>,
 }
 
@@ -274,7 +275,7 @@ impl<I: Iterator<Item = (Job, Task)>> Queue<I> {
         Self { requests: requests.peekable(), ahead_max, delivered: 0, pending, returned, finished }
     }
 
-    /// Returns the next run to be made. It skips the jobs of tests that were given up.
+    /// Returns the next assignment for a worker. It skips the jobs of tests that `fail_fast` has given up.
     fn next(&mut self, fail_fast: &FailFast) -> Option<Assignment> {
         while self.returned.is_empty() && self.pending.len() < self.ahead_max {
             let (job, task) = self.requests.next()?;
@@ -287,8 +288,8 @@ impl<I: Iterator<Item = (Job, Task)>> Queue<I> {
         self.returned.pop()
     }
 
-    /// Returns the result whose turn it is. `fail_fast` sees the results in this order, so that the speed of the workers
-    /// does not decide which seeds count.
+    /// Returns the next result in request order, if it is ready. `fail_fast` sees the results in this order, so that
+    /// the speed of the workers does not decide which seeds count.
     fn pop_result(&mut self, fail_fast: &mut FailFast, mode: Mode) -> Option<Report> {
         let job = *self.pending.front()?;
         let report = match fail_fast.skipped_run(job, mode) {

@@ -1,4 +1,4 @@
-//! One worker process: starts it, sends it requests, enforces its limits, and notices its death.
+//! Manages one worker process: starts it, sends it requests, enforces its limits, and notices its death.
 //!
 //! A thread reads the pipe, so that the worker never waits for a reader, and turns the data into [`PipeEvent`]s. That
 //! thread counts the output itself: a flood stops there, and fills no queue.
@@ -19,16 +19,16 @@ use super::worker_slot::{Launcher, WorkerKind};
 use super::{POLL_INTERVAL, Setting, WorkerEvent, limits};
 use crate::run::{Job, Mode, Outcome, Output, ProcessState, Report, Run};
 
-/// The hidden verb of the `lab` command that makes a process a worker.
+/// The hidden subcommand of `lab` that turns the process into a worker.
 pub const VERB: &str = "worker";
 
-/// The variable that makes a `#[test]` a worker.
+/// The environment variable that tells a `#[test]` to act as a worker process.
 pub(crate) const AS_WORKER: &str = "LAB_WORKER";
 
 /// How much is read from a pipe at once: the capacity of a pipe on Linux.
 const READ_BYTES: usize = 64 * 1024;
 
-/// If more time than this passes between two checks of a worker, this process was suspended, and the rest does not count.
+/// The most time that is charged to a worker between two checks. A longer gap means that this process was suspended.
 const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
 
 /// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
@@ -37,13 +37,13 @@ const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often the process is checked during that time.
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// What happens on the pipe of a process.
+/// An event that the reader thread reports from a worker's output pipe.
 enum PipeEvent {
-    /// The worker has sent a reply, after this output.
+    /// The worker has sent a reply. The `Output` is what it printed before that.
     Reply(WorkerReply, Output),
     /// The output of the current run has passed the limit.
     Flooded,
-    /// The pipe was closed, after this output.
+    /// The pipe was closed. The `Output` is what the worker printed since its last reply.
     Closed(Output),
 }
 
@@ -62,9 +62,9 @@ pub(super) struct Process {
     events: Receiver<PipeEvent>,
     /// When the current run began.
     began: Option<Instant>,
-    /// How many runs the process has made.
+    /// How many runs the process has completed.
     runs_before: u64,
-    /// The names of the tests that the process has rehearsed.
+    /// The tests for which the process has done its discarded first run, for `--check-determinism`.
     pub(super) rehearsed: BTreeSet<String>,
     /// When the limits were last checked.
     checked: Instant,
@@ -76,7 +76,7 @@ pub(super) struct Process {
     oom_kills: u64,
     killed: Option<KillReason>,
     exit_status: Option<ExitStatus>,
-    /// Tells how long the process has waited for a processor.
+    /// Measures how long the worker process has waited for a processor.
     load: Load,
 }
 
@@ -120,8 +120,8 @@ impl Process {
         })
     }
 
-    /// Makes a run, and returns the process too if it is fit for another run. An error means that the run was cancelled,
-    /// or describes how the process ended before it began the run.
+    /// Runs a job, and also returns the process if it can be reused. An error means that the run was cancelled, or says
+    /// how the process ended before it began the run.
     pub(super) fn run(
         mut self,
         job: Job,
@@ -172,7 +172,7 @@ impl Process {
         Ok((report, is_fit.then_some(self)))
     }
 
-    /// Makes the result of a run that did not survive its process.
+    /// Builds the result of a run whose worker process died or was killed.
     fn dead_run(&self, job: Job, status: ExitStatus, output: &Output, began: Instant) -> Run {
         let memory_at_oom_kill = (limits::oom_kills() != self.oom_kills).then_some(self.resident_kib);
         let outcome = match exit_status::machine_fault(status, self.killed, memory_at_oom_kill, &self.setting) {
@@ -209,7 +209,7 @@ impl Process {
         }
     }
 
-    /// Checks whether the process is dead, too slow or too big.
+    /// Polls the process for its exit, and kills it if it exceeds its time or memory limit.
     fn check_limits(&mut self) {
         let passed = self.checked.elapsed().min(CHECK_GAP_MAX);
         self.checked = Instant::now();
@@ -259,12 +259,13 @@ impl Drop for Process {
     }
 }
 
-/// Returns the program of this process, even if another build has replaced its file.
+/// Returns a path to this process's executable. On Linux it works even if another build has replaced the file.
 fn own_program() -> std::io::Result<PathBuf> {
     if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
 }
 
-/// Reads a worker's pipe until it is closed. A run may print `bytes_max`; its lines go to `shown` as they come.
+/// Reads a worker's pipe until it closes, and sends the replies to `events`. A run may print `bytes_max` bytes, which
+/// go to `shown` as they come.
 fn read_pipe(
     mut pipe: PipeReader,
     mut decoder: Decoder,

@@ -16,23 +16,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::run::{FailureSignature, Job, Mode, Report, Saved, TestCase};
 
-/// The number of bytes that POSIX lets any pipe accept in one piece.
+/// The largest write to a pipe that POSIX guarantees to be atomic, in bytes.
 const FRAME_BYTES_MAX: usize = 512;
-/// After the token: the message ends here (`LAST`), or goes on in the next frame (`MORE`).
+/// The byte that marks a frame as the last of its message. `MORE` marks a frame that has a successor.
 const LAST: u8 = b'.';
 const MORE: u8 = b'+';
 
-/// Draws a token: a word that begins the lines of one worker, and that no other process receives. It cannot be guessed:
-/// std keys its hash maps from the operating system's entropy.
+/// Generates the random token that marks one worker's reply lines among the test's output. It cannot be guessed, since
+/// std seeds its hash maps from the OS's entropy.
 pub(super) fn draw_token() -> String {
     let half = || RandomState::new().hash_one(0_u8);
     format!("{:016x}{:016x}", half(), half())
 }
 
-/// A run that a worker is to make.
+/// A request from the pool to a worker process to run a test.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct WorkerRequest {
-    /// The name of the whole test.
+    /// The name of the test, without a scenario number.
     test: String,
     scenario: Option<u64>,
     seed: u64,
@@ -46,7 +46,7 @@ impl WorkerRequest {
         Self { test: case.test.name.to_owned(), scenario: case.scenario, seed, strictness, mode, task }
     }
 
-    /// Returns the job, with the test of the worker's registry.
+    /// Rebuilds the requested job by looking up its test in the worker's registry.
     pub(crate) fn job(&self, registry: &Registry) -> Option<Job> {
         let case = TestCase { test: registry.find(&self.test)?, scenario: self.scenario };
         Some(Job { case, seed: self.seed, strictness: self.strictness })
@@ -56,17 +56,17 @@ impl WorkerRequest {
 /// What a worker is to do with a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Task {
-    /// Run the plain seed, in the pool's mode.
+    /// Runs the test under its seed, with no decision left out, in the pool's mode.
     Seed,
-    /// Run the plain seed with the record on, and store the page if it fails.
+    /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
-    /// Run the plain seed, and write its trace to the temporary file of this name.
+    /// Runs the test under its seed, and writes the trace to the temporary file of this name.
     Traced(String),
-    /// Run a trial of shrinking. If a signature is `wanted`, list the decisions only if the run fails with it.
+    /// Runs one candidate of shrinking. If `wanted` is set, the decisions are listed only if the run fails in that way.
     Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
-    /// Run a file that shrinking has found, and fill in its descriptions.
+    /// Replays a shrunk run, and fills in the descriptive fields of its `.run` file.
     Describe(Saved),
-    /// Run a file, and store the page if it fails.
+    /// Replays a `.run` file, and stores the HTML page if the run fails.
     Replay(Saved),
 }
 
@@ -81,7 +81,7 @@ pub(crate) enum WorkerReply {
     Done { exits: bool, report: Box<Report<()>> },
 }
 
-/// Sends a message, frame by frame.
+/// Sends a worker's reply to the pool, split into frames that are each small enough for an atomic pipe write.
 pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std::io::Result<()> {
     let message = serde_json::to_vec(reply).expect("plain data is valid JSON");
     let around = token.len() + 3; // A line end on either side, and the mark.
@@ -98,10 +98,10 @@ pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std
     Ok(())
 }
 
-/// What a worker's pipe has delivered.
+/// An item decoded from a worker's pipe: a reply, or lines that the test printed.
 #[derive(Debug)]
 pub(super) enum Decoded {
-    /// A message is complete.
+    /// A complete reply of the worker.
     Reply(WorkerReply),
     /// The code under test has printed these lines.
     Printed(Vec<Vec<u8>>),
@@ -111,16 +111,15 @@ pub(super) enum Decoded {
 #[derive(Debug)]
 pub(super) struct Decoder {
     token: String,
-    /// A line whose end has not arrived.
+    /// The bytes of the current line, whose newline has not arrived yet.
     line: Vec<u8>,
-    /// The line before was empty. It may be the line end that begins a frame.
+    /// True if the previous line was empty. That may be the newline that starts a frame, and not test output.
     blank: bool,
     /// The part of an unfinished message that has arrived.
     message: Vec<u8>,
 }
 
-/// The code under test may print a line without an end. If it reaches this length, and is no frame,
-/// it is split.
+/// The length at which a line of test output is split, since the code under test may never print a newline.
 const LINE_BYTES_MAX: usize = 4096;
 
 impl Decoder {
@@ -183,7 +182,7 @@ mod tests {
     use super::*;
     use crate::run::Run;
 
-    /// Makes a result that needs many frames.
+    /// Builds a report that is large enough to need many frames.
     fn result() -> Report<()> {
         let finding = Finding::quoting(Code::Panic, "line\nend \"\u{e9}\"".repeat(500));
         let mut run = Run::sample("reelection_2a", 0, Some(finding));
@@ -191,8 +190,7 @@ mod tests {
         Report::from(run).with_job(())
     }
 
-    /// The contents of `stream` when it comes in pieces of `size` bytes: runs that are over, and
-    /// lines that were printed.
+    /// Decodes `stream` in pieces of `size` bytes, and returns the reports and the printed lines in it.
     fn decoded(token: &str, stream: &[u8], size: usize) -> (Vec<Report<()>>, Vec<String>) {
         let (mut runs, mut lines) = (Vec::new(), Vec::new());
         let mut decoder = Decoder::new(token.to_owned());

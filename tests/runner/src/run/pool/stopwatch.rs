@@ -7,25 +7,24 @@
 
 use std::time::Duration;
 
-/// Most runs are over after this time. Until then all time counts, and the system is not asked about its load.
+/// How long a run is timed without asking the OS about its load. Most runs are over by then.
 const SHORT_RUN: Duration = Duration::from_millis(200);
 
-/// If a process could use less than one part in this number of its limit, for as long as the limit
-/// is, it is being kept from running.
+/// A process counts as starved if, for a whole time limit, it could use less than the limit divided by this number.
 const STARVED_PARTS: u32 = 1000;
 
-/// The time of a process since its last message.
+/// Measures how much time a worker process could use since its last message.
 #[derive(Debug, Default)]
 pub(super) struct Stopwatch {
-    /// The time that the process could use, up to the last check.
+    /// The wall time up to the last check, without the time that the process waited for a processor.
     pub(super) usable: Duration,
     /// The wall time since the process last had a notable amount of processor time.
     starving: Duration,
-    /// The usable time within `starving`.
+    /// How much of the time in `starving` the process did not spend waiting for a processor.
     usable_while_starving: Duration,
 }
 
-/// The state of a limit on the clock.
+/// Whether a worker process is still within its wall-clock limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum TimeLeft {
     Some,
@@ -36,12 +35,12 @@ pub(super) enum TimeLeft {
 }
 
 impl Stopwatch {
-    /// True if the system must be asked from now on how busy it is.
+    /// True if the run has lasted long enough that waits for a processor must be measured and subtracted.
     pub(super) fn needs_load(&self) -> bool {
         self.usable >= SHORT_RUN
     }
 
-    /// Adds wall time, of which the process could use `usable`, and tells what is left of `limit`.
+    /// Adds `passed` wall time, of which the process could use `usable`, and returns whether `limit` is exceeded.
     pub(super) fn advance(&mut self, passed: Duration, usable: Duration, limit: Duration) -> TimeLeft {
         self.usable += usable;
         self.starving += passed;
@@ -67,8 +66,7 @@ mod tests {
     const LIMIT: Duration = Duration::from_secs(60);
     const INTERVAL: Duration = Duration::from_millis(50);
 
-    /// After how many seconds a process that can use one part in `parts` of its time is ended, and
-    /// for which reason.
+    /// Returns after how many seconds, and why, a process is stopped if it gets only `1 / parts` of a processor.
     fn ended(parts: u32) -> (u64, TimeLeft) {
         let mut stopwatch = Stopwatch::default();
         let mut passed = Duration::ZERO;

@@ -1,4 +1,4 @@
-//! The place of one worker in a pool. It starts a process, replaces it when it dies, and repeats runs that the machine
+//! Manages one worker of a pool: starts its process, replaces it when it dies, and retries runs that the host machine
 //! did not let finish.
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,16 +12,16 @@ use crate::run::{Job, Report, interrupted, once};
 
 /// After this number of processes in a row that die before they begin a run, no other process is started.
 const FALSE_STARTS_MAX: u32 = 3;
-/// The pause after a false start: if the system refuses to start a process, another process may end meanwhile.
+/// The pause after a worker process fails to start, so that other processes can end and free resources.
 const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
 
-/// The kind of worker that makes the runs of a pool.
+/// The kind of worker that executes the jobs of a pool.
 pub(super) enum WorkerKind {
     /// A process of the `lab` command.
     Command,
     /// A process of a test program, which runs the `#[test]` of this name.
     Test(String),
-    /// This process.
+    /// A thread of this process, which calls the given function.
     InProcess(Executor),
 }
 
@@ -29,7 +29,7 @@ pub(super) enum WorkerKind {
 pub(super) struct Launcher {
     pub(super) setting: Setting,
     pub(super) kind: WorkerKind,
-    /// Each process makes its first run of a test twice, and discards the first result.
+    /// True if each process runs its first job of each test twice, and discards the first result.
     pub(super) rehearses: bool,
     pub(super) events: Sender<WorkerEvent>,
 }
@@ -59,8 +59,8 @@ impl WorkerSlot {
         }
     }
 
-    /// Makes a run, in a new process if the present process dies before it begins. An error means that the run was
-    /// cancelled, or says why no process starts.
+    /// Runs a job, and starts a new process if the current one dies before the run begins. An error means that the run
+    /// was cancelled, or says why no process starts.
     fn attempt(
         &mut self,
         launcher: &Launcher,
