@@ -47,7 +47,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `error.rs`, `trouble.rs` | why a call, or a TCP connection, has failed |
+//! | `error.rs`, `connection_error.rs` | why a call, or a TCP connection, has failed |
 //! | `codec.rs` | the byte format of arguments and replies |
 //! | `observe.rs` | a message as an observer sees it |
 //! | `service.rs` | the methods that a server offers |
@@ -70,6 +70,7 @@ mod call_id;
 mod call_trace;
 mod codec;
 mod compat;
+mod connection_error;
 mod end;
 mod error;
 mod network;
@@ -77,7 +78,6 @@ mod network_state;
 mod observe;
 mod service;
 pub mod tcp;
-mod trouble;
 mod unreliable;
 
 pub use arrival::Arrival;

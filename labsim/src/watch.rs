@@ -18,7 +18,7 @@ use crate::sim::{self, Core};
 use crate::world::watchers::Listener;
 use crate::{dispatch, real};
 
-pub use crate::base::hazard::{Hazard, HazardKind, WaitReason, WaitingThread};
+pub use crate::base::thread_hazards::{Hazard, HazardKind, WaitReason, WaitingThread};
 pub use crate::world::watchers::Seen;
 
 /// Calls `listener` with every `V` that is published in this run from now on.

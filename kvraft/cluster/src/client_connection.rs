@@ -3,7 +3,7 @@
 //! The first query of the servers' statuses pins the process. From then on, both sides check each connection when it
 //! opens, so a shell or a `load` never goes on with another cluster that has taken the same addresses.
 //!
-//! A server's calls to its peers pass `admission.rs` instead.
+//! A server's calls to its peers pass `access_control.rs` instead.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};

@@ -12,7 +12,7 @@ use raft_config::{Configuration, Latest, Servers};
 use crate::discovery::{self, ANSWER_TIME, Survey};
 use crate::identity::Identity;
 use crate::status::Status;
-use crate::{admission, capabilities, client_connection, say};
+use crate::{access_control, capabilities, client_connection, say};
 
 const POLL: Duration = Duration::from_millis(100);
 /// How long a membership change may be blocked before the command fails. A new server's catching up does not count as
@@ -135,7 +135,8 @@ impl Change {
             let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
             ensure!(other.is_none(), "{configuration} is under way; wait for it, or remove the server that it adds");
             let change = Configuration::CatchingUp { old: old.clone(), new };
-            let is_taken = client_connection::end(leader.identity.named_address()).call(admission::CHANGE, &change);
+            let is_taken =
+                client_connection::end(leader.identity.named_address()).call(access_control::CHANGE, &change);
             ensure!(is_taken == Ok(true), "S{} does not take it", leader.identity.id);
             return Ok(None);
         }

@@ -17,7 +17,7 @@ use labsim::note;
 use raft::ServerId;
 use raft_config::{Configuration, Latest};
 
-use crate::admission::{CHANGE, RESERVE, ServerGate};
+use crate::access_control::{CHANGE, RESERVE, ServerGate};
 use crate::discovery::{self, Survey};
 use crate::identity::{Identity, REPLACE, StoredIdentity, open_disk};
 use crate::metrics::Metrics;
@@ -25,7 +25,7 @@ use crate::removal::{self, Removal};
 use crate::shutdown::Shutdown;
 use crate::status::Status;
 use crate::tuning::Tuning;
-use crate::{capabilities, client_connection, connection_limits, exporter, listen_warning};
+use crate::{capabilities, client_connection, connection_limits, listen_warning, metrics_exporter};
 
 /// How often the server checks whether it is the leader, and whether it has to exit.
 const POLL: Duration = Duration::from_millis(100);
@@ -79,7 +79,7 @@ impl Serve {
         // A wrong address fails before it is stored. While the data is read, callers are refused and do not wait.
         drop(bind()?);
         if let Some(address) = &self.metrics {
-            exporter::serve(address, Arc::clone(&metrics))?;
+            metrics_exporter::serve(address, Arc::clone(&metrics))?;
         }
         let disk = open_disk(&self.dir)?;
         if stored.is_none() && self.join.is_some() {

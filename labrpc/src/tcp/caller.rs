@@ -15,9 +15,9 @@ use super::frame::{self, Frame, Frames, Kind};
 use super::host::Host;
 use super::outbox::Outbox;
 use super::stream::{self, Input};
+use crate::connection_error::Trouble;
 use crate::end::{ClientEnd, OnReply, RemoteCaller, Transport};
 use crate::error::CallError;
-use crate::trouble::Trouble;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a server may take to answer the greeting.

@@ -17,7 +17,7 @@
 use std::io::{self, BufReader, ErrorKind, Read};
 
 use super::limits::SMALL_BYTES;
-use crate::trouble::refusal;
+use crate::connection_error::refusal;
 
 pub(super) const GREETING: &[u8; 9] = b"labrpc 1\n";
 /// The first byte that a caller sends if it uses TLS.

@@ -65,8 +65,8 @@ pub use self::limits::Limits;
 pub use self::server::{Server, Serving};
 #[cfg(feature = "tls")]
 pub use self::tls::{SERVER_NAME, Tls};
+pub use crate::connection_error::Trouble;
 use crate::end::ClientEnd;
-pub use crate::trouble::Trouble;
 
 /// Returns a `ClientEnd` that calls the server at `address`. It connects at its first call.
 ///

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use super::gate::Gate;
-use crate::trouble::printable;
+use crate::connection_error::printable;
 
 /// The maximum number of remembered log lines. A further line replaces one that is older than [`PERIOD`], or is
 /// dropped.

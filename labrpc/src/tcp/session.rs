@@ -16,9 +16,9 @@ use super::limits::{SMALL_BYTES, Share};
 use super::outbox::Outbox;
 use super::server::Shared;
 use super::stream::{self, Input, Output};
+use crate::connection_error::{Trouble, refusal};
 use crate::observe::Message;
 use crate::service::ReplySink;
-use crate::trouble::{Trouble, refusal};
 
 /// A connection is closed after this much silence. A live caller pings much more often.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
@@ -138,7 +138,7 @@ impl Session {
         } else {
             Err(format!("the caller asks for `{}`, and the server is `{own}`", hello.name))
         };
-        Ok(admitted.map_err(|why| crate::trouble::printable(&why)))
+        Ok(admitted.map_err(|why| crate::connection_error::printable(&why)))
     }
 
     fn read_requests(&mut self, pass: &mut Pass, outbox: &Arc<Outbox>) -> io::Result<()> {
@@ -214,7 +214,9 @@ fn take_share(server: &Shared, bytes: usize, most: usize) -> Option<Share> {
 
 fn handle(server: &Arc<Shared>, request: &Frame<'_>, is_peer: bool, reply: Box<PendingReply>) {
     match server.service.find(request.name) {
-        None => reply.refuse(format!("the server has no method `{}`", crate::trouble::printable(request.name))),
+        None => {
+            reply.refuse(format!("the server has no method `{}`", crate::connection_error::printable(request.name)))
+        }
         Some(method) if !method.may_wait => (method.handler)(request.body, reply),
         Some(_) => {
             let (shared, name, args) = (Arc::clone(server), request.name.to_owned(), request.body.to_vec());

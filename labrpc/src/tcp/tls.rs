@@ -25,7 +25,7 @@ use rustls::{
 
 use super::gate::Role;
 use super::stream::{Input, Output, Socket};
-use crate::trouble::refusal;
+use crate::connection_error::refusal;
 
 /// The DNS name that marks a certificate as a server's certificate. No real host has this name.
 pub const SERVER_NAME: &str = "server.labrpc.invalid";

@@ -43,8 +43,8 @@ mod alarm;
 mod choose;
 mod gate;
 mod iter;
-mod machine;
 mod macros;
+mod os_threads;
 mod rendezvous;
 mod select;
 mod simulated;
@@ -205,7 +205,7 @@ impl<T> Sender<T> {
                 channel.owner.in_simulation(core, place);
                 channel.send(core, message, timeout, place)
             }),
-            SenderKind::Real(tx, None) => machine::send(tx, message, timeout),
+            SenderKind::Real(tx, None) => os_threads::send(tx, message, timeout),
             SenderKind::Real(tx, Some(gate)) => gate.send(tx, message, timeout),
         }
     }
@@ -291,9 +291,9 @@ impl<T> Receiver<T> {
                 }
                 channel.receive(core, timeout.until(core), place)
             }),
-            ReceiverKind::Real(rx, _) => machine::receive(rx, timeout),
+            ReceiverKind::Real(rx, _) => os_threads::receive(rx, timeout),
             ReceiverKind::RealTimer(rx, as_message) => {
-                machine::receive(rx, timeout).map(|moment| as_message(Instant::from_std(moment)))
+                os_threads::receive(rx, timeout).map(|moment| as_message(Instant::from_std(moment)))
             }
             ReceiverKind::Alarm(..) => {
                 mode_outside();

@@ -24,11 +24,11 @@ use crate::base::clock::nanos;
 use crate::base::config::Config;
 use crate::base::event::Field;
 use crate::base::failure::{Failure, FailureKind, RawStack};
-use crate::base::hazard::HazardListener;
 use crate::base::ids::{CallSite, Life};
 use crate::base::outcome::Trace;
 use crate::base::scheduler::Scheduler;
 use crate::base::stream::scramble;
+use crate::base::thread_hazards::HazardListener;
 use crate::world::World;
 use crate::world::recorder::Recorder;
 

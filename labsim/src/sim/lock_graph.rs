@@ -1,6 +1,6 @@
 //! Records which locks were taken while others were held, and finds cycles that could deadlock.
 //!
-//! `order.rs` feeds it, and says which cycles count.
+//! `lock_order.rs` feeds it, and says which cycles count.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};

@@ -11,7 +11,7 @@
 //! whole process, the previous handler decides. A program that installs its own handlers later loses these reports and
 //! nothing else.
 //!
-//! `trap.rs` stores what a handler records. The watchdog evaluates it on another thread.
+//! `signal_mailbox.rs` stores what a handler records. The watchdog evaluates it on another thread.
 
 use std::mem::MaybeUninit;
 use std::ptr;
@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 
 use super::current::with;
 use super::fiber;
-use super::trap::Caught;
+use super::signal_mailbox::Caught;
 use crate::base::mode::{Mode, mode};
 
 /// The signal that asks a thread for its stack trace. It is ignored by default, so a stray one does no harm.

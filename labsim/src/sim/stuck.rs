@@ -15,8 +15,8 @@ use super::core::Core;
 use super::slot::{Status, WaitKind, Waiter};
 use crate::base::clock::nanos;
 use crate::base::failure::FailureKind;
-use crate::base::hazard::HazardKind;
 use crate::base::ids::CallSite;
+use crate::base::thread_hazards::HazardKind;
 
 /// The interval between two checks for stuck threads, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;

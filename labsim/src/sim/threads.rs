@@ -8,9 +8,9 @@ use super::fiber::Fiber;
 use super::slot::{Slot, Status, WaitKind};
 use crate::base::clock::Seconds;
 use crate::base::failure::{Failure, FailureKind, RawStack};
-use crate::base::hazard::{WaitReason, WaitingThread};
 use crate::base::ids::{CallSite, Life, NodeId};
 use crate::base::stack;
+use crate::base::thread_hazards::{WaitReason, WaitingThread};
 
 /// The most threads that a deadlock report lists.
 const THREADS_SHOWN: usize = 16;

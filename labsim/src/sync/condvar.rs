@@ -8,10 +8,10 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use super::exclusive::Exclusive;
 use super::guard::{HELD, Observable};
 use super::hold::{FREE, Hold, LockRequest, MappedGuard};
 use super::mutex::{Locked, MutexGuard, Unobserved};
+use super::mutex_state::Exclusive;
 use super::opaque;
 use super::waiting::{Chosen, Timeout};
 use crate::base::ids::CallSite;

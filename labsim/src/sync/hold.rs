@@ -4,14 +4,14 @@
 //! and then finds parking_lot's lock free. So the simulation decides which thread gets a lock, and parking_lot provides
 //! the memory safety.
 //!
-//! `exclusive.rs` and `shared.rs` decide which simulated thread gets a lock.
+//! `mutex_state.rs` and `rwlock_state.rs` decide which simulated thread gets a lock.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::exclusive::Exclusive;
-use super::shared::{Access, Shared};
+use super::mutex_state::Exclusive;
+use super::rwlock_state::{Access, Shared};
 use super::static_reset::Reset;
 use super::waiting::Timeout;
 use crate::base::ids::CallSite;

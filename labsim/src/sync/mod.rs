@@ -39,15 +39,15 @@
 pub mod atomic;
 mod barrier;
 mod condvar;
-mod exclusive;
 mod guard;
 mod hold;
 mod lazy;
 mod monitor;
 mod mutex;
+mod mutex_state;
 mod once;
 mod rwlock;
-mod shared;
+mod rwlock_state;
 mod static_reset;
 mod variants;
 mod waiting;

@@ -1,13 +1,13 @@
 //! Implements `Mutex`, which can show its data to an observer at each unlock.
 //!
-//! `exclusive.rs` decides which simulated thread gets a mutex.
+//! `mutex_state.rs` decides which simulated thread gets a mutex.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::exclusive::Exclusive;
 use super::guard::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
 use super::hold::{ENDLESS, LockRequest, MappedGuard};
+use super::mutex_state::Exclusive;
 use super::static_reset::reset_data;
 use super::waiting::Timeout;
 use crate::base::mode::{Mode, mode};

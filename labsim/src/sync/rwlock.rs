@@ -1,6 +1,6 @@
 //! Read-write locks: many readers or one writer.
 //!
-//! `shared.rs` decides which simulated threads get the lock.
+//! `rwlock_state.rs` decides which simulated threads get the lock.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -11,7 +11,7 @@ use parking_lot::RwLock as Inner;
 
 use super::guard::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
 use super::hold::{ENDLESS, LockRequest, MappedGuard};
-use super::shared::{Access, Shared};
+use super::rwlock_state::{Access, Shared};
 use super::static_reset::reset_data;
 use super::waiting::Timeout;
 use crate::time::Instant;

@@ -3,7 +3,7 @@
 //! Each run begins with the static's *initial value*: the last value that was stored outside of a simulation. A run
 //! fails instead if that value cannot be copied, or if it is a pointer whose memory an earlier run may have freed.
 //!
-//! `base/statics.rs` decides whether an object is a static, and `sim/lease.rs` which run may use it.
+//! `base/statics.rs` decides whether an object is a static, and `sim/statics_lease.rs` which run may use it.
 
 use std::any::Any;
 use std::collections::BTreeMap;

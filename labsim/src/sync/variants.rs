@@ -1,13 +1,13 @@
 //! Implements `FairMutex` and `ReentrantMutex`.
 //!
-//! `exclusive.rs` decides which simulated thread gets such a mutex.
+//! `mutex_state.rs` decides which simulated thread gets such a mutex.
 
 use std::panic::Location;
 use std::time::Duration;
 
-use super::exclusive::Exclusive;
 use super::guard::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
 use super::hold::{ENDLESS, LockRequest, MappedGuard};
+use super::mutex_state::Exclusive;
 use super::static_reset::{refuse_if_used, reset_data};
 use super::waiting::Timeout;
 use crate::dispatch;

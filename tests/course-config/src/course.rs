@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::path::Path;
+use std::path::{Component, Path};
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -191,6 +191,12 @@ impl Course {
         if let Some((key, _)) = weights.iter().find(|(_, percent)| !(0.0..=100.0).contains(percent)) {
             return Err(format!("`{key}` has to be a number from 0 to 100"));
         }
+        // Paths are compared as they are written, so `./tests/bugs` would leave nothing out.
+        let is_plain = |path: &&String| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
+        let paths = self.starter.copied.iter().chain(&self.starter.left_out);
+        if let Some(path) = paths.chain(self.parts.iter().map(|part| &part.package)).find(|path| !is_plain(path)) {
+            return Err(format!("write the path `{path}` from the root of the workspace, without `.` or `..`"));
+        }
         if self.parts.is_empty() {
             return Err("a course needs at least one `[[part]]`".to_owned());
         }
@@ -243,6 +249,7 @@ mod tests {
             ("[seeds]\ndefault = 0\nadversary = 1", "nonzero"),
             ("[seeds]\ndefault = 1\nadversary = 1\ntests = { b_2a = 1 }", "`b_2a`, which no part lists"),
             ("part = []", "at least one"),
+            (&include_str!("defaults.toml").replace("\"tests/bugs", "\"./tests/bugs"), "without `.` or `..`"),
             (&PART.replace('4', "1.5"), "line 6"),
             (&PART.replace('4', "-1"), "line 6"),
             (&PART.repeat(2), "two parts are called `2a`"),

@@ -3,8 +3,8 @@
 //! Each function knows one course of events, and returns None unless the record shows it.
 
 use super::{
-    FailedRun, Story, answers, applied, calls, causes, disks, entries, indexes, logs, members, requests, roles,
-    snapshots, terms, threads, timers, traffic, values, votes, waits,
+    FailedRun, Story, applied, causes, client_calls, disks, entries, indexes, logs, members, requests, roles,
+    snapshots, stale_replies, terms, threads, timers, traffic, values, votes, waits,
 };
 use grading::check::Code;
 
@@ -50,7 +50,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
             &[indexes::gone_back, requests::answered]
         }
         MatchIndexTooHigh | MatchIndexFalls | UnstoredSnapshotCounted => &[indexes::match_index],
-        StaleMatchIndex => &[answers::stale, indexes::match_index],
+        StaleMatchIndex => &[stale_replies::stale, indexes::match_index],
         AppliedPastCommit | AppliedWithOtherTerm => &[applied::not_as_committed],
         ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[applied::received],
         HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => &[terms::ignored, roles::changed],
@@ -71,7 +71,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | MessageOfPastTerm
         | SnapshotSentWithOtherTerm => &[roles::wrong_request, roles::changed],
         TooFewVotes | MajorityNotUsed => &[roles::kept, members::counted, votes::miscounted],
-        StaleVotesCounted => &[answers::stale, members::counted, votes::miscounted],
+        StaleVotesCounted => &[stale_replies::stale, members::counted, votes::miscounted],
         SecondVote => &[votes::second_vote, disks::forgotten],
         VoteTakenBack | VoteLeftOver => &[disks::forgotten, votes::vote_changed],
         FirstHeartbeatLate | HeartbeatLate => &[traffic::silent],
@@ -79,7 +79,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         BatchTooLong => &[traffic::long_batch],
         CommitOfOldTerm => &[members::counted, entries::committed_too_early, entries::committed],
         CommitByNextIndex | CommitWithoutMajority => &[members::counted, entries::committed],
-        CommitByStaleReplies => &[answers::stale, entries::committed],
+        CommitByStaleReplies => &[stale_replies::stale, entries::committed],
         AppliedWithoutMajority => &[logs::offered],
         DiskInconsistent | RestartFails => &[disks::synced_wrongly],
         TermForgotten | VoteForgotten | EntryForgotten => &[disks::forgotten],
@@ -93,14 +93,14 @@ fn explainers(code: Code) -> &'static [Explainer] {
         ApplyLate => &[threads::not_applied],
         ThreadLeftAfterKill => &[threads::left_after_kill],
         NoLeader | RemovedServerDisrupts => &[waits::elections, members::acted],
-        NoProgress | ClerkGivesUp => &[waits::blocked_thread, calls::calls, traffic::exchange, waits::elections],
+        NoProgress | ClerkGivesUp => &[waits::blocked_thread, client_calls::calls, traffic::exchange, waits::elections],
         LimitExceeded | SoftLimitExceeded => &[traffic::too_much, snapshots::longest_log],
         NoSnapshotMade => &[snapshots::longest_log],
         SnapshotNotInstalled => &[snapshots::history, snapshots::longest_log],
         Thrift => &[traffic::too_much, waits::wasted],
-        TooSlow => &[calls::slowest, logs::offered],
+        TooSlow => &[client_calls::slowest, logs::offered],
         MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
-        NotLinearizable | MinorityAnswers | ExecutedTwice => &[calls::calls],
+        NotLinearizable | MinorityAnswers | ExecutedTwice => &[client_calls::calls],
         WrongMajority
         | MemberNeglected
         | NonMemberCampaigns
@@ -112,7 +112,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         Panic | PanicBelowSnapshot => &[values::changes, indexes::impossible],
         TimeLimit => &[values::changes],
         TestFails | TestFindsViolation | ExpectationMissed => {
-            &[values::changes, indexes::impossible, calls::calls, traffic::too_much]
+            &[values::changes, indexes::impossible, client_calls::calls, traffic::too_much]
         }
         _ => &[],
     }

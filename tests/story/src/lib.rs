@@ -11,11 +11,11 @@
 //! | `roles.rs` | a wrong change of role, and a request that does not fit its sender |
 //! | `disks.rs` | a promise that is not on disk, or is forgotten |
 //! | `threads.rs` | locks, and threads that wait in vain or never |
-//! | `answers.rs` | a reply that comes too late |
+//! | `stale_replies.rs` | a reply that comes too late |
 //! | `votes.rs` | a second vote, a leader with too few votes, two leaders of one term |
 //! | `requests.rs` | a request that was answered wrongly |
 //! | `waits.rs` | a test that has waited in vain |
-//! | `calls.rs` | how the servers handled a client's call |
+//! | `client_calls.rs` | how the servers handled a client's call |
 //! | `snapshots.rs` | what a server did with its snapshots |
 //! | `indexes.rs` | how a term or an index changed, and impossible states |
 //! | `terms.rs` | a message that a server should have followed |
@@ -43,11 +43,10 @@ macro_rules! is {
     };
 }
 
-mod answers;
 mod applied;
-mod calls;
 mod causes;
 mod chapters;
+mod client_calls;
 mod compat;
 mod diff;
 mod disks;
@@ -64,6 +63,7 @@ mod requests;
 mod roles;
 mod sentences;
 mod snapshots;
+mod stale_replies;
 mod table;
 mod terms;
 #[cfg(test)]

@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 use raft_interface::{ServerId, Term};
 
 use super::failed::Event;
-use super::{FailedRun, Field, Relation, STEPS_MAX, Step, Story, calls, disks, logs, micros, snapshots, step, threads};
+use super::{
+    FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, disks, logs, micros, snapshots, step, threads,
+};
 use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
 use crate::events::format::listed;
 use grading::check::{Code, figures};
@@ -100,7 +102,7 @@ pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
             let won = failed.before.iter().rev().filter(|event| event.won_term().is_some());
             Some(failed.story(won.take(STEPS_MAX - 1).map(|event| failed.said(event))))
         }
-        figures::CALL_MS => calls::slowest(failed),
+        figures::CALL_MS => client_calls::slowest(failed),
         figures::SNAPSHOTS => snapshots::history(failed),
         figures::DISK_BYTES => {
             let writes =

@@ -22,8 +22,8 @@ use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::load::{Load, REFUSED, Usage};
 
+mod cpu_limit;
 mod pulse;
-mod slow;
 mod usage;
 mod verdict;
 

@@ -3,7 +3,7 @@
 //! The run publishes its progress, and its signal handlers publish stack traces. The watchdog can order it to fail.
 //! Either the run or the watchdog sends the outcome, whichever comes first.
 //!
-//! The verdicts are in `verdict.rs` and `slow.rs`.
+//! The verdicts are in `verdict.rs` and `cpu_limit.rs`.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
@@ -11,16 +11,16 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-use super::slow::{Spending, TooSlow};
+use super::cpu_limit::{Spending, TooSlow};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
 use crate::base::load::Load;
 use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;
+use crate::sim::signal_mailbox::{Catch, Caught, Trap};
 use crate::sim::signals::OsThread;
-use crate::sim::trap::{Catch, Caught, Trap};
-use crate::sim::{exit, lease};
+use crate::sim::{exit, statics_lease};
 use crate::world::World;
 
 /// How long the watchdog waits for a signalled thread to deliver its stack trace.
@@ -171,7 +171,7 @@ impl Pulse {
         if self.is_taken.swap(true, Ordering::SeqCst) {
             return None;
         }
-        lease::release(self.id);
+        statics_lease::release(self.id);
         self.world.ignores_panics.fetch_and(fate != Fate::Fatal, Ordering::Relaxed);
         self.over.store(fate != Fate::Ends, Ordering::Relaxed);
         if let Some(failure) = failure {

@@ -1,6 +1,6 @@
 //! Ends the runs in which the watchdog found a fatal signal, a stall or too much memory, and words their failures.
 //!
-//! `mod.rs` decides when a run is checked, and `slow.rs` handles runs whose steps are too slow.
+//! `mod.rs` decides when a run is checked, and `cpu_limit.rs` handles runs whose steps are too slow.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::usage::{is_traced, memory_in_use};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;
-use crate::sim::trap::{Catch, Caught};
+use crate::sim::signal_mailbox::{Catch, Caught};
 
 /// How long a run that is over its memory limit may go without a step before it is abandoned.
 const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use tests::run::sources;
 
-use super::arrows::{CRATES, package};
+use super::dependencies::{CRATES, package};
 use super::root;
 
 /// Returns the packages, with their features, that a build of the crates in `selection` and their tests needs.
@@ -24,9 +24,9 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
     // The tests of these crates build a few small packages again, which no crate of ours depends on.
-    for (name, _) in
-        CRATES.iter().filter(|(name, _)| !["tests/linear", "tests/history-reader", "kvraft/cluster"].contains(name))
-    {
+    for (name, _) in CRATES.iter().filter(|(name, _)| {
+        !["tests/linear", "tests/history-reader", "tests/course-config", "kvraft/cluster"].contains(name)
+    }) {
         let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.

@@ -1,7 +1,6 @@
 //! Tests of the project as a whole, such as the dependencies between its crates and the behaviour of `lab`.
 
 mod adversary;
-mod arrows;
 mod at_a_moment;
 mod bank;
 mod blocked_threads;
@@ -11,13 +10,13 @@ mod command;
 mod copies;
 mod course_file;
 mod decisions;
+mod dependencies;
 mod findings;
 mod former_names;
 mod habits;
 mod history;
 mod muted_leader;
 mod other_labs;
-mod own;
 mod page;
 mod pages;
 mod pictures;
@@ -28,6 +27,7 @@ mod runs;
 mod starter;
 mod sweeps;
 mod testbed;
+mod tests_readme;
 mod update;
 
 use std::path::Path;

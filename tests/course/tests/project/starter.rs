@@ -43,6 +43,18 @@ fn passages(bytes: &[u8]) -> Vec<String> {
 }
 
 #[test]
+fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
+    let (mut sources, solution) = (sources(), Path::new("kvraft/src/replica.rs"));
+    let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
+    let (service, rest) = (course.find("[[part]]\nname = \"3a\"").unwrap(), course.find("\n[starter]").unwrap());
+    sources.files.insert(COURSE_FILE.into(), [&course[..service], &course[rest..]].concat().into_bytes());
+    assert!(sources.files.contains_key(solution));
+    assert!(!Starter::new(&sources, &["2a"]).unwrap().files().contains_key(solution));
+    sources.remove_secret_solutions(&sources.course().unwrap());
+    assert!(!sources.files.contains_key(solution));
+}
+
+#[test]
 fn no_passage_of_the_solution_is_given_away() {
     let sources = sources();
     for (parts, secret, least) in [("", &["raft/src", "kvraft/src"][..], 1500), ("3a", &["kvraft/src"], 300)] {

@@ -7,14 +7,14 @@
 //!
 //! Boundary: arguments, and one call of cargo. It runs no test itself, and does not link the tests.
 
-mod request;
+mod test_selection;
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use course_config::{Course, workspace_around};
 
-use self::request::{LABS, Request};
+use self::test_selection::{LABS, Request};
 
 /// The exit code of a test program whose tests fail.
 const FAILED: u8 = 101;

@@ -2,7 +2,7 @@
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
-mod delegate;
+mod course_commands;
 mod diff;
 mod explain;
 mod flags;
@@ -26,7 +26,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-pub use self::delegate::COURSE_VERBS;
+pub use self::course_commands::COURSE_VERBS;
 use crate::run::{VERB, sources};
 use crate::worker;
 use grading::check::Kind;
@@ -67,14 +67,14 @@ pub fn main() -> ExitCode {
 /// Parses and executes the `cargo lab` command line, with the tests in `registry`. Worker processes are started from
 /// the same program, which must call this function with the same registry.
 pub fn main_with(registry: &Registry) -> ExitCode {
-    let course = workspace().ok().filter(|root| delegate::has_course(root));
+    let course = workspace().ok().filter(|root| course_commands::has_course(root));
     let command = Arguments::command();
-    let command = if course.is_some() { delegate::extended(command) } else { command };
+    let command = if course.is_some() { course_commands::extended(command) } else { command };
     let matches = command.try_get_matches();
     if let (Some(root), Some(verb)) = (course, matches.as_ref().ok().and_then(|matches| matches.subcommand_name()))
-        && delegate::VERBS.iter().any(|(other, _)| *other == verb)
+        && course_commands::VERBS.iter().any(|(other, _)| *other == verb)
     {
-        return finish(delegate::start(&root));
+        return finish(course_commands::start(&root));
     }
     let arguments = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments,

@@ -36,9 +36,9 @@ impl Starter {
         let parts = course.select(names)?;
         let solved = solved_crates(&course, &parts)?;
         let mut starter = Self { files: sources.files.clone(), parts: parts.iter().copied().cloned().collect() };
-        for package in BTreeSet::from_iter(course.parts.iter().map(|part| part.package.as_str())) {
-            starter.place_skeleton(package, solved.contains(package))?;
-            starter.fit_pages(&course, package, solved.contains(package))?;
+        for package in &sources.student_crates(&course) {
+            starter.place_skeleton(package, solved.contains(package.as_str()))?;
+            starter.fit_pages(&course, package, solved.contains(package.as_str()))?;
         }
         course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
         if !solved.contains("raft") {

@@ -25,10 +25,9 @@ for you, and what it [promises](docs/interface.md#what-you-may-rely-on-and-what-
 
 /// Returns the short README for a crate that the student neither writes nor needs.
 pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
-    let (title, labs) = (page.lines().next().unwrap_or_default(), in_words(parts));
-    format!(
-        "{title}\n\nThis crate is for {labs}, and is not in your course. Leave it as it is: the tests are built with it.\n"
-    )
+    let title = page.lines().next().unwrap_or_default();
+    let purpose = if parts.is_empty() { String::new() } else { format!("is for {}, and ", in_words(parts)) };
+    format!("{title}\n\nThis crate {purpose}is not in your course. Leave it as it is: the tests are built with it.\n")
 }
 
 /// Removes the table row of a part, such as `| [2C](docs/2c.md) | ..`, from a README.

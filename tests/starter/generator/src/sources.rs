@@ -1,6 +1,6 @@
 //! Collects the files of the repository from which students' workspaces are generated.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -67,9 +67,18 @@ impl Sources {
 
     /// Removes the solutions of the crates that students never get solved, so that the files can be published.
     pub fn remove_secret_solutions(&mut self, course: &Course) {
-        for part in course.parts.iter().filter(|part| !course.starter.given_solved.contains(&part.package)) {
-            self.files.retain(|path, _| !path.starts_with(Path::new(&part.package).join("src")));
+        for package in self.student_crates(course).iter().filter(|name| !course.starter.given_solved.contains(name)) {
+            self.files.retain(|path, _| !path.starts_with(Path::new(package).join("src")));
         }
+    }
+
+    /// The folders of the crates whose `src` is a solution here, and a student's work in a starter.
+    ///
+    /// Every crate with a skeleton counts, also if the course has dropped all of its parts.
+    pub(crate) fn student_crates(&self, course: &Course) -> BTreeSet<String> {
+        let skeletons = self.files.keys().filter_map(|path| path.ancestors().find(|up| up.ends_with("skeleton/src")));
+        let packages = skeletons.filter_map(|skeleton| Some(skeleton.ancestors().nth(2)?.to_str()?.to_owned()));
+        packages.chain(course.parts.iter().map(|part| part.package.clone())).collect()
     }
 }
 

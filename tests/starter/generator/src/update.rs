@@ -36,11 +36,16 @@ impl Update {
     /// If it is no student's workspace, or if git does not have all files that would be replaced or removed.
     pub(crate) fn new(sources: &Sources, folder: &Path) -> Result<Self, String> {
         let course = sources.course()?;
-        let starter = Starter::new(sources, &parts_of(folder, &course)?)?;
+        let parts = parts_of(folder, &course)?;
+        course
+            .select(&parts)
+            .map_err(|error| format!("{error}; correct `parts` in {}", folder.join("Cargo.toml").display()))?;
+        let starter = Starter::new(sources, &parts)?;
         let list = FileList::read(folder)?;
         let is_listed_exactly = list.is_some();
         let FileList(handed_out) = list.unwrap_or_else(FileList::former);
-        let crates = || course.parts.iter().map(|part| Path::new(&part.package));
+        let student_crates = sources.student_crates(&course);
+        let crates = || student_crates.iter().map(Path::new);
         let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).chain([".vscode".into()]).collect();
         let is_students =
             |path: &Path| own_folders.iter().any(|own| path.starts_with(own) && folder.join(own).exists());

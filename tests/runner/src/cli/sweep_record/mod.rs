@@ -317,7 +317,7 @@ fn first_line(line: &[u8], registry: &Registry) -> Result<Option<SweepPlan>, Str
     }
     match serde_json::from_slice(line) {
         Ok(Version { version, .. }) if version > VERSION => {
-            Err("a later release of the labs has written this, and can read it".to_owned())
+            Err(format!("it has version {version}: a later release of the labs has written this, and can read it"))
         }
         Ok(_) => serde_json::from_slice(line).map(Some).map_err(|error| error.to_string()),
         Err(_) => Ok(serde_json::from_slice::<PlanVersion1>(line).ok().map(|earlier| earlier.upgrade(registry))),

@@ -4,7 +4,7 @@
 //! So a run takes the *lease* when it first touches one,
 //! and keeps it to its end. There is one lease for all of them, so that two runs cannot wait for each other.
 //!
-//! `owner.rs` decides which objects need the lease.
+//! `object_binding.rs` decides which objects need the lease.
 
 use parking_lot::{Condvar, Mutex};
 

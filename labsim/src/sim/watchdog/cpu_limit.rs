@@ -16,7 +16,7 @@ use crate::base::clock::{Seconds, nanos};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::load::Usage;
 use crate::base::stack::Stack;
-use crate::sim::trap::Catch;
+use crate::sim::signal_mailbox::Catch;
 
 /// Stack sampling begins when only `1 / LAST_PART` of a run's CPU time limit is left.
 const LAST_PART: u32 = 4;

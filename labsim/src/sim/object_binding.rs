@@ -6,7 +6,7 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::core::{Core, OUTSIDE};
-use super::lease;
+use super::statics_lease;
 use crate::base::ids::CallSite;
 use crate::base::statics;
 
@@ -72,7 +72,7 @@ impl Owner {
 
     #[cold]
     fn move_out(&self, place: CallSite) {
-        let is_free = || statics::address_of(self).is_some() && lease::holder() != Some(self.run_id());
+        let is_free = || statics::address_of(self).is_some() && statics_lease::holder() != Some(self.run_id());
         self.bind(OUTSIDE, 0, self.run_id() != 0 && is_free(), place);
     }
 
@@ -93,9 +93,9 @@ impl Owner {
 impl Core {
     /// Waits until this run has exclusive use of statics. Returns false at once if an enclosing run has it.
     pub(crate) fn lease_statics(&self) -> bool {
-        let is_outer = lease::holder().is_some_and(|run| self.outer.contains(&run));
+        let is_outer = statics_lease::holder().is_some_and(|run| self.outer.contains(&run));
         if !is_outer {
-            self.wait_for_another(|| lease::acquire(self.id));
+            self.wait_for_another(|| statics_lease::acquire(self.id));
         }
         !is_outer
     }

@@ -5,8 +5,8 @@
 use super::core::Core;
 use super::slot::{Held, Slot};
 use crate::base::failure::FailureKind;
-use crate::base::hazard::{Hazard, HazardKind};
 use crate::base::ids::{CallSite, NodeId};
+use crate::base::thread_hazards::{Hazard, HazardKind};
 
 impl Core {
     #[inline]
