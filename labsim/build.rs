@@ -1,4 +1,3 @@
-//! A build script for students' crates whose manifest, from an earlier release, names this file. labsim does not use
-//! it.
+//! Keeps older student crates building: their manifests name this file as their build script. labsim does not use it.
 
 include!("../tests/build/source_list.rs");

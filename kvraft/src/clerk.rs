@@ -62,9 +62,9 @@ struct Outcome<R> {
 }
 
 impl Clerk {
-    /// Returns a clerk of the service on these servers, which may be in any order. Its calls never time out.
+    /// Returns a clerk that calls the service on `servers`, which may be in any order. Its calls never time out.
     ///
-    /// Only threads of the node that the ends belong to may use the clerk.
+    /// Only threads of the node that owns these `ClientEnd`s may use the clerk.
     ///
     /// # Panics
     ///

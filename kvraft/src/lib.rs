@@ -1,4 +1,4 @@
-//! A linearizable key-value service on Raft: parts 3A and 3B of the labs, and §8 of the paper.
+//! A linearizable key-value service on Raft: lab parts 3A and 3B, and §8 of the paper.
 //!
 //! Every server keeps a copy of the same store. A server appends a client's command to the log of its [`raft`] peer,
 //! every server executes the committed commands in the order of the log, and the server that took the command replies

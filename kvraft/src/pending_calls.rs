@@ -23,7 +23,7 @@ use crate::replica::SubmitError;
 /// A callback that receives the result of one call. `A` is the state machine's answer type.
 pub(crate) type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
 
-/// The position that a command has in the log if it is ever committed. Positions are ordered by index first.
+/// The index and term at which a command is in the log, if it is ever committed. Positions are ordered by index first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct LogPosition {
     pub(crate) index: Index,
@@ -58,7 +58,7 @@ pub(crate) struct PendingCalls<A> {
     snapshot_index: Index,
     /// The calls whose commands are being passed to `Raft::start` right now, oldest first.
     submissions: Vec<Submission>,
-    /// The answers of applied commands that no call has claimed yet. They may belong to calls in `submissions`.
+    /// The answers of applied commands for which no call waits yet. A call in `submissions` may still claim one.
     unclaimed: BTreeMap<LogPosition, A>,
 }
 
@@ -112,8 +112,8 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Makes a retry wait for the log entry of an earlier attempt. If the earlier call still waits, it fails with
-    /// `Unknown`.
+    /// Makes a retried call wait for the log entry of its earlier attempt. An earlier call that still waits there fails
+    /// with `Unknown`.
     pub(crate) fn take_over(&mut self, position: LogPosition, deadline: Instant, callback: Callback<A>) {
         if position.index <= self.applied.index {
             self.finished.push((callback, Err(SubmitError::Unknown)));

@@ -41,7 +41,8 @@ pub trait Machine: Send + 'static {
     /// Encodes the whole state of the machine.
     fn snapshot(&self) -> Bytes;
 
-    /// Returns a function that encodes the present state, whichever commands are applied before the function runs.
+    /// Freezes the present state, and returns a function that encodes it later. Commands that are applied in between do
+    /// not change the result.
     ///
     /// Commands wait while this method runs, but not while the returned function runs. So a large machine overrides
     /// this method, and does the work in the function.
@@ -208,7 +209,7 @@ impl<M: Machine> Replica<M> {
         self.read_queued.notify_one();
     }
 
-    /// Starts a snapshot of the state machine for Raft if the log has grown long enough (part 3B).
+    /// Starts a snapshot of the state machine for Raft if the log has grown long enough (lab part 3B).
     pub(crate) fn snapshot_if_due(self: &Arc<Self>, state: &mut State<M>) {
         if state.snapshot_policy.is_due() {
             let index = state.last_applied;

@@ -66,8 +66,8 @@ impl Sessions {
         id
     }
 
-    /// Returns whether write `number` of a session is new, and records it as executed. `index` is the write's log
-    /// index.
+    /// Checks whether a session's write with sequence number `number` is new, and records it as executed. `index` is
+    /// the write's log index.
     pub fn use_number(&mut self, id: SessionId, number: u64, index: Index) -> Freshness {
         let Some(session) = self.sessions.get_mut(&id) else { return Freshness::Expired };
         self.by_use.remove(&(session.used, id));

@@ -76,8 +76,8 @@ fn length_after(cluster: &Cluster, appends: Vec<JoinHandle<()>>) -> usize {
     cluster.client("reader", |ends| Clerk::new(ends).get("k")).unwrap().len()
 }
 
-/// Partitions all servers while `count` clerks append `bytes` each, and returns how many values the isolated leader
-/// wrote to its disk. Also checks that all appends succeed once that leader is re-elected.
+/// Returns how many values a partitioned leader writes to its disk while `count` clerks each append `bytes` bytes. Also
+/// checks that all appends succeed once that leader is re-elected.
 fn values_taken_without_a_majority(cluster: &Cluster, count: usize, bytes: usize) -> usize {
     let clients = Client::several(cluster, count);
     let alone = leader(cluster);
@@ -162,7 +162,7 @@ fn a_write_that_commits_slowly_is_appended_once_3a() {
 }
 
 /// A leader without a majority stops appending at its limit of uncommitted bytes, and recovers when it is re-elected.
-/// For that it must find room for a new command, since it applies nothing before one.
+/// To recover it must find room for a new command, since its old entries commit only with one.
 #[test]
 fn a_leader_without_a_majority_stops_at_its_budget_and_recovers_3a() {
     for bytes in [SMALL, LARGE] {
@@ -271,8 +271,8 @@ fn a_clerk_retries_soon_at_first_and_seldom_later_3a() {
     assert!(numbers_of_tries.iter().any(|tries| *tries != numbers_of_tries[0]), "the pauses have no jitter");
 }
 
-/// A clerk does not retry a large request that the transport refuses. The mock produces that error by having no `Write`
-/// method, and it lacks `Admit` like a server without limits.
+/// A clerk does not retry a large request that the transport refuses. The mock server produces that refusal by having
+/// no `Write` method. Like a server without limits, it has no `Admit` either.
 #[test]
 fn a_large_request_that_the_transport_refuses_is_not_retried_3a() {
     let service = || Service::new().method("OpenSession", |()| Ok::<_, Refusal>(SessionId(1)));

@@ -30,9 +30,10 @@ use labsim::{Config, Outcome, note, run_real, simulate};
 const TRIES_MAX: u32 = 100;
 const USAGE: &str = "usage: echo [--seed N] [--real]    N: default 2; --real: OS threads, real time";
 
-/// The text of each attempt that the client made, and whether it got a reply.
+/// The client's attempts, each with the text that it sent and whether it got a reply.
 type Tries = Vec<(String, bool)>;
-/// The texts that the server received. The list belongs to the example, not to a simulated machine.
+/// The texts that the server has received. The list lives outside the simulated machines, so the example can count
+/// them.
 type Heard = Arc<Mutex<Vec<String>>>;
 
 /// The client and server machines, and the network between them.

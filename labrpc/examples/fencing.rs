@@ -169,8 +169,8 @@ fn sweep(careless: bool) -> Option<Outcome<u64>> {
     red.into_iter().next()
 }
 
-/// Prints the log messages that explain a lost increment, which are those of the last write's lease, the faults since,
-/// and the write before.
+/// Prints the log messages that explain a lost increment. They cover the lease of the last write, the faults since, and
+/// the write before it.
 fn print_notes(outcome: &Outcome<u64>) {
     let lease = outcome.notes.last().and_then(|last| last.text.split_once("lease ")).map_or("", |(_, lease)| lease);
     let is_its = |text: &str| text.split_once("lease ").is_some_and(|(_, rest)| rest.split(' ').next() == Some(lease));

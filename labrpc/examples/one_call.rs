@@ -1,5 +1,5 @@
-//! An example that shows one RPC over a link that loses, delays, duplicates or holds it, and then over one that does
-//! all four.
+//! An example that traces one RPC over five faulty links. They lose, delay, duplicate or hold the request, and the last
+//! does all four.
 //!
 //! The moments of each call in order, as the record of the run has them: what
 //! the client sees on the left, what the server sees on the right. The link to

@@ -27,7 +27,7 @@ pub struct Arrival {
     /// True for a reply, false for a request.
     pub is_reply: bool,
     bytes: Vec<u8>,
-    /// A number that identifies the message on its link, and selects its random streams.
+    /// A number that identifies the message on its link, and seeds the random numbers that faults draw for it.
     number: u64,
     is_changed: bool,
     is_lost: bool,
@@ -48,8 +48,8 @@ impl Arrival {
         Self { from, to, method, is_reply, bytes, number: 3 * nth + leg as u64, is_changed: false, is_lost: false }
     }
 
-    /// Applies all faults to the message, and returns `None` if one drops it. A new fault that is a property of links
-    /// belongs in this function, before the network's faults.
+    /// Runs each fault on the message, and returns its bytes, or `None` if a fault drops it. A new fault that is a
+    /// property of links belongs in this function, before the network's faults.
     pub(crate) fn apply_faults<'a>(mut self, faults: impl Iterator<Item = &'a Fault>) -> Option<Arrived> {
         faults.for_each(|fault| fault(&mut self));
         (!self.is_lost).then_some(Arrived { bytes: self.bytes, is_changed: self.is_changed })
@@ -60,8 +60,8 @@ impl Arrival {
         links::get(self.from, self.to)
     }
 
-    /// Returns a random number stream for this message and the fault named `fault`. Drawing from it does not affect any
-    /// other random numbers of the simulation.
+    /// Returns a random number generator that is specific to this message and to the fault named `fault`. Drawing from
+    /// it does not affect any other random numbers of the simulation.
     pub fn draws(&self, fault: &str) -> Stream {
         let owner = (u64::from(self.from.id().0) << 32) | u64::from(self.to.id().0);
         Stream::new(labsim::seed().unwrap_or_default(), fault, owner, self.number)

@@ -37,11 +37,10 @@ const LOSS_MS: u64 = 100;
 /// How often a waiting caller checks whether a reply can still come.
 const DEADNESS_CHECK: Duration = Duration::from_millis(100);
 
-/// The path of calls from one simulated node to another.
+/// The route of calls from one simulated node to another, with a count of those calls.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
-    /// The simulated network. The reference is weak to avoid a cycle, since the network owns servers, which own client
-    /// ends.
+    /// The simulated network. The reference is weak to avoid a cycle: the network owns servers, which own `ClientEnd`s.
     pub(crate) network: Weak<NetworkState>,
     pub(crate) from: Node,
     pub(crate) to: Node,
@@ -57,8 +56,8 @@ enum NoReply {
 }
 
 impl NoReply {
-    /// Returns the random wait after which a call to a dead server or over a cut link fails. The caller cannot tell
-    /// which it was.
+    /// Returns the loss of a call to a dead server or over a cut link, which the caller notices after a random wait.
+    /// The caller cannot tell which it was.
     fn after_cut(call: CallId, network: &NetworkState) -> Self {
         Self::within(call, if network.short_delays.load(Ordering::Relaxed) { CUT_MS } else { CUT_LONG_MS })
     }
@@ -85,8 +84,8 @@ impl Route {
         }
     }
 
-    /// Makes a call and passes its result to `then`. It is meant as a thread's whole body, since it may just return on
-    /// a crash.
+    /// Makes a call, and passes its result to the callback `then`. If the caller's node crashes, it may return without
+    /// calling `then`, so it should be a thread's whole body.
     pub(crate) fn call_then<A, R>(&self, method: &'static str, args: &A, then: impl FnOnce(&A, Result<R, CallError>))
     where
         A: Serialize + Message,
@@ -101,8 +100,9 @@ impl Route {
         then(args, result);
     }
 
-    /// Makes a call and returns its result, or, if a message is lost, how long the caller must wait before it reports
-    /// the loss. The caller waits outside this function, so a crash during the wait leaves nothing to clean up.
+    /// Makes a call, and returns its result. If a message is lost, the outer error says how long the caller must wait
+    /// before it reports the loss. The caller waits outside this function, so a crash during the wait leaves nothing to
+    /// clean up.
     #[track_caller]
     fn try_call<A, R>(&self, method: &'static str, args: &A) -> Result<Result<R, CallError>, Duration>
     where
@@ -131,8 +131,8 @@ impl Route {
         }
     }
 
-    /// Sends an encoded request and waits for the reply (steps 2 to 8 in README.md). Returns the number of the reply's
-    /// arrival event, and the encoded reply.
+    /// Sends an encoded request and waits for the reply (steps 2 to 8 in README.md). Returns the event-log number of
+    /// the reply's arrival, and the encoded reply.
     fn call_bytes(
         &self,
         network: &Arc<NetworkState>,

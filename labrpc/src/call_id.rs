@@ -1,4 +1,4 @@
-//! The id of a simulated call, which seeds the call's random numbers and names its recorded fault decisions.
+//! Identifies a simulated call, in order to seed its random numbers and to name the faults that hit it.
 
 use labsim::decision::{self, Kind, Name};
 use labsim::node::Node;
@@ -9,8 +9,8 @@ use labsim::rand::Stream;
 pub(crate) struct CallId {
     /// The number of the call among all calls of the network, from 1 on.
     pub(crate) number: u64,
-    /// The sequence number of the call among the calls from this caller to this server. It selects the call's random
-    /// streams.
+    /// The sequence number of the call among the calls from this caller to this server. It seeds the call's random
+    /// numbers.
     pub(crate) nth: u64,
     pub(crate) caller: Node,
     pub(crate) server: Node,
@@ -26,7 +26,7 @@ pub(crate) enum Leg {
 }
 
 impl CallId {
-    /// Packs the ids of the caller and the server into one number, which keys the random streams and decisions of their
+    /// Packs the ids of the caller and the server into one number, which keys the random numbers and faults of their
     /// calls.
     fn owner(self) -> u64 {
         (u64::from(self.caller.id().0) << 32) | u64::from(self.server.id().0)
@@ -37,15 +37,16 @@ impl CallId {
         Stream::new(labsim::seed().unwrap_or_default(), name, self.owner(), self.nth)
     }
 
-    /// Records a fault decision, such as a loss, for one message of the call. Returns false if shrinking a failed run
-    /// has removed that fault. The decision's description is the message's name followed by `text`.
+    /// Returns whether a fault that was drawn for one message of the call, such as a loss, takes effect. It does unless
+    /// it was removed to simplify a failing run (shrinking). The fault is recorded with the message's name followed by
+    /// `text`.
     pub(crate) fn keeps(self, kind: Kind, leg: Leg, text: &dyn Fn() -> String) -> bool {
         // The bits of the leg distinguish this name from the names of the link's own decisions.
         let name = Name(kind, self.owner() ^ ((leg as u64 + 1) << 28), self.nth);
         decision::keeps(name, || format!("{} {}", self.describe(leg), text()))
     }
 
-    /// Describes one message of the call in words, for the list of a run's fault decisions.
+    /// Describes one message of the call in words, for the list of the faults that a run has injected.
     pub(crate) fn describe(self, leg: Leg) -> String {
         let (method, caller, server) = (self.method, self.caller.name(), self.server.name());
         match leg {

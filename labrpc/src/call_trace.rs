@@ -22,11 +22,12 @@ use labsim::record::{self, Field};
 
 use crate::call_id::CallId;
 
-/// Records the events of one copy of a request, and of the reply to that copy.
+/// Writes the event-log entries for one copy of a request, and for the reply to that copy.
 pub(crate) struct CallTrace {
     call: CallId,
     stage: Cell<Stage>,
-    /// The number of the call's latest event, which is the cause of its next event. It is 0 if the run is not recorded.
+    /// The event-log number of the call's latest event, which is the cause of its next event. It is 0 if the run keeps
+    /// no event log.
     event: Cell<u64>,
 }
 
@@ -78,7 +79,7 @@ impl CallTrace {
         self.event.set(record::emit("send", fields));
     }
 
-    /// Records that the reply has reached the caller. Returns the number of the event.
+    /// Records that the reply has reached the caller. Returns the number of that event in the simulation's event log.
     pub(crate) fn reply_arrives(self, bytes: usize) -> u64 {
         self.deliver(Stage::End, || message_fields(self.call, Stage::Reply, bytes));
         self.event()

@@ -38,7 +38,7 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bytes.0
 }
 
-/// The output buffer of the encoder. It is not generic, so it is optimized even if the caller is not.
+/// The output buffer of the encoder. It is not generic, so its code is optimized even if the calling crate is not.
 struct Sink(Vec<u8>);
 
 impl bincode::enc::write::Writer for Sink {

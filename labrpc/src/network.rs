@@ -26,8 +26,8 @@ impl Network {
         Self::default()
     }
 
-    /// Makes `node` serve `service` until the node crashes, replacing any earlier service. Resets the node's request
-    /// count.
+    /// Makes `node` answer calls with `service` until the node crashes, replacing any earlier service. Resets the
+    /// node's request count.
     ///
     /// A restarted node serves no calls until this is called again. A handler that needs the
     /// network should hold ends: the network itself would never be dropped.
@@ -61,7 +61,7 @@ impl Network {
         self.state.short_delays.store(!long_delays, Ordering::Relaxed);
     }
 
-    /// Sets whether two replies in three are delayed, by between 200 ms and 2.2 s.
+    /// Turns long reordering on or off. It delays two replies in three, by between 200 ms and 2.2 s.
     pub fn set_long_reordering(&self, long_reordering: bool) {
         self.state.unreliability.long_reordering.store(long_reordering, Ordering::Relaxed);
     }
@@ -71,10 +71,10 @@ impl Network {
         self.state.traffic.clone()
     }
 
-    /// Registers `observer` to be called for every message, on the thread that sends or receives it, with no network
-    /// lock held. It must not block. It may end the run, change links, and crash nodes, including its own. Observers
-    /// run in the order in which they were added. If one ends the run or crashes its own node, the rest do not see that
-    /// message.
+    /// Registers a callback that sees every message as it leaves and as it arrives. It runs on the sending or receiving
+    /// thread, with no network lock held, and must not block. It may end the run, change links, and crash nodes,
+    /// including its own. Observers run in the order in which they were added. If one ends the run or crashes its own
+    /// node, the rest do not see that message.
     ///
     /// ```
     /// use std::sync::{Arc, atomic::{AtomicU64, Ordering}};

@@ -27,7 +27,7 @@ pub(crate) struct NetworkState {
     pub(crate) faults: AppendOnlyList<Fault>,
     /// The server of each node. The lock is held for a lookup only, never while other code runs.
     pub(crate) servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
-    /// The number of calls so far for each pair of caller and server. A call's number selects its random streams.
+    /// The number of calls so far for each pair of caller and server. A call's number seeds its random numbers.
     pub(crate) pairs: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
 }
 

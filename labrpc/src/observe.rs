@@ -24,7 +24,7 @@ pub struct ObservedMessage<'a> {
     /// Whether the message is the request or the reply, and whether it leaves or arrives.
     pub moment: CallPhase,
     /// The number of the message's event in the simulation's event log, which an observer can
-    /// [`amend`](labsim::record::amend). It is 0 if the run is not recorded.
+    /// [`amend`](labsim::record::amend). It is 0 if the run keeps no event log.
     pub event: u64,
     /// The decoded arguments or reply, in the program's own type.
     pub value: &'a dyn Message,

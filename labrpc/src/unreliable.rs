@@ -57,8 +57,8 @@ impl Unreliability {
 }
 
 impl DelayOrLoss {
-    /// Records the loss or the delay as a fault of the run, and returns it, unless shrinking (the minimizing of a
-    /// failed run) has removed it.
+    /// Records this loss or delay as a fault of the run, and returns it. The result omits a fault that was switched off
+    /// to minimize a failed run.
     #[inline]
     pub(crate) fn kept(self, call: CallId, leg: Leg) -> Self {
         if self.is_lost && call.keeps(Kind::Loss, leg, &|| "is lost".to_owned()) {

@@ -1,3 +1,3 @@
-//! The root of the package that holds labrpc's integration tests, which are the other files and folders here.
+//! An empty library, which makes labrpc's integration tests in this folder a Cargo package.
 //!
 //! The tests are a separate package, so that they can be compiled with less optimization than labrpc itself.

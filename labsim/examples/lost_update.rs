@@ -40,8 +40,8 @@ fn add_carefully(counter: &Mutex<u32>) {
     write(&mut counter, seen + 1);
 }
 
-/// Returns the counter's value, and logs it as a note. The caller holds the lock, so the notes are in the true order. A
-/// note takes no virtual time and no scheduling step.
+/// Returns the counter's value, and logs it with `note!`. The caller holds the lock, so the log is in the true order.
+/// Logging takes no virtual time and no scheduling step.
 fn read(counter: &u32) -> u32 {
     note!("read", "{counter}");
     *counter
@@ -80,8 +80,8 @@ fn sweep(rate: Option<Preemption>, add: Add) -> (usize, Option<u64>) {
     (red.len(), red.first().copied())
 }
 
-/// Prints how many seeds lose an update at each preemption rate. Returns the first seed that fails at the rate that it
-/// draws itself, since the seed alone then replays the run.
+/// Prints how many seeds lose an update at each preemption rate. Returns the first seed that fails when the rate is
+/// drawn from the seed, because that seed alone replays the run.
 fn compare_rates() -> Option<u64> {
     println!("1. Seeds that lose an update, of {SEEDS}, if a thread may be preempted");
     let fixed = Preemption::ALL.into_iter().rev().map(Some);

@@ -1,5 +1,5 @@
-//! An example that shows why each step of a thread costs virtual time: a polled clock moves, and timers fire between
-//! lines.
+//! An example that shows why each step of a thread costs virtual time. The cost lets a polled clock advance, and lets
+//! timers fire between two lines of code.
 //!
 //! 1. A thread reads the clock until 10 ms have passed, and says how far two
 //!    readings lie apart; alone, and beside another one that does the same.

@@ -100,8 +100,8 @@ fn try_all(tx: &Sender<&str>, rx: &Receiver<&str>, other: Node, log: &Log) {
     log.lock().extend(tries);
 }
 
-/// Spawns a thread that catches the unwinding from its node's crash `times` times, and counts that in `caught`. The
-/// counter is std's, because after a crash only destructors may use labsim's.
+/// Spawns a thread that survives its node's crash `times` times with `catch_unwind`, and counts each catch in `caught`.
+/// The counter is std's atomic, because after a crash only destructors may use labsim's.
 fn catches(server: Node, times: u32, caught: Arc<AtomicU32>) {
     server.spawn("survivor", move || {
         while caught.load(Ordering::Relaxed) < times {

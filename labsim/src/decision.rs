@@ -1,4 +1,4 @@
-//! Decisions: the faults and preemptions of a run, which shrinking can leave out one by one.
+//! Lets a replay leave out single faults and preemptions ("decisions") of a run, in order to minimize a failure.
 //!
 //! A *decision* is something unusual that a run does and could leave out: a message is lost, a thread is preempted, a
 //! server crashes. Each has a [`Name`]. Leaving a decision out (the API says *calm*) does not change the draws of the
@@ -35,12 +35,12 @@ use crate::world::Decisions;
 
 pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 
-/// How much a delay must exceed its minimum to count as a decision, which shrinking may remove. If a delay could shrink
-/// to zero, a client that retries at once would make more calls than any real network allows.
+/// How far a delay must exceed its minimum before a minimized replay may remove it. If a delay could shrink to zero, a
+/// client that retries at once would make more calls than any real network allows.
 const CALM: Duration = Duration::from_micros(200);
 
-/// Returns whether the caller should carry out the decision `name`, such as a fault. It is false if shrinking has
-/// removed it, and always true without a [`Decider`].
+/// Returns whether the caller should carry out the fault or other optional event `name`. It is false only if a
+/// [`Decider`] leaves the event out, to minimize a failed run.
 ///
 /// Draw the numbers of a decision before this is called, so that later draws do not depend on the answer. `text` says
 /// what happens. It is called only in a recorded run, and must not call labsim's locks or clocks.
@@ -49,9 +49,10 @@ pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
     dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
 }
 
-/// Returns the name to pass to [`keeps`] for a decision whose index encodes a value, such as its time, that a shrunk
-/// run must repeat. That is `now` if its whole kind is kept. Otherwise it is the first kept name of the same kind and
-/// owner whose index is at least `least`.
+/// Looks up an event that a minimized replay must repeat with its original value, such as its time. That value is
+/// encoded in the index of the event's `Name`. Returns `now`, the name that the event would get in this run, if all
+/// events of its kind are kept. Otherwise returns the first kept name of the same kind and owner whose index is at
+/// least `least`. Pass the result to [`keeps`].
 pub fn recall(now: Name, least: u64) -> Option<Name> {
     let Name(kind, owner, _) = now;
     let recalled = dispatch::with_world(|world| {
@@ -61,20 +62,20 @@ pub fn recall(now: Name, least: u64) -> Option<Name> {
     recalled.flatten().unwrap_or(Some(now))
 }
 
-/// True if this run keeps all decisions of a kind, as the ordinary run of a seed does.
+/// True if this run leaves out no event of `kind`, such as no message loss. That always holds in a seed's ordinary run.
 pub fn keeps_all(kind: Kind) -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some_and(|decisions| !decisions.kept.kinds.contains(&kind)))
         != Some(true)
 }
 
-/// True if this run has a [`Decider`], which means that shrinking may have removed faults or preemptions from it.
+/// True if this run may leave out some faults or preemptions, because a [`Decider`] is installed to minimize a failure.
 #[inline]
 pub fn may_calm() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
-/// Returns the delay as it was drawn, or nearly its minimum if shrinking has removed it. `text` describes the decision,
-/// given the formatted delay.
+/// Returns the random delay as it was drawn, or nearly its minimum if a minimized replay leaves it out. `text` turns
+/// the formatted delay into a description for the report.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
     if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
@@ -83,18 +84,18 @@ pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -
     least + Duration::from_nanos(nanos(delay.as_nanos() % CALM.as_nanos()))
 }
 
-/// A filter that lets one simulation take only chosen decisions (faults, preemptions), and lists those taken. Clones
-/// share it.
+/// A filter that allows only chosen faults and preemptions in one simulation, and logs those that happen. Clones share
+/// it.
 #[derive(Clone, Debug)]
 pub struct Decider(Arc<Decisions>);
 
 impl Decider {
-    /// Creates a decider that keeps these decisions.
+    /// Creates a filter that allows only the faults, preemptions and other events in `kept`.
     pub fn new(kept: Kept) -> Self {
         Self(Arc::new(Decisions { kept, taken: parking_lot::Mutex::default() }))
     }
 
-    /// Installs the decider in the calling thread's simulation. Call this first in the body.
+    /// Makes the calling thread's simulation obey this filter. Call this first in the simulation's main closure.
     ///
     /// # Panics
     ///
@@ -105,7 +106,7 @@ impl Decider {
         assert!(matches!(set, Some(Ok(()))), "a decider is installed once, inside of `simulate`");
     }
 
-    /// Returns the decisions that were taken. Call this when the run is over.
+    /// Returns the faults, preemptions and other optional events that have happened. Call this when the run is over.
     pub fn take(&self) -> Taken {
         // A run that was abandoned may hold the lock.
         self.0.taken.try_lock().map(|mut taken| std::mem::take(&mut *taken)).unwrap_or_default()

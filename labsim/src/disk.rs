@@ -1,4 +1,4 @@
-//! Disks: named files that survive a crash, if they were synced.
+//! Gives each node a disk: named files that survive a crash, if they were synced.
 //!
 //! Writes are buffered until [`sync`](Disk::sync), which makes all of them durable at once, or
 //! none: a crash before it leaves every file as the last sync left it. There are no torn writes and
@@ -159,7 +159,7 @@ impl Disk {
     }
 
     /// Opens a disk that is stored in a real folder, and creates it if there is none. Only the owner can use the files
-    /// that are created. The folder is locked until the last clone is dropped.
+    /// that are created. The folder is locked until the last clone of the `Disk` is dropped.
     ///
     /// What a crash has left of an unfinished sync is cut off. Since some damage looks the same, the bytes are kept in a
     /// file of the folder, and a [`note!`](crate::note!) names that file.

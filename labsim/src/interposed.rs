@@ -25,9 +25,9 @@
 #[doc(hidden)]
 pub use self::glibc::*;
 
-/// Makes std's clocks, its `HashMap` and `rand::rng()` obey the seed inside
-/// simulations, and makes `std::thread::sleep` and `spawn` fail there. Call it
-/// once, at the top level of a library or program that runs simulations:
+/// Makes std's clocks, its `HashMap` and `rand::rng()` obey the seed inside simulations. It also makes
+/// `std::thread::sleep` and `spawn` fail there. Call it once, at the top level of a library or program that runs
+/// simulations:
 ///
 /// ```
 /// labsim::interpose!();
@@ -83,8 +83,8 @@ macro_rules! interpose {
     };
 }
 
-/// Makes std's clocks and randomness obey the seed, on Linux with glibc. Here it does nothing: run
-/// `--check-determinism` to find what does not obey it.
+/// Does nothing on this platform. On Linux with glibc, it makes std's clocks and randomness obey the seed. Run
+/// `--check-determinism` to find what does not obey the seed here.
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 #[macro_export]
 macro_rules! interpose {

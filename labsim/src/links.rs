@@ -87,8 +87,8 @@ pub fn send(from: Node, to: Node) -> Fate {
     send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
 }
 
-/// Decides a message's fate as [`send`] does, but never duplicates it unless `may_double`. `what` describes the message
-/// in the text of a [decision].
+/// Decides whether the next message over the link is lost, delayed or duplicated, as [`send`] does. It is duplicated
+/// only if `may_double`. `what` describes the message for the report of such a fault (a [decision]).
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();
@@ -101,7 +101,7 @@ pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String
     })
 }
 
-/// Returns a message's fate without the loss, duplicate or delay that shrinking has removed from the run.
+/// Returns `fate` without the loss, duplicate or delay that a minimized replay leaves out.
 #[cold]
 fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
     let (number, least) = world.links.last_sent(from, to);
@@ -138,7 +138,8 @@ pub fn is_instant(from: Node, to: Node) -> bool {
     from == to || dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), is_instant))
 }
 
-/// Sleeps for a message's travel time, measured in the run's true time and not on the node's clock.
+/// Sleeps for a message's travel time. The time is measured on the run's global clock, not on the node's, which may
+/// drift.
 ///
 /// # Panics
 ///
@@ -160,9 +161,9 @@ pub fn travel(duration: Duration) {
     }
 }
 
-/// Sleeps as [`travel`] does, and returns true. If a simulated thread is killed meanwhile, this may return false, which
-/// is much faster than unwinding it. The caller must then return from the thread's body at once: it may drop its
-/// values, and do nothing else. Joining the thread gives the value that its body has returned.
+/// Sleeps for a message's travel time, as [`travel`] does, and returns true. If a simulated thread is killed meanwhile,
+/// this may return false, which is much faster than unwinding it. The caller must then return from the thread's body at
+/// once: it may drop its values, and do nothing else. Joining the thread gives the value that its body has returned.
 #[must_use = "a thread that was killed has to return"]
 #[track_caller]
 pub fn travel_unless_killed(duration: Duration) -> bool {

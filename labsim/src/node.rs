@@ -1,4 +1,4 @@
-//! Nodes: machines that run threads, and can crash.
+//! Simulates nodes: machines that run threads, and can crash and restart.
 //!
 //! A node has a name, a disk, and links to the other nodes. A *life* of a node is the time from a start to the next
 //! crash. Threads belong to the life in which they were spawned, and die with it: no thread of a crashed node takes
@@ -74,10 +74,10 @@ impl Node {
         dispatch::visit::acting_life().ok().flatten().map(|life| Self { id: life.node })
     }
 
-    /// Runs `call` on the calling thread on behalf of this node, with the guarantees of [`visit`]. A thread that `call`
-    /// spawns belongs to the node and dies with it, and [`current`](Self::current) returns the node. The calling thread
-    /// survives a crash of the node, but the threads that it spawns after the crash never run. This is no scheduling
-    /// point.
+    /// Runs `call` on the calling thread, as if that thread belonged to this node. A thread that `call` spawns belongs
+    /// to the node and dies with it, and [`current`](Self::current) returns the node. As in [`visit`], the calling
+    /// thread survives a crash of the node, but the threads that it spawns after the crash never run. This method never
+    /// switches threads by itself.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread};
@@ -131,8 +131,8 @@ impl Node {
         dispatch::on_world(|world| world.nodes.lock().get(self.id).life)
     }
 
-    /// True if the node is up and has been restarted exactly `life` times. This is no scheduling point, so a loop that
-    /// polls only this never ends.
+    /// True if the node is up and has been restarted exactly `life` times. The call never switches threads, so a loop
+    /// that polls only this never ends.
     #[track_caller]
     pub fn is_in_life(self, life: u32) -> bool {
         dispatch::on_world(|world| world.is_current(Life { node: self.id, number: life }))
@@ -150,8 +150,8 @@ impl Node {
         self.spawn_after(Duration::ZERO, name, body)
     }
 
-    /// Starts a thread on the node that begins to run after `delay`. This models a message in flight, which belongs to
-    /// the receiver from the start, and for which no thread waits.
+    /// Starts a thread on the node that begins to run after `delay`. Use it to model a message in flight: the thread
+    /// dies if the receiving node crashes, and no thread has to sleep.
     #[track_caller]
     pub fn spawn_after<T: Send + 'static>(
         self,
@@ -164,8 +164,8 @@ impl Node {
             .expect(load::REFUSED)
     }
 
-    /// Lets every thread that starts on the node from now on begin late, by a time drawn from `range`. An empty range
-    /// turns the delay off. The delay reveals code that relies on threads starting in order.
+    /// Delays the start of each new thread on the node by a random time from `range`. An empty range turns the delay
+    /// off. The delay reveals code that relies on threads starting in order.
     #[track_caller]
     pub fn set_start_delay(self, range: Range<Duration>) {
         if dispatch::is_dying() {
@@ -192,8 +192,9 @@ impl Node {
         self.change("crash", take_down, Core::crash, real::crash);
     }
 
-    /// Crashes, pauses or resumes the node. `change` updates the node's state, and returns the incarnation to whose
-    /// threads `simulated` or `real` is then applied.
+    /// Carries out a crash, pause or resume of the node. `change` updates the node's state. Then `simulated` (in a
+    /// simulation) or `real` (on OS threads) applies the change to the threads of the incarnation that `change`
+    /// returns.
     #[track_caller]
     fn change(
         self,

@@ -1,4 +1,4 @@
-//! The record of a run: what happened, in order, and the causes of each event.
+//! Keeps the event log ("record") of a run: what happened, in order, and the causes of each event.
 //!
 //! labsim records what it does itself, labrpc records the messages, and observers of the run add
 //! what they find: [`emit`] adds an event, and [`amend`] adds fields to one.
@@ -75,19 +75,20 @@ pub fn emit(kind: &'static str, fields: impl FnOnce() -> Vec<Field>) -> u64 {
     emit_as(Class::Normal, kind, fields)
 }
 
-/// Adds an event of the given class, as [`emit`] does.
+/// Records an event as [`emit`] does, with the importance `class`, which decides how soon a full event log drops it.
 pub fn emit_as(class: Class, kind: &'static str, fields: impl FnOnce() -> Vec<Field>) -> u64 {
     write(class, kind, Causes::Last, fields)
 }
 
-/// Adds an event whose causes are the given events, instead of the calling thread's last event. Zeros are left out.
+/// Records an event that is caused by the events numbered in `causes`, instead of by the calling thread's last event.
+/// The number 0 (no event) is ignored.
 pub fn emit_caused_by(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     write(Class::Normal, kind, Causes::These(causes), fields)
 }
 
-/// Records an event with the given causes, even from a destructor of a thread whose node has crashed. Use it to record
-/// what became of something that the thread held. The crash is then a cause too. Nothing is recorded once the run is
-/// over, when all threads are unwound without a crash.
+/// Records an event with the given causes, even from a destructor of a thread whose node has crashed. Use it to log,
+/// for example, the loss of a message that the thread held. The crash is then a cause too. Nothing is recorded once the
+/// run is over, when all threads are unwound without a crash.
 pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     if !is_on() || sim::with(sim::Core::has_failed) {
         return 0;
@@ -108,9 +109,8 @@ fn write(class: Class, kind: &'static str, causes: Causes<'_>, fields: impl FnOn
     sim::with(|core| core.emit(class, kind, causes, fields))
 }
 
-/// Adds fields to an event, for an observer that knows more about it than the layer that emitted
-/// it. An existing field gets the new value. Does nothing if there is no such event, or it was
-/// dropped.
+/// Adds fields to the recorded event `number`, or overwrites those that it has. An observer uses this to add what the
+/// emitting code did not know. Does nothing if there is no such event, or it was dropped.
 pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     if number != 0 && is_on() {
         let fields = fields();
@@ -118,7 +118,8 @@ pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     }
 }
 
-/// Sets an event's class, which decides when a full record drops it. Does nothing if there is no such event.
+/// Sets the importance of the event `number`, which decides how soon a full event log drops it. Does nothing if there
+/// is no such event.
 pub fn set_class(number: u64, class: Class) {
     if number != 0 && is_on() {
         dispatch::on_world(|world| world.record.lock().set_class(number, class));
@@ -137,8 +138,8 @@ pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
-/// Runs `waits` without recording its timers and lock waits as events. It is for libraries that wait on behalf of the
-/// calling thread.
+/// Runs the closure `waits`, and keeps its timers and lock waits out of the event log. Libraries use this when they
+/// wait on behalf of the calling thread.
 pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     if !is_on() {
         return waits();

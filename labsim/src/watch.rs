@@ -50,7 +50,8 @@ pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'stati
     subscribe_with_owner(move |seen, _, value| listener(seen, value));
 }
 
-/// Subscribes as [`subscribe`] does, and tells `listener` which node owns each value.
+/// Calls `listener` with every `V` that is published from now on, as [`subscribe`] does, and with the node that owns
+/// it.
 ///
 /// The owner of an observed lock is the node on which the lock was made, whichever thread releases it. The owner of a
 /// value that is given to [`publish`] is the [current](crate::node::Node::current) node.
@@ -81,13 +82,13 @@ pub fn subscribe_with_owner<V: 'static>(listener: impl FnMut(&Seen, Option<NodeI
 /// The listeners for values that threads publish outside of any run.
 static OUTSIDE: Mutex<Vec<(TypeId, Listener)>> = Mutex::new(Vec::new());
 
-/// Works like [`subscribe`], but for values published outside of any run, until the process ends. So a real server can
-/// derive metrics from the values that its tests check.
+/// Calls `listener` with every `V` published outside of any run, until the process ends; [`subscribe`] does so inside
+/// one. So a real server can derive metrics from the values that its tests check.
 pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'static) {
     OUTSIDE.lock().push(entry(move |_, _, value| listener(value)));
 }
 
-/// Publishes a value to the listeners for its type, without an observed lock. Takes no simulation step.
+/// Passes a value directly to the listeners for its type, with no need for `Mutex::observed`. Takes no simulation step.
 pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
     Watch::of_current_node().publish(value);
 }
@@ -168,8 +169,8 @@ pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
 }
 
-/// Lets `listener` decide from now on whether each [`Hazard`], such as a wait under a lock, is tolerated (true) or
-/// fails the run as usual (false). Does nothing on OS threads, where no hazard is noticed.
+/// Installs `listener` to judge each [`Hazard`], a risky act such as a wait under a lock. It returns true to tolerate
+/// the act, and false to fail the run as usual. Does nothing on OS threads, where no hazard is noticed.
 ///
 /// The listener runs on the thread at fault, and must not wait, lock, or fail. Once a wait under a lock is tolerated, a
 /// thread that waits long for a lock is stuck only if the holder's own wait has no end in sight.

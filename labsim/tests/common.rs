@@ -1,4 +1,4 @@
-//! Helpers shared by the two test binaries, `main.rs` and `interposed.rs`.
+//! Helps the two test binaries, `main.rs` and `interposed.rs`, to run a test in a process of its own.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::{Command, Output};
@@ -16,7 +16,7 @@ pub(crate) fn in_own_process() -> Option<Output> {
     })
 }
 
-/// Runs the calling test's scenario in a process of its own.
+/// Runs `scenario`, the body of the calling test, in a process of its own.
 ///
 /// This is for a scenario that leaves its process unusable or a thread spinning, or that touches the panic hook. A panic
 /// in a destructor leaves an OS thread parked within the hook, so that libtest would wait for ever to take its

@@ -1,4 +1,4 @@
-//! Tests that a fixed program keeps its recorded run hashes, under one seed for each scheduler.
+//! Tests that seeds keep their meaning: a fixed program must give known run hashes, under one seed for each scheduler.
 //!
 //! Seeds are published, in reports and in grades. Debug and release builds on every machine must
 //! produce these numbers. They change whenever a step of the simulator changes: then check that

@@ -1,4 +1,4 @@
-//! The tests of labsim that need `interpose!`, which replaces std's clocks and threads for a whole program.
+//! Collects the tests that need `interpose!`, which replaces std's clocks and threads for a whole program.
 
 mod common;
 mod nested;

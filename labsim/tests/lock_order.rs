@@ -17,7 +17,7 @@ fn watched(seed: u64) -> Config {
     Config { lock_order: true, ..Config::seed(seed) }
 }
 
-/// Runs each of `scenarios` on a thread of its own, one after the other.
+/// Runs each function in `scenarios` on a thread of its own, one after the other, with the same set of locks.
 fn one_after_another<L: Clone + Default + Send + 'static>(scenarios: &[fn(&L)]) {
     let locks = L::default();
     for (number, scenario) in scenarios.iter().enumerate() {
@@ -30,7 +30,8 @@ fn one_after_another<L: Clone + Default + Send + 'static>(scenarios: &[fn(&L)]) 
     thread::sleep(10 * MS);
 }
 
-/// Asserts that every seed fails if lock orders are checked, and none if not.
+/// Asserts that `scenario` is reported as a deadlock under every seed with `Config::lock_order`, and under none
+/// without.
 #[track_caller]
 fn assert_reported(scenario: fn()) -> Failure {
     let mut found = None;
@@ -219,7 +220,7 @@ fn a_tried_lock_is_not_reported() {
     });
 }
 
-/// Shows that the lock-order check counts a `Condvar` wait as taking its lock again, under the other locks then held.
+/// Shows that the lock-order check sees the end of a `Condvar` wait as taking the mutex while other locks are held.
 #[test]
 fn a_wait_takes_its_lock_again() {
     assert_reported(|| {
@@ -234,7 +235,7 @@ fn a_wait_takes_its_lock_again() {
     });
 }
 
-/// Two read-write locks, and a guard lock.
+/// Three read-write locks for the tests: two to take in either order, and one to hold around both.
 type Shared = Arc<[RwLock<u32>; 3]>;
 
 #[test]
@@ -291,7 +292,8 @@ fn a_guard_lock_that_both_read_does_not_count() {
     });
 }
 
-/// Shows that a lock order counts again if the main thread repeats it after the other thread was spawned.
+/// Shows that opposite lock orders are reported if the main thread takes its locks again after spawning the other
+/// thread. Its first time, before the spawn, could not deadlock.
 #[test]
 fn a_repeated_acquisition_counts_again() {
     assert_reported(|| {
@@ -306,7 +308,7 @@ fn a_repeated_acquisition_counts_again() {
     });
 }
 
-/// Shows that the lock-order check remembers an acquisition that is recent but not the latest of many.
+/// Shows that the lock-order check remembers several recent uses of a pair of locks, and not only the latest one.
 #[test]
 fn the_latest_acquisitions_are_remembered() {
     assert_reported(|| {

@@ -44,8 +44,8 @@ fn an_inner_run_equals_the_same_run_alone() {
     }
 }
 
-/// Returns the body of an outer simulation, which calls `inner` from a disk observer and a lock observer during twenty
-/// writes, and once from its main thread.
+/// Returns the body of an outer simulation that calls `inner` many times. The calls come from a disk observer and a
+/// lock observer during twenty writes, and once from the main thread.
 fn outer(inner: fn()) -> impl FnOnce() -> (Vec<u32>, Duration) {
     move || {
         let node = Node::new("S");

@@ -16,8 +16,8 @@ use labsim::{Config, Failure, FailureKind, Outcome, simulate, thread};
 
 use crate::common::{alone, in_own_process};
 
-/// Returns a configuration with a short stall limit. It counts the thread's own CPU time, so a busy machine causes no
-/// false alarm.
+/// Returns a configuration that reports a stalled thread after only 300 ms. The limit counts the thread's own CPU time,
+/// so a busy machine causes no false alarm.
 fn short_stall_limit(seed: u64) -> Config {
     Config { stall_limit: Duration::from_millis(300), ..Config::seed(seed) }
 }
@@ -27,7 +27,8 @@ fn failure<T: std::fmt::Debug>(outcome: Outcome<T>) -> Failure {
     outcome.result.expect_err("the program is a bad one")
 }
 
-/// Asserts that `failure` has this `kind`, mentions `part`, and blames thread `culprit` of S1 at a line of this file.
+/// Asserts that `failure` has this `kind`, contains the text `part`, and blames thread `culprit` of node S1 at a line
+/// of this file.
 fn assert_names(failure: &Failure, kind: FailureKind, part: &str) {
     assert_eq!(failure.kind, kind, "{failure}");
     assert!(failure.message.contains(part), "{failure}");
@@ -189,7 +190,7 @@ fn a_panic_that_a_destructor_catches_is_no_abort() {
     assert!(outcome.result.unwrap_err().message.contains("the cause"));
 }
 
-/// A loop that never calls labsim is reported as a busy loop, and not as a memory failure for the little that it holds.
+/// A loop that never calls labsim is reported as a busy loop. The little memory that it holds is no memory failure.
 #[test]
 fn a_loop_without_a_call_is_named() {
     alone(|| {
@@ -307,8 +308,8 @@ fn std_is_unchanged_outside_of_simulations() {
     assert_ne!(RandomState::new().hash_one(7), RandomState::new().hash_one(7));
 }
 
-/// After a simulated program calls `process::exit`, the process ends with that code within some seconds, even if
-/// nothing calls `labsim::exit`.
+/// When a simulated program calls `process::exit`, the process ends with that code within seconds. Nothing has to call
+/// `labsim::exit` for that.
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn a_process_ends_by_itself_after_a_fatal_outcome() {
@@ -428,7 +429,7 @@ fn repeated_waits_for_the_machine_are_named() {
     assert!(failure.message.contains(" samples show thread `culprit` at labsim/tests/outside.rs:"), "{failure}");
 }
 
-/// A thread-local's destructor that blocks after the run, and so keeps the OS thread alive, is reported.
+/// A run fails if the destructor of a thread-local blocks afterwards, and so keeps the simulation's OS thread alive.
 #[test]
 fn a_thread_local_whose_destructor_does_not_end_is_named() {
     struct Waits;
@@ -454,7 +455,7 @@ fn a_thread_local_whose_destructor_does_not_end_is_named() {
     assert!(broken.abandoned && broken.result.unwrap_err().message.contains("the cause"));
 }
 
-/// A run passes if it stays within its CPU limit, even if it gets so close that its stacks are sampled.
+/// A run that stays just within its CPU limit passes, although labsim already samples its stacks for a report.
 #[test]
 fn a_run_within_its_cpu_limit_passes() {
     let outcome = run(Config { cpu_limit: Duration::from_secs(2), ..Config::seed(1) }, || {
@@ -542,7 +543,7 @@ mod faults {
     }
 }
 
-/// The binary has no strong reference to `gettid`, so it starts with a glibc before 2.30. std's reference is weak.
+/// The binary does not require `gettid`, so it starts with a glibc before 2.30. std refers to it only weakly.
 #[test]
 fn no_recent_function_of_glibc_is_needed() {
     let program = std::env::current_exe().expect("it runs");
@@ -552,7 +553,8 @@ fn no_recent_function_of_glibc_is_needed() {
     assert_eq!(needed, None);
 }
 
-/// labsim resets statics also in a static PIE, whose heap the kernel puts far from them. Needs the static C library.
+/// labsim resets `static` variables between seeds in a statically linked, position-independent executable too. The
+/// kernel puts its heap far from them. Needs the static C library.
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn statics_are_reset_in_a_static_pie() {

@@ -1,7 +1,6 @@
 //! Tests that statics are reset between seeds. A test in `outside.rs` links this file statically and runs it.
 
-/// Statics are reset before each seed, both zero-initialised ones and others, which the linker keeps in separate
-/// sections.
+/// `static` variables are reset before each seed. This covers zeroed ones and others, which the linker keeps apart.
 #[cfg(target_os = "linux")]
 #[test]
 fn statics_of_both_sections_are_reset() {

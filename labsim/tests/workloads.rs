@@ -65,15 +65,16 @@ fn main() {
     bench("crash and restart, 3 blocked threads", &crashes);
 }
 
-/// Has `make` run 10,000 simulations, and returns that count and the CPU time. It is the whole process's time, since
-/// each simulation uses two OS threads.
+/// Measures the CPU time that `make` needs for 10,000 simulations, and returns that count and the time. It is the whole
+/// process's time, since each simulation uses two OS threads.
 fn runs(make: fn(u64)) -> (u64, Duration) {
     let begun = cpu_time::ProcessTime::now();
     make(10_000);
     (10_000, begun.elapsed())
 }
 
-/// Runs one simulation, and returns the count that `operations` derives from its outcome, and its CPU time.
+/// Simulates `body` once, and returns the number of operations and the CPU time. `operations` counts them in the
+/// outcome.
 fn measure<T: Send + 'static>(
     rate: Preemption,
     operations: impl FnOnce(&Outcome<T>) -> u64,
@@ -247,7 +248,7 @@ fn decode<T: for<'de> Deserialize<'de>>(bytes: &[u8]) -> T {
     bincode::serde::decode_from_slice(bytes, bincode::config::legacy()).expect("encoded above").0
 }
 
-/// Benchmarks about 180,000 heartbeat RPCs, which each node sends periodically to its next `peers` nodes, at its own
+/// Benchmarks about 180,000 heartbeat RPCs. Each node calls the next `peers` nodes periodically, at its own time
 /// offset. Large clusters send less often, because each step costs virtual time and a simulation that is never idle
 /// falls behind its timers.
 fn heartbeats(nodes: u64, peers: u64, rate: Preemption) -> (u64, Duration) {

@@ -90,8 +90,8 @@ impl Raft {
 }
 
 impl State {
-    /// Returns true if the election timer has expired, which means that for a whole timeout this server has heard from
-    /// no leader, granted no vote and won no election.
+    /// Returns true if the election timer has expired. For a whole timeout this server has then heard from no leader,
+    /// granted no vote and won no election.
     pub(crate) fn is_election_due(&self) -> bool {
         // Followers.2, Candidates.4.
         !self.killed && self.election_deadline.is_some_and(|deadline| Instant::now() >= deadline)

@@ -105,15 +105,15 @@ impl Log {
         &entries[..too_much.map_or(entries.len(), |slot| slot.max(1))]
     }
 
-    /// Returns the index of the first entry after `base` that has the same term as the entry at `index`.
+    /// Returns the index at which the term of the entry at `index` begins, counting only entries after the snapshot.
     pub(crate) fn first_of_term_at(&self, index: Index) -> Index {
         let Some(term) = self.term_at(index) else { return index };
         let before = self.entries.partition_point(|entry| entry.term < term);
         self.base.index + 1 + before as Index
     }
 
-    /// Drops the entries up to `last_included`, and returns them. If the log has another entry at that index, or ends
-    /// before it, all entries are dropped (InstallSnapshot.6, InstallSnapshot.7).
+    /// Drops and returns the entries up to `last_included`, which a snapshot replaces. If the log has another entry at
+    /// that index, or ends before it, all entries are dropped (InstallSnapshot.6, InstallSnapshot.7).
     pub(crate) fn compact(&mut self, last_included: EntryId) -> Vec<Entry> {
         let kept = match self.slot(last_included.index) {
             Some(slot) if self.term_at(last_included.index) == Some(last_included.term) => {

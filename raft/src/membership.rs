@@ -1,4 +1,5 @@
-//! Membership changes by joint consensus (§6). This is part 2E; parts 2A to 2D never change the first configuration.
+//! Changes the cluster's members by joint consensus (§6). This is lab part 2E; parts 2A to 2D never change the first
+//! configuration.
 //!
 //! The servers cannot all switch to new members at the same moment. While they differ, a majority of the old servers
 //! and a majority of the new servers could each elect a leader. So there is a step in between, in which each decision
@@ -35,7 +36,7 @@ impl Members {
     }
 }
 
-/// The configuration as of a snapshot's last entry. It is stored and sent with the snapshot.
+/// The cluster's configuration (its members) as of a snapshot's last entry. It is stored and sent with the snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) enum SnapshotConfiguration {
     /// The configuration with which the cluster began.
@@ -96,7 +97,8 @@ impl State {
         self.read_configurations(base + 1);
     }
 
-    /// Returns true if a leader may append this command. Only a configuration command can be refused.
+    /// Returns true if a leader may append this command. Only a command that changes the cluster's members can be
+    /// refused.
     ///
     /// Membership.4: a change has to begin with the present voters, so none begins during a joint configuration. A new
     /// change may replace a change whose servers are still catching up, since those servers may never catch up.
@@ -130,8 +132,9 @@ impl State {
         }
     }
 
-    /// Returns true if every added server, and a majority of the new configuration, lacks at most one batch
-    /// (Membership.2). Otherwise the joint configuration could commit nothing for a long time.
+    /// Returns true if the new members' logs are close enough to the leader's to enter joint consensus (Membership.2).
+    /// Every added server, and a majority of the new configuration, must lack at most one batch. Otherwise the joint
+    /// configuration could commit nothing for a long time.
     fn have_caught_up(&self) -> bool {
         let (index, Configuration::CatchingUp { old, new }) = self.members.history.latest() else { return true };
         let needed = index.max(self.commit_index.saturating_sub(self.tuning.batch_entries as Index));

@@ -21,8 +21,8 @@ use crate::persist::PersistentState;
 use crate::publish::Publisher;
 use crate::state::State;
 
-/// How long a server waits for a leader before it becomes a candidate (§5.2). Each restart of the timer draws a new
-/// timeout from this range, whose end is excluded.
+/// The range of times that a server waits for a leader before it becomes a candidate (§5.2). Each restart of the timer
+/// draws a new timeout from this range, whose end is excluded.
 ///
 /// The tests judge by this range. A server violates Followers.2 if it becomes a candidate earlier after it has heard a
 /// leader, or noticeably later. (A loop that sleeps for a timeout and then checks whether a leader was heard is up to
@@ -322,7 +322,7 @@ mod tests {
         assert_eq!(outcome.result.unwrap(), [4, 5, 6]);
     }
 
-    /// `state_bytes` leaves out the entries that the service has not received yet, so these cause no extra snapshots.
+    /// Entries that the service has not received yet do not count in `state_bytes`, so they cause no extra snapshots.
     #[test]
     fn the_size_of_the_state_leaves_out_a_backlog_2d() {
         const LIMIT: usize = 1000;

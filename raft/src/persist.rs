@@ -24,10 +24,10 @@ const HARD_STATE_FILE: &str = "promises";
 const LOG_FILE: &str = "log";
 /// The file that holds the id of the snapshot's last entry, and the configuration as of that entry.
 const BASE_FILE: &str = "base";
-/// The file that holds the snapshot. The tests of part 2D know this name, and limit the size of all other files.
+/// The file that holds the snapshot. The tests of lab part 2D know this name, and limit the size of all other files.
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// The `expect` message for decoding a file, which says why that cannot fail.
+/// The panic message for a stored file that does not decode. It says why that cannot happen.
 const WHOLE: &str = "a synced file is whole, and only this program writes it";
 
 /// The type of the length prefix of each entry in the log file.

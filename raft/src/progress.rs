@@ -1,5 +1,5 @@
-//! Tracks a leader's progress with one follower (Figure 2, "Volatile state on leaders"), and when to send it the next
-//! request.
+//! Tracks what a leader knows of each follower's log (Figure 2, "Volatile state on leaders"), and when the next request
+//! is due.
 //!
 //! `replication.rs` builds the requests.
 
@@ -130,8 +130,8 @@ impl Progress {
         true
     }
 
-    /// Moves `next` back to `retry_at`, because the follower lacks the entry at `refused`. Returns false, and leaves
-    /// `next` as it is, if the refusal is stale.
+    /// Moves the follower's next index back to `retry_at`, because it lacks the entry at index `refused`. Returns
+    /// false, and leaves the next index as it is, if the refusal is stale.
     pub(crate) fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
         // StaleReply: only the refusal of the present guess says that the guess is wrong.
         if refused + 1 != self.next || refused <= self.matched {

@@ -1,4 +1,5 @@
-//! Linearizable reads that need no log entry (§8, "read-only operations"). Part 3A may use them, and 2A to 2D do not.
+//! Lets a leader serve linearizable reads without a log entry (§8, "read-only operations"). Lab part 3A may use them,
+//! and 2A to 2D do not.
 //!
 //! A leader may have been deposed without knowing it, and would then answer a read with stale data. The paper takes
 //! two precautions. First, a leader knows which entries are committed only once it has committed an entry of its own
@@ -16,7 +17,8 @@ use crate::message::{Index, ServerId, Term};
 use crate::peer::Raft;
 use crate::state::{Role, State};
 
-/// Tracks one follower's part in the heartbeat rounds with which a leader confirms its leadership for reads.
+/// The latest heartbeat rounds that one follower was asked in and has replied in. A leader uses such rounds to confirm
+/// its leadership for reads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ReadRounds {
     /// The latest heartbeat round in which the leader sent this follower a request.
@@ -26,8 +28,8 @@ pub(crate) struct ReadRounds {
 }
 
 impl ReadRounds {
-    /// Returns true if the follower should get a request now, because a read in `round` needs its reply. It is asked
-    /// for only one round at a time.
+    /// Returns true if the follower should get a heartbeat now, to confirm the leadership for the read that started
+    /// `round`. A follower is asked for only one round at a time.
     pub(crate) fn is_waiting(self, round: u64) -> bool {
         self.asked < round && self.asked == self.replied
     }
@@ -42,8 +44,8 @@ impl ReadRounds {
 }
 
 impl Raft {
-    /// Confirms with a majority that this server is the leader, and returns the index that the service must apply
-    /// before it serves a read. That index covers every command that was committed when this was called.
+    /// Confirms with a majority that this server is still the leader, so that it may serve a read. Returns the log
+    /// index that the service must apply first, which covers every command that was committed when this was called.
     ///
     /// Takes a round trip to a majority, and no write to a disk.
     ///

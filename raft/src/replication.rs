@@ -120,8 +120,8 @@ impl Raft {
         }
     }
 
-    /// Handles a follower's reply with `handle`, and tries to commit if that returns true, meaning the follower's
-    /// indexes moved.
+    /// Runs `handle` on the state to process a follower's reply, and then tries to commit. `handle` returns true if the
+    /// follower's next or match index moved; only then is a commit tried.
     fn on_reply(&self, sent: RequestInfo, handle: impl FnOnce(&mut State) -> bool) {
         let concerns_reads = self.with_state(|state| {
             if handle(state) {
@@ -199,8 +199,8 @@ impl State {
         Some(request)
     }
 
-    /// Builds an AppendEntries request with `entries`, which begin at index `first`. If the previous entry is already
-    /// compacted, which happens only for heartbeats, `prev` is the snapshot's last entry.
+    /// Builds an AppendEntries request with `entries`, which begin at index `first`. If the entry before them is
+    /// already compacted, which happens only for heartbeats, the request names the snapshot's last entry instead.
     fn append_request(&self, first: Index, entries: &[Entry]) -> Request {
         Request::Append(AppendEntriesArgs {
             term: self.current_term,
@@ -243,8 +243,8 @@ impl State {
         AppendEntriesReply { term: self.current_term, success: true, retry_at: 0 }
     }
 
-    /// Returns the index at which the leader should retry, given that this log lacks its entry at `refused`. This skips
-    /// the whole conflicting term, which saves a request per entry (end of §5.3).
+    /// Returns the index from which the leader should resend, after this log failed to match at index `refused`. It
+    /// skips the whole conflicting term, which saves a request per entry (end of §5.3).
     fn first_index_to_retry(&self, refused: Index) -> Index {
         let last = self.log.last().index;
         if refused > last { last + 1 } else { self.log.first_of_term_at(refused) }
@@ -269,7 +269,8 @@ impl State {
         }
     }
 
-    /// Returns the leader's `Progress` for follower `from`, or `None` if a reply to a request of term `asked` is stale.
+    /// Returns the leader's `Progress` for follower `from`, or `None` if the follower's reply is stale. `asked` is the
+    /// term in which the request was sent.
     ///
     /// The lock was released while the request was on its way. The reply counts only if this server still leads the
     /// term `asked`, in which it sent the request (StaleReply).

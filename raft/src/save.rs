@@ -17,8 +17,8 @@ use crate::persist::Unsaved;
 use crate::state::State;
 
 impl Raft {
-    /// Runs `body` on the locked state like `with_state`, and passes its result to `then` once the persistent state is
-    /// on disk.
+    /// Runs `body` on the locked state, and passes its result to the callback `then` once the persistent state is on
+    /// disk.
     ///
     /// Figure 2 wants the persistent state "updated on stable storage before responding to RPCs" (Persistent). The
     /// result waits even if `body` has changed nothing, since it may rely on an earlier change that is not synced yet.
@@ -47,7 +47,7 @@ impl Raft {
         }
     }
 
-    /// Runs `body` on the locked state like `with_state`, and returns its result once the persistent state is on disk.
+    /// Runs `body` on the locked state, and returns its result once the persistent state is on disk.
     #[track_caller]
     pub(crate) fn persist<T: Send + 'static>(&self, body: impl FnOnce(&mut State) -> T) -> T {
         let (saved_tx, saved_rx) = channel::bounded(1);
@@ -56,8 +56,8 @@ impl Raft {
         labsim::sync::brief_wait(|| saved_rx.recv()).expect("the saver ends only when no callback waits")
     }
 
-    /// Runs the saver thread, which writes and syncs whenever a reply or a leader's new entry needs it, until the
-    /// server is killed.
+    /// Runs the saver thread until the server is killed. It writes and syncs the state whenever a reply or a leader's
+    /// new entry needs that.
     pub(crate) fn run_saver(&self) {
         while let Some((last, mut callbacks)) = self.wait_and_write() {
             self.disk.sync();
@@ -72,8 +72,8 @@ impl Raft {
         }
     }
 
-    /// Waits for unsaved state, and writes it without syncing. Returns the last written entry and the `persist_then`
-    /// callbacks to run after the sync, or `None` if this server was killed.
+    /// Waits for unsaved state, and writes it without syncing. Returns the last written entry and the callbacks to run
+    /// after the sync, or `None` if this server was killed.
     fn wait_and_write(&self) -> Option<(EntryId, Vec<AfterSync>)> {
         let mut state = self.lock();
         self.something_to_save.wait_while(&mut state, |state| !state.killed && !state.is_saving_due());

@@ -1,4 +1,4 @@
-//! Log compaction (§7, Figure 13). It replaces a prefix of the log with a snapshot of the service's state.
+//! Compacts the log, by replacing a prefix of it with a snapshot of the service's state (§7, Figure 13).
 //!
 //! A follower that lacks entries which the leader has dropped gets the leader's snapshot instead.
 

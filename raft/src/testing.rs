@@ -65,7 +65,8 @@ pub(crate) fn leader_in(term: Term, count: u32, terms: &[Term]) -> State {
     state
 }
 
-/// Makes `leader` record that `peer` has stored the log up to `matched`, and returns that record.
+/// Sets the leader's match index for `peer` to `matched` and its next index just after it. Returns the resulting
+/// `Progress`.
 pub(crate) fn stored(leader: &mut State, peer: ServerId, matched: Index) -> Progress {
     let Role::Leader { progress } = &mut leader.role else { panic!("it does not lead") };
     let progress = progress.get_mut(&peer).expect("it is a peer");

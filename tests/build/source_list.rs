@@ -11,7 +11,7 @@ const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 /// The packages whose source lists are compiled into the `tests` crate, in addition to its own list.
 const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
-/// Maps a package that has this build script to packages without it, whose sources it lists as well.
+/// Packages that have this build script, each with the packages without one whose source files it lists as well.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
     ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface"]),
     ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
@@ -36,7 +36,8 @@ fn main() {
     println!("cargo::metadata=SOURCES={}", sources.join("\t"));
 }
 
-/// Returns a package's source list, separated by tabs: its name and the current time, then each file's digest and path.
+/// Lists a package's source files in one tab-separated string: the package's name and the current time, then each
+/// file's digest and path.
 fn list(root: &Path, package: &str) -> String {
     let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
     let mut files = BTreeMap::new();
@@ -60,7 +61,7 @@ fn list(root: &Path, package: &str) -> String {
     list
 }
 
-/// Reads the `.rs` files below `folder` into `files`, and other files that they name, as for `include_str!`. Skips
+/// Reads the `.rs` files below `folder` into `files`, plus other files that they mention, as in `include_str!`. Skips
 /// editors' files, and `src/bin`, which is not part of the library.
 fn read_below(root: &Path, folder: &str, files: &mut BTreeMap<String, Vec<u8>>) {
     let mut folders = vec![folder.to_owned()];

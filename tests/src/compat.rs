@@ -1,5 +1,5 @@
-//! Keeps the names that earlier releases exported, so that programs which use them still compile. New tests do not need
-//! them. They are hidden from the docs, and the lists do not grow.
+//! Re-exports the names of earlier releases, so that programs which use them still compile. New tests do not need them.
+//! They are hidden from the docs, and the lists do not grow.
 //!
 //! A renamed struct has a deprecated alias. A renamed enum is exported under both names instead, since `use` cannot
 //! import variants through an alias.

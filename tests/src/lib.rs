@@ -61,7 +61,7 @@ pub mod run {
 }
 
 pub mod suites {
-    //! The parts of the course, and their tests.
+    //! The lab parts of the course, such as 2A, and their tests.
     pub use crate::compat::suites::*;
     pub use crate::parts::PARTS;
     pub use grading::suites::{

@@ -1,6 +1,6 @@
 //! Packs the files for students' workspaces into an archive, which is embedded in the installed `lab` program.
 //!
-//! In a clone of the repository they are read from there. A package has them in `course.tar.gz`.
+//! In a clone of the repository the files are read from there. A published package has them in `course.tar.gz`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

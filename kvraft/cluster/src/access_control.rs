@@ -1,4 +1,4 @@
-//! A server's access control, which decides which processes may connect and which RPC methods each may call.
+//! Decides which processes may connect to a server, and which RPC methods each may call.
 //!
 //! Two servers compare what they know of the cluster when a connection opens, and each saves what it has learned. Only
 //! then do Raft's calls travel. A server that learns more later tells its peers before its next call to them. So a
@@ -39,7 +39,8 @@ pub(crate) struct ServerGate {
     heard: Arc<Mutex<Option<LeaderContact>>>,
     /// How long after a leader's last call this server still reports that it follows that leader.
     election_timeout: Duration,
-    /// The reason why this server has to exit, which is set when a peer knows it by a different data folder.
+    /// The reason why this server has to exit. It is set when a peer remembers another data folder for this server's
+    /// id.
     verdict: OnceLock<String>,
 }
 
@@ -90,12 +91,12 @@ impl ServerGate {
         self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
     }
 
-    /// Fails if this server must exit, because a peer knows its id with a different data folder.
+    /// Fails if this server must exit, because a peer remembers another data folder for this server's id.
     pub(crate) fn check(&self) -> Result<(), String> {
         self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
     }
 
-    /// Checks whether `peer` knows this server's id with a different data folder, which means that its data was lost.
+    /// Detects that this server has lost its data, because `peer` remembers another data folder for this server's id.
     ///
     /// If so, this server exits, unless a majority of the first servers has accepted its folder and an election has
     /// begun. In that case there are two clusters, and only the operator knows which is meant, so both keep running
@@ -111,7 +112,7 @@ impl ServerGate {
         }
     }
 
-    /// Checks that a peer belongs to this cluster, and saves the data folder tokens that only the peer knew.
+    /// Checks that a peer belongs to this cluster, and saves the random ids of data folders that only the peer knew.
     fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;

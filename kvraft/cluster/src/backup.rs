@@ -78,8 +78,8 @@ fn reach(identity: &Identity) -> Result<()> {
     }
 }
 
-/// Returns the current term and the leader's commit index, which cover every acknowledged write. Returns `None` if the
-/// Raft implementation does not publish its state.
+/// Returns the leader's term and commit index, which a backup must reach to hold every acknowledged write. Returns
+/// `None` if the Raft implementation does not publish its state.
 fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     let own = [identity.named_address()];
     // A new leader has no entry of its term until a client calls.

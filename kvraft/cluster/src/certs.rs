@@ -37,7 +37,7 @@ impl Certs {
     }
 }
 
-/// Returns the connection settings for a process in `role`, with the certificates of the folder `tls` if it is given.
+/// Returns the connection settings for a server or client process. If `tls` names a folder, they use its certificates.
 pub(crate) fn host(tls: Option<&Path>, role: Role) -> Result<Host> {
     tls.map_or_else(|| Ok(Host::default()), |dir| folder::read(dir, role))
 }

@@ -163,8 +163,8 @@ impl Client {
         Ok(known.ends.clone())
     }
 
-    /// Performs a get, put or append, and returns the value if it is a get. The inner error means that a retry may
-    /// succeed.
+    /// Performs a get, put or append, and returns the value if it is a get. An inner `ClerkError` means that a retry
+    /// may succeed.
     pub(crate) fn call(&mut self, key: &str, call: Call<'_>) -> Result<Result<Option<String>, ClerkError>> {
         let bytes = key.len() + if let Call::Put(value) | Call::Append(value) = call { value.len() } else { 0 };
         ensure!(

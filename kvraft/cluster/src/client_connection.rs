@@ -1,4 +1,5 @@
-//! Sets up this process's connections as a client. It holds the TLS certificate, and pins the process to one cluster.
+//! Sets up this process's client connections, with its TLS certificate, and ties them to one cluster so that they reach
+//! no other.
 //!
 //! The first query of the servers' statuses pins the process. From then on, both sides check each connection when it
 //! opens, so a shell or a `load` never goes on with another cluster that has taken the same addresses.
@@ -17,7 +18,7 @@ use crate::cluster_id::{ClusterId, Introduction};
 static CONTACT: OnceLock<Contact> = OnceLock::new();
 
 struct Contact {
-    /// The connection settings with this process's TLS certificate, but without the check of the server's cluster.
+    /// The connection settings that accept a server of any cluster. They include this process's TLS certificate.
     bare: Host,
     pinned: Host,
     pin: Arc<Pin>,
@@ -39,12 +40,12 @@ fn contact() -> &'static Contact {
     CONTACT.get().expect("`main` has opened it")
 }
 
-/// Returns an RPC endpoint for `address` that connects only to a server of the cluster this process is pinned to.
+/// Returns an RPC endpoint for `address` that connects only if the server there belongs to this process's cluster.
 pub(crate) fn end(address: impl Into<String>) -> ClientEnd {
     contact().pinned.end(address)
 }
 
-/// Returns connection settings that accept a server of any cluster, not only of the one this process is pinned to.
+/// Returns connection settings that accept a server of any cluster, not only of the cluster that this process uses.
 pub(crate) fn bare_host() -> Host {
     contact().bare.clone()
 }
@@ -53,8 +54,8 @@ pub(crate) fn pinned() -> Option<ClusterId> {
     contact().pin.cluster.lock().clone()
 }
 
-/// Pins this process to `cluster`, so that it talks to no other, and merges its tokens. Does nothing if the process is
-/// pinned to a different cluster.
+/// Ties this process to `cluster`, so that it talks to no other, and remembers the ids of that cluster's data folders.
+/// Does nothing if the process is already tied to a different cluster.
 pub(crate) fn pin(cluster: &ClusterId) {
     let _ = contact().pin.hold(cluster);
 }

@@ -1,5 +1,4 @@
-//! The identity of a cluster, which consists of its initial addresses and the random tokens of its servers' data
-//! folders.
+//! Tells clusters apart, by their initial addresses and by the random tokens that identify their servers' data folders.
 //!
 //! Each folder has a random token. A server knows the tokens of the servers that it has met, and of the servers that
 //! those have met. Two processes are of the same cluster unless they know different tokens of one first server.
@@ -27,8 +26,8 @@ pub(crate) struct ClusterId {
 }
 
 impl ClusterId {
-    /// Returns true if a majority of the cluster's initial servers have known folder tokens. No entry can exist before
-    /// that.
+    /// Returns true if this id knows the data folders of a majority of the cluster's initial servers. No log entry can
+    /// exist before that.
     pub(crate) fn is_formed(&self) -> bool {
         2 * self.first_tokens().count() > self.first.len()
     }
@@ -52,7 +51,7 @@ impl ClusterId {
         ))
     }
 
-    /// Adds the data folder tokens that `other`, an id of the same cluster, knows. Returns true if any was new.
+    /// Adds the random ids of data folders that `other`, an id of the same cluster, knows. Returns true if any was new.
     pub(crate) fn learn(&mut self, other: &Self) -> bool {
         let before = self.tokens.len();
         other.tokens.iter().for_each(|(id, token)| _ = self.tokens.entry(*id).or_insert(*token));

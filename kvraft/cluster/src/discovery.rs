@@ -15,8 +15,8 @@ use crate::status::Status;
 
 /// How long a status request waits for a server that hangs.
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
-/// How much longer a client that has found the leader waits for a member listed in `--cluster`. A hung member delays
-/// each command by this time.
+/// How long a client that has found the leader still waits for the status of a member listed in `--cluster`. A hung
+/// member delays each command by this time.
 const MEMBER_TIME: Duration = Duration::from_millis(300);
 /// The default port of the first server that the `up` subcommand starts.
 pub(crate) const PORT: u16 = 7400;
@@ -33,7 +33,7 @@ pub(crate) fn address(text: &str) -> Result<String, String> {
     }
 }
 
-/// The error if servers at these addresses neither answer nor refuse.
+/// The error that no server at the given addresses has answered or refused in time.
 #[derive(Debug)]
 pub(crate) struct NoReplyError(String);
 
@@ -46,7 +46,7 @@ impl std::fmt::Display for NoReplyError {
 /// The statuses collected from the servers of one cluster. It holds at least one status.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
-    /// For each address whose process belongs to another cluster or refuses this client, the reason.
+    /// The reason for each address whose server refuses this client or belongs to another cluster.
     refusals: BTreeMap<String, String>,
 }
 
@@ -81,8 +81,8 @@ impl Survey {
         Self::until(addresses, |_| false)
     }
 
-    /// Collects the servers' statuses until one satisfies `is_enough`. The first time, it also waits for all of
-    /// `addresses`, fails if they belong to different clusters, and otherwise pins this process to their cluster.
+    /// Collects the servers' statuses until one satisfies `is_enough`. The first call also waits for all of
+    /// `addresses`, and ties this process to their cluster. It fails if they belong to different clusters.
     pub(crate) fn until(addresses: &[String], is_enough: impl Fn(&Status) -> bool) -> Result<Self> {
         let local = || (PORT..PORT + PORTS).map(|port| format!("127.0.0.1:{port}")).collect();
         let named: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
@@ -101,8 +101,8 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Builds a survey from the replies of one cluster, which is `pinned` if given, or else that of the `named`
-    /// addresses.
+    /// Builds a `Survey` from those status replies that come from one cluster. That cluster is `pinned` if given, or
+    /// else the one at the `named` addresses.
     fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
         let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
         for (address, reply) in replies {
@@ -134,7 +134,8 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Returns why the process at a member's address was rejected as that member, or refused this client.
+    /// Returns why the server at a member's `address` is missing from this survey: it refused this client, or is not
+    /// that member.
     pub(crate) fn refusal(&self, address: &str) -> Option<&str> {
         [tcp::split(address).1, address].iter().find_map(|address| self.refusals.get(*address)).map(String::as_str)
     }
@@ -183,8 +184,8 @@ impl Survey {
     }
 }
 
-/// Collects the statuses of the `named` servers and the members they report. Also returns whether every address
-/// replied.
+/// Asks the `named` addresses, and then the members that they report, for their status. Also returns whether every
+/// address replied.
 fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool) -> (Vec<(String, Reply)>, bool) {
     let (reply_tx, reply_rx) = mpsc::channel();
     let (mut due, mut asked, mut replies) = (named.to_vec(), BTreeSet::new(), Vec::<(String, Reply)>::new());

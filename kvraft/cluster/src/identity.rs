@@ -1,5 +1,5 @@
-//! The identity file in a server's data folder, which says whose folder it is and which other servers that server
-//! knows.
+//! Reads and writes the identity file in a server's data folder. The file says whose folder it is, and which other
+//! servers that server knows.
 //!
 //! A server that has lost its data must not return under its old id, since it has forgotten votes and entries that the
 //! others count on. So the id of its disk serves as its token, and servers remember each other's tokens.
@@ -40,8 +40,8 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Returns the identities of the servers of a new cluster, with ids from `least` on. Each knows the folder tokens
-    /// of all.
+    /// Returns the identities of the servers of a new cluster, with server ids counting up from `least`. Each knows all
+    /// `tokens`, the random ids of their data folders.
     pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
         // The tokens of the first numbers identify the cluster, also if no server has those numbers.
         let tokens: BTreeMap<u32, u32> =
@@ -106,7 +106,7 @@ pub(crate) struct StoredIdentity {
     revision: AtomicU64,
 }
 
-/// The reason why a server could not save the data folder tokens that it received from a peer.
+/// The reason why a server could not save what a peer told it about the cluster's data folders.
 pub(crate) enum LearnError {
     /// The peer's cluster id conflicts with this server's own, which the variant holds.
     Differs(ClusterId),
@@ -156,7 +156,7 @@ impl StoredIdentity {
         self.revision.load(Ordering::SeqCst)
     }
 
-    /// Adds the data folder tokens that a peer knows to this identity. They are on disk when this returns.
+    /// Adds the random ids of data folders that a peer knows to this identity. They are on disk when this returns.
     pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), LearnError> {
         let merged = || {
             let mut own = self.get().cluster();
@@ -173,7 +173,8 @@ impl StoredIdentity {
         Ok(())
     }
 
-    /// Reserves the first free server id from `least` on for a joining server. Returns `None` if the disk is busy.
+    /// Reserves the lowest free server id, at least `least`, for a joining server whose data folder has the id `token`.
+    /// Returns `None` if the disk is busy.
     pub(crate) fn reserve(&self, least: u32, token: u32) -> Option<u32> {
         let disk = self.disk.try_lock_for(WRITER_TIME)?;
         let Identity { first, mut tokens, .. } = self.get();

@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-/// Returns a warning if the address `bound` is open to other machines without TLS, or cannot be reached by a member.
-/// `members` has the `host:port` of the other servers.
+/// Returns a warning if the listening address `bound` is open to other machines without TLS, or is out of a member's
+/// reach. `members` has the `host:port` of the other servers.
 pub(crate) fn warning(bound: SocketAddr, has_tls: bool, members: &[&str]) -> Option<String> {
     if !is_loopback(bound.ip()) {
         return (!has_tls).then(|| {

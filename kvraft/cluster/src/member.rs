@@ -21,7 +21,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
 pub(crate) enum Member {
-    /// Add a server that was started with `serve --join`; in the shell of `up`, without an address, start one
+    /// Add a server that was started with `serve --join`; in the shell of `up`, give no address to start a new server
+    /// and add it
     Add {
         #[arg(value_parser = discovery::address)]
         address: Option<String>,

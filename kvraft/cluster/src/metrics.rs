@@ -1,4 +1,4 @@
-//! A server's metrics, for Prometheus and for `status`.
+//! Collects a server's metrics, for Prometheus and for the `status` subcommand.
 //!
 //! They are made of what Raft publishes for its tests, and of what the disk publishes. So a student's Raft has them too.
 
@@ -61,7 +61,8 @@ impl Metrics {
         metrics
     }
 
-    /// Attaches the metrics to this server's Raft. `first` is reported as the configuration until Raft publishes one.
+    /// Attaches the metrics to this server's Raft. They report the initial members `first` until Raft publishes a
+    /// configuration.
     pub(crate) fn watch(&self, raft: Arc<Raft>, first: Latest) {
         self.seen.lock().members.get_or_insert(first);
         self.raft.get_or_init(|| raft);

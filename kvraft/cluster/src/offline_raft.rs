@@ -27,7 +27,8 @@ const PAUSES_MAX: usize = 60;
 pub(crate) struct Contents {
     /// The term and the index of the last log entry, or `None` if the Raft implementation does not publish its state.
     pub(crate) last: Option<(u64, u64)>,
-    /// The configurations in the log, in order. Empty if the Raft implementation lacks membership changes (part 2E).
+    /// The cluster configurations in the log, in order. Empty if the Raft implementation lacks membership changes (lab
+    /// part 2E).
     pub(crate) configurations: Vec<Latest>,
 }
 
@@ -46,7 +47,7 @@ pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> 
     run(files, first, |copies| copies.inspect())
 }
 
-/// Runs a simulated membership change that replaces all members by the `new` servers, and returns the resulting files.
+/// Rewrites a server's `files` so that the `new` servers are the only members, by simulating a membership change.
 pub(crate) fn replace_members(files: &Arc<Files>, first: &[String], new: Servers) -> Result<Files> {
     let replaced = run(files, first, move |copies| {
         let present = copies.inspect().configurations.pop()?.configuration;
@@ -113,7 +114,8 @@ impl SimulatedCluster {
         Self { network: Network::new(), image: disk.image(), first, published }
     }
 
-    /// Starts one server on the files, stops it before any election, and returns what its Raft has published.
+    /// Returns the last entry and the configurations in the stored files, by starting one server and stopping it before
+    /// any election.
     fn inspect(&self) -> Contents {
         let reader = Node::new("reader");
         let _raft = self.start(0, reader);
@@ -122,7 +124,7 @@ impl SimulatedCluster {
         self.published.lock().clone()
     }
 
-    /// Starts a Raft server on node `own` with a copy of the files. It has no service, so committed commands are
+    /// Starts a Raft server on node `own` with a copy of the stored files. It has no service, so committed commands are
     /// dropped.
     fn start(&self, id: u32, own: Node) -> Arc<Raft> {
         own.disk().restore(&self.image);

@@ -21,8 +21,8 @@ use crate::shutdown::Shutdown;
 use crate::spawn;
 use crate::status::Status;
 
-/// The name of the file that marks a removed server's data folder. It holds the message for later starts, when no
-/// member may be left to ask.
+/// The name of the file that marks a removed server's data folder. It keeps the notice of removal for later starts,
+/// when no member may be left to ask.
 const FILE: &str = "removed";
 /// How often a server whose commit index does not advance asks the members whether it was removed.
 const POLL: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ pub(crate) struct Removal {
     membership: Arc<Mutex<Membership>>,
 }
 
-/// What the server's own log has shown about its membership since this process started.
+/// What this server's own log has shown, since the process started, about whether the server is a cluster member.
 #[derive(Clone, Copy, Default)]
 struct Membership {
     /// The highest log index of a configuration that includes this server.

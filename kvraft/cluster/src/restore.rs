@@ -86,7 +86,8 @@ fn make_servers(files: Arc<Files>, addresses: &[String], folder: &Path) -> Resul
     Ok(servers)
 }
 
-/// Returns `files` with the new servers as the only members, together with the identities of those servers.
+/// Makes the servers at `addresses` the only members in a backup's `files`. Returns the changed files and the new
+/// servers' identities.
 fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(Arc<Files>, Vec<Identity>)> {
     let members = |servers: &[Identity]| Servers::from_iter(servers.iter().map(|new| (new.id, new.named_address())));
     let servers = Identity::of_new_cluster(addresses, 0, disk_ids);

@@ -128,7 +128,7 @@ impl Serve {
         }
     }
 
-    /// Checks the flags of a restart against the stored identity. They may be left out, but must not contradict it.
+    /// Checks that the command-line flags of a restart agree with the server's stored identity. Flags may be left out.
     fn check(&self, identity: Identity, cluster: &[String]) -> Result<Identity> {
         let (Identity { id, address, first, .. }, folder) = (&identity, self.dir.display());
         let is_same = match &self.join {
@@ -195,8 +195,8 @@ fn service(
         })
 }
 
-/// Asks a member to reserve the first free server id from `least` on. Servers that join at the same time ask the same
-/// member.
+/// Asks a member to reserve the lowest free server id, at least `least`, for this joining server. Servers that join at
+/// the same time ask the same member.
 fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;
     let mut members = survey.configuration().members();

@@ -23,8 +23,8 @@ const DRAIN_TIME: Duration = Duration::from_secs(1);
 /// How long the process waits before it exits, so that its last replies are sent.
 const FLUSH_TIME: Duration = Duration::from_millis(20);
 
-/// A handle that shuts the process down gracefully. Before [`set_running`](Self::set_running), the process exits at
-/// once.
+/// A handle that shuts the process down gracefully. Until [`set_running`](Self::set_running) is called, a shutdown
+/// exits at once.
 #[derive(Clone, Default)]
 pub(crate) struct Shutdown(Arc<OnceLock<RunningServer>>);
 
@@ -35,7 +35,8 @@ struct RunningServer {
 }
 
 impl Shutdown {
-    /// Begins to wait for SIGTERM and SIGINT, and for the end of standard input if the server `is_attached`.
+    /// Starts threads that shut the server down on SIGTERM or SIGINT. If `is_attached`, the end of standard input does
+    /// so too.
     pub(crate) fn listen(is_attached: bool) -> Result<Self> {
         let shutdown = Self::default();
         let signalled = shutdown.clone();
@@ -86,8 +87,8 @@ impl Shutdown {
     }
 }
 
-/// Calls `first` on a new thread when the first SIGTERM or SIGINT arrives, and passes it the signal's name. A second
-/// signal exits at once, with the code 128 plus the signal's number.
+/// Runs the callback `first` on a new thread when the first SIGTERM or SIGINT arrives, and passes it the signal's name.
+/// A second signal exits at once, with the code 128 plus the signal's number.
 ///
 /// SIGXFSZ no longer kills the process: a write beyond `ulimit -f` fails instead, as on a full disk.
 #[cfg(unix)]

@@ -1,4 +1,4 @@
-//! The status that a server reports, and the command `status`, which prints it.
+//! Defines the status that a server reports, and prints it for the `status` subcommand.
 //!
 //! A status travels as JSON, so that a later release can add to it.
 

@@ -1,4 +1,4 @@
-//! The flags for a server's timeouts and limits.
+//! Defines the command-line flags for a server's timeouts and limits, and applies them.
 
 use std::time::Duration;
 

@@ -227,8 +227,8 @@ impl LocalCluster {
         }
     }
 
-    /// Returns the process id of server `id`, or `None` if it is not running. The first call after an unexpected exit
-    /// fails.
+    /// Returns the process id of server `id`, or `None` if it is not running. If the server has exited unexpectedly,
+    /// fails once with the reason.
     fn check(&mut self, id: u32) -> Result<Option<u32>> {
         let log = self.path(id, "log");
         let server = self

@@ -1,5 +1,5 @@
-//! A key-value service on Raft, which you write in labs 3A and 3B. Begin with `README.md` beside this
-//! folder; `docs` has a page for each part.
+//! A key-value service on Raft, which you write in labs 3A and 3B. Begin with `README.md` beside this folder; `docs`
+//! has a page for each lab part.
 //!
 //! | file | is |
 //! |---|---|

@@ -13,7 +13,8 @@ use raft::ReadError;
 
 use crate::replica::{Machine, Replica};
 
-/// A queued read. It runs under the replica's lock, and gets the state machine or the error that forbids reading it.
+/// A read that waits in the queue, as a closure. It runs under the replica's lock, and gets either the state machine or
+/// a `ReadError`.
 type QueuedRead<M> = Box<dyn FnOnce(Result<&M, ReadError>) -> Delivery + Send>;
 
 /// A closure that passes the result of a read to the caller's callback. It runs without the replica's lock.

@@ -43,8 +43,8 @@ struct QueuedWrite {
     expiry: Instant,
 }
 
-/// A leader's count of the bytes of its unapplied commands. `small_bytes + large_bytes` always equals the cost of
-/// `commands` plus that of the accepted commands that are not yet recorded or refunded.
+/// A leader's count of the bytes of its unapplied commands. Invariant: `small_bytes + large_bytes` is the cost of
+/// `commands`, plus the cost of the accepted commands that are not yet recorded or refunded.
 pub(super) struct Budget {
     limit_bytes: usize,
     small_bytes: usize,
@@ -70,7 +70,8 @@ impl Budget {
         }
     }
 
-    /// Charges a command to the budget before it is appended, unless it is already in the log or there is no room.
+    /// Counts a command against the byte limit before it is appended. Counts nothing if the command is already in the
+    /// log or there is no room.
     pub(super) fn charge(&mut self, command: CommandSummary, last_applied: Index) -> Charge {
         self.release_up_to(last_applied);
         if let Some(position) = self.position_of(command) {
@@ -100,8 +101,8 @@ impl Budget {
         *self.bytes_in_use(command) -= command.bytes + OVERHEAD_BYTES;
     }
 
-    /// Returns true if the budget has room for a command, counting the writes that are queued ahead of it. A large
-    /// write also joins the queue, or keeps its position there, until `expiry`.
+    /// Returns true if the budget has room for a command after the writes that are queued ahead of it. A large write
+    /// also joins the queue, or keeps its place there, until `expiry`.
     pub(super) fn take_turn(
         &mut self,
         command: CommandSummary,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The number of buffered writes that each new write merges into the main map.
+/// The number of buffered writes that each new write moves back into the main map, once no snapshot shares it.
 const MERGED_PER_WRITE: usize = 4;
 
 #[derive(Clone, Eq, Debug, Default, Deserialize)]
@@ -40,7 +40,8 @@ impl CowMap {
         own.entry(key).or_default()
     }
 
-    /// Returns a clone that shares the main map. The buffer is merged first if possible, so that nothing is copied.
+    /// Returns a cheap clone that shares the main map. Merges the buffered writes first if possible, so that nothing is
+    /// copied.
     pub(crate) fn share(&mut self) -> Self {
         if let Some(own) = Arc::get_mut(&mut self.shared) {
             own.extend(std::mem::take(&mut self.buffered));

@@ -1,4 +1,5 @@
-//! The features that a service on real machines needs beyond lab parts 3A and 3B. The crate docs list the files.
+//! Adds the features that the key-value service needs on real machines, beyond lab parts 3A and 3B. The crate docs list
+//! the files.
 //!
 //! Boundary: an extension changes when a command is served and what it costs, and never the effect of the command.
 

@@ -1,4 +1,4 @@
-//! The clerk's side of admission control, which asks a server whether it would accept a command before sending it.
+//! Lets a clerk ask a server whether it would accept a command, before sending it (admission control).
 //!
 //! The request is an RPC of a few bytes, `Admit`. A clerk sends it in two cases. It asks before each try of a large
 //! command, so that megabytes do not travel to a follower or to a leader that has no room. And it asks after a server
@@ -80,7 +80,7 @@ impl Preflight {
         verdict
     }
 
-    /// Returns the cause to report for a timeout, which is `Overloaded` if the leader's last verdict was `Busy`.
+    /// Returns the cause to report for a call that timed out: `Overloaded` if the leader last replied `Busy`.
     pub(crate) fn cause_of_timeout(&self) -> Cause {
         if self.last_verdict == Some(Verdict::Busy) { Cause::Overloaded } else { Cause::OutOfPatience }
     }

@@ -1,8 +1,8 @@
-//! The rule that says when a snapshot is due.
+//! Decides when the log has grown long enough for the service to take a snapshot.
 //!
-//! In part 3B a snapshot is due when the commands since the last snapshot have `max_raft_state` bytes. With that rule
-//! alone, the cost of snapshots for each command would grow with the store. So a real cluster also lets the log grow to
-//! a share of the last snapshot's size (§5.1.2 of Ongaro's thesis).
+//! In lab part 3B a snapshot is due when the commands since the last snapshot have `max_raft_state` bytes. With that
+//! rule alone, the cost of snapshots for each command would grow with the store. So a real cluster also lets the log
+//! grow to a share of the last snapshot's size (§5.1.2 of Ongaro's thesis).
 
 /// An estimate of the bytes that an entry takes in the log besides its command.
 const ENTRY_OVERHEAD_BYTES: usize = 8;
@@ -10,8 +10,8 @@ const ENTRY_OVERHEAD_BYTES: usize = 8;
 pub(crate) struct SnapshotPolicy {
     /// The size of the log, in bytes, at which a snapshot is due. With `None` the service makes no snapshots.
     max_raft_state: Option<usize>,
-    /// The size that the log may reach before a snapshot, in percent of `snapshot_bytes`. It applies only if it allows
-    /// more than `max_raft_state`.
+    /// The log size at which a snapshot is due, in percent of the last snapshot's size. It applies only if it is larger
+    /// than `max_raft_state`.
     log_percent: usize,
     /// The size of the entries that were applied since the last snapshot began.
     log_bytes: usize,

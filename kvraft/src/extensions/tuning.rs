@@ -1,4 +1,4 @@
-//! The limits and timeouts that a real cluster sets for its servers. The labs set none, and get the defaults.
+//! Reads the limits and timeouts that a real cluster sets for its servers. The labs set none, and get the defaults.
 //!
 //! A constructor reads these settings once, and passes the values on.
 

@@ -67,7 +67,7 @@ impl Authority {
         Ok(self.params().self_signed(&self.0).map_err(io::Error::other)?.pem())
     }
 
-    /// Generates a key, and issues a certificate for it in `role` that expires at `until`.
+    /// Generates a key, and issues a server's or a client's certificate for it that expires at `until`.
     ///
     /// # Errors
     ///

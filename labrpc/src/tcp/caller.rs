@@ -1,4 +1,4 @@
-//! The calling side of a connection: its open calls, and the thread that reads their replies.
+//! Sends calls over one TCP connection, and reads their replies on a background thread.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -45,8 +45,8 @@ struct State {
     outbox: Option<Arc<Outbox>>,
     open: BTreeMap<u64, OnReply>,
     calls: u64,
-    /// The revision of the host's introduction (its handshake data) that was last queued for the server. The server
-    /// gets this revision, or a later one, before the next request.
+    /// The version number of this process's handshake data (its introduction) that was last queued for the server. The
+    /// server gets this version, or a later one, before the next request.
     revision: u64,
     trouble: Option<Trouble>,
     /// True if all clones of the `ClientEnd` were dropped. The connection then closes after its last call.
@@ -54,8 +54,8 @@ struct State {
 }
 
 impl Host {
-    /// Returns a `ClientEnd` that calls `address` with this host's gate and TLS settings. The ends that
-    /// [`ClientEnd::to`] makes from it use these settings too.
+    /// Returns a `ClientEnd` that calls `address` with this host's admission policy (`Gate`) and TLS settings. Each
+    /// `ClientEnd` that [`ClientEnd::to`] makes from it uses these settings too.
     ///
     /// # Panics
     ///

@@ -1,4 +1,4 @@
-//! The open connections of a server, and the choice of the connection to close when the server is full.
+//! Tracks a server's open connections, and picks the one to close when the server is full.
 //!
 //! If a full server refused new connections, idle connections could lock everybody out. So it closes the longest-idle
 //! connection instead, whose caller connects again with its next call.

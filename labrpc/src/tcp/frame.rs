@@ -1,4 +1,4 @@
-//! The wire format of a TCP connection: a version line, and then frames.
+//! Encodes and parses the wire format of a TCP connection: a version line, and then frames.
 //!
 //! ```text
 //! stream = "labrpc 1\n"  frame..                  in each direction; 1 is the version
@@ -31,7 +31,7 @@ pub(super) const BUFFER_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
-    /// The handshake frame. Its name is the server that the caller wants, and its body is the sender's introduction.
+    /// The handshake frame. Its name is the server that the caller wants, and its body identifies the sender.
     Hello,
     /// A request. The frame's name is the method, and its body holds the arguments.
     Request,

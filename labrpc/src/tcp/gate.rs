@@ -1,4 +1,4 @@
-//! Admission control: which callers a server admits, and which servers a caller accepts.
+//! Defines `Gate`, the hook that decides which callers a server admits, and which servers a caller accepts.
 
 use std::fmt;
 
@@ -11,9 +11,9 @@ pub trait Gate: Send + Sync {
     /// Returns the bytes that this process sends when a connection opens: at least one byte, and at most 64 KiB.
     fn introduction(&self) -> Vec<u8>;
 
-    /// Returns a number that changes after this process's `introduction` has changed. Each `ClientEnd` then sends the
-    /// introduction again before its next call, and the server [admits](Self::admit) it anew. This method runs for
-    /// every call, and must not block.
+    /// Returns a version number that changes after this process's handshake data (`introduction`) has changed. Each
+    /// `ClientEnd` then resends that data before its next call, and the server [admits](Self::admit) it anew. This
+    /// method runs for every call, and must not block.
     fn revision(&self) -> u64 {
         0
     }
@@ -25,8 +25,8 @@ pub trait Gate: Send + Sync {
     /// The reason to refuse the caller, which both sides report.
     fn admit(&self, visitor: Visitor<'_>) -> Result<Pass, String>;
 
-    /// Decides whether this process may call a server that it has dialed. This method is called even if that server
-    /// refuses the connection. The introduction of a server without a gate is empty.
+    /// Decides whether this process may call a server, given the server's handshake data (`introduction`). The data is
+    /// empty if the server has no `Gate`. This method is called even if the server refuses the connection.
     ///
     /// # Errors
     ///
@@ -67,7 +67,7 @@ pub struct Pass {
 }
 
 impl Pass {
-    /// Creates the pass of a client, which is a caller to which the server's [`Limits`](super::Limits) apply.
+    /// Admits a caller as a client, so the server's [`Limits`](super::Limits) apply to it.
     ///
     /// `check` gets the method's name before each request is read. Its error ends the connection, and both sides
     /// report it.
@@ -75,8 +75,8 @@ impl Pass {
         Self { is_peer: false, check: Box::new(check) }
     }
 
-    /// Creates the pass of a peer, which is another server. Peers have connections, threads and memory that no client
-    /// can take from them.
+    /// Admits a caller as a peer, which is another server. Clients cannot use up the peers' connections, threads and
+    /// memory.
     pub fn peer(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
         Self { is_peer: true, check: Box::new(check) }
     }

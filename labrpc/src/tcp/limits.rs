@@ -15,17 +15,17 @@ pub(super) const SMALL_BYTES: usize = 16 << 10;
 #[non_exhaustive]
 pub struct Limits {
     /// The maximum number of client connections, including those still in their handshake. A further connection
-    /// replaces the one whose last request is oldest. Each has one file descriptor and two threads.
+    /// replaces the one whose last request is oldest. Each connection takes one file descriptor and two threads.
     pub clients: usize,
     /// The maximum number of connections from peers (other servers). Only another peer can displace one.
     pub peers: usize,
     /// The maximum size of the arguments of a client's request. A larger request is
     /// [refused](crate::CallError::Refused) and discarded.
     pub request_bytes: usize,
-    /// The maximum total size of all clients' unanswered requests. Large requests may take half of it. A further
-    /// request waits for up to a second, and is then [lost](crate::CallError::Lost).
+    /// The maximum total size of all clients' unanswered requests. Large requests may fill only half of this limit. A
+    /// request that does not fit waits for up to a second, and is then [lost](crate::CallError::Lost).
     pub open_bytes: usize,
-    /// The maximum total size of the replies that clients have not read yet. A further large reply closes its
+    /// The maximum total size of the replies that clients have not read yet. A large reply that does not fit closes its
     /// connection.
     pub unread_bytes: usize,
     /// The time limit for a connection's handshake. A client has four times as long to send a request that counts
@@ -57,8 +57,8 @@ pub(super) struct Share {
 }
 
 impl Budget {
-    /// Reserves `bytes`, or returns None if `most` or more are already reserved. The last reservation may overshoot, so
-    /// even a message larger than the budget can pass.
+    /// Reserves `bytes` of the budget. Returns None if the limit of `most` bytes is already reached. The last
+    /// reservation may overshoot, so even a message larger than the budget can pass.
     pub(super) fn take(self: &Arc<Self>, bytes: usize, most: usize) -> Option<Share> {
         let add = |taken: usize| (taken < most).then(|| taken + bytes);
         self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;

@@ -1,4 +1,4 @@
-//! Calls between real processes, over TCP.
+//! Carries RPCs between real processes, over TCP.
 //!
 //! ```
 //! use labrpc::{Service, tcp};

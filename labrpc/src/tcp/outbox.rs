@@ -1,4 +1,4 @@
-//! The frames that wait to be sent on a connection.
+//! Queues the outgoing frames of a connection, and writes them in batches.
 //!
 //! One thread writes all waiting frames at once. So no other thread ever waits for a peer that does not read, and under
 //! load many frames share a system call.
@@ -62,8 +62,8 @@ impl Outbox {
         self.changed.notify_one();
     }
 
-    /// Writes queued frames until the outbox is closed or the connection breaks, and then shuts the socket down. During
-    /// a long write no ping can be sent, so it calls `progresses` as a sign that the other side is alive.
+    /// Writes queued frames to the socket until the outbox closes or the connection breaks. Then shuts the socket down.
+    /// A long write blocks pings, so it calls `progresses` for each full chunk, as a sign that the other side is alive.
     pub(super) fn run(&self, mut output: Output, progresses: impl Fn()) {
         let (mut batch, mut yields_from) = (Batch::default(), Instant::now());
         let kept_bytes = if self.budget.is_some() { 2 * SMALL_BYTES } else { BUFFER_BYTES_MAX };
@@ -91,8 +91,8 @@ impl Outbox {
     }
 }
 
-/// Yields once, so that the sender can queue more frames for the same write. On a busy machine a yield costs a whole
-/// time slice, so after a slow yield this function does nothing until `from`.
+/// Yields the writer thread once, so that other threads can queue more frames for the same write. On a busy machine a
+/// yield costs a whole time slice. So a slow yield moves `from` ahead, and no yield happens before that time.
 fn yield_to_sender(from: &mut Instant) {
     const SLICE: Duration = Duration::from_millis(2);
     const PAUSE: Duration = Duration::from_millis(100);

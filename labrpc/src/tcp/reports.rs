@@ -1,4 +1,4 @@
-//! The deduplication of log lines, so that a fault which repeats with every heartbeat is logged once.
+//! Drops repeated log lines, so that a fault which recurs with every heartbeat is logged once.
 //!
 //! The memory and the rate of lines are bounded, whatever callers send.
 
@@ -19,8 +19,8 @@ const PERIOD: Duration = Duration::from_secs(60);
 #[derive(Default)]
 pub(super) struct Reports {
     gate: Option<Arc<dyn Gate>>,
-    /// The log lines about servers that this process calls. They are kept apart, so that lines about unknown callers
-    /// cannot displace them.
+    /// The log lines about servers that this process calls. Lines about unknown callers are kept elsewhere, so they
+    /// cannot displace these.
     of_servers: Mutex<Lines>,
     of_callers: Mutex<Lines>,
 }
@@ -63,8 +63,8 @@ impl Reports {
 }
 
 impl Lines {
-    /// Remembers a line, and returns whether to log it: not if it was logged less than `pause` ago, or if there is no
-    /// room.
+    /// Returns whether `line` should be logged now, and remembers it if so. Returns false if the line was logged less
+    /// than `pause` ago, or if too many lines are remembered.
     fn add(&mut self, line: &str, pause: Duration, now: Instant) -> bool {
         let is_new = match self.0.get(line) {
             Some(then) => now - *then >= pause,

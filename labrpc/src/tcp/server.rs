@@ -1,4 +1,4 @@
-//! The serving side: a listener, and for each connection a thread that runs its session.
+//! Accepts TCP connections, and serves each one on its own thread.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
@@ -76,7 +76,7 @@ impl Server {
         Self { name: name.into(), ..self }
     }
 
-    /// Makes the server use the gate and the TLS settings of `host`.
+    /// Makes the server use the admission policy (`Gate`) and the TLS settings of `host`.
     #[must_use]
     pub fn on(self, host: Host) -> Self {
         Self { host, ..self }
@@ -174,7 +174,7 @@ impl Shared {
         super::spawn("connection", move || session::run(shared, &stream, last_use))
     }
 
-    /// Closes the longest-idle connection of this kind, if there are more than `most` of that kind.
+    /// Closes the longest-idle connection of `kind` (client or peer), if more than `most` of them are open.
     pub(super) fn make_room(&self, kind: ConnectionKind, most: usize) {
         if self.connections.count(kind) > most {
             let (limit, whose) = if kind == ConnectionKind::Peer {

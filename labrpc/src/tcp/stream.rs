@@ -1,4 +1,4 @@
-//! The two directions of a connection, plain or under TLS. One thread reads the input, and another writes the output.
+//! Splits a connection, plain or TLS, into two halves: one for a reading thread and one for a writing thread.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;

@@ -210,7 +210,7 @@ impl Encrypter {
 pub(super) struct Decrypter {
     session: Arc<Mutex<Connection>>,
     records: Vec<u8>,
-    /// The part of `records` that rustls has not taken yet.
+    /// The range of the received TLS bytes in `records` that rustls has not taken yet.
     unread: Range<usize>,
 }
 

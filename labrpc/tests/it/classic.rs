@@ -1,4 +1,5 @@
-//! Tests that the network has the delays and loss rates of the 6.824 labs, each over a few hundred calls or more.
+//! Tests that the simulated network has the same delays and loss rates as the network of the 6.824 labs. Each rate is
+//! measured over a few hundred calls or more.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -233,7 +234,8 @@ fn an_unreachable_server_takes_up_to_7_s_with_long_delays_and_100_ms_without() {
     }
 }
 
-/// Each call over a cut link draws its own time to fail, of up to 7 s. The time is not drawn once for a run.
+/// Calls over a cut link fail at different times. Each draws its own delay of up to 7 s, rather than one delay for the
+/// run.
 #[test]
 fn overlapping_calls_over_a_cut_link_fail_apart() {
     scenario(|pair| {

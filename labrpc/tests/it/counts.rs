@@ -1,4 +1,4 @@
-//! Tests of what the network's counters of calls, requests and bytes include.
+//! Tests which calls, requests and bytes the network's traffic counters count.
 
 use labrpc::{CallError, Service, encode};
 use labsim::thread;

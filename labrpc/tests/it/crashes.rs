@@ -1,4 +1,4 @@
-//! Tests that a waiting call notices a crash or a cut link. It checks every 100 ms, and when the handler ends.
+//! Tests that a waiting call notices a crash or a cut link. The call checks every 100 ms, and when its handler ends.
 //!
 //! Handlers take 1050 ms here, so that they do not end at one of the periodic checks.
 

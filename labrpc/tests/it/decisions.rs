@@ -1,4 +1,4 @@
-//! Tests that shrinking, which minimizes a failed run, can keep or remove each loss, delay or duplicate by itself.
+//! Tests that a replay can keep or remove each single loss, delay or duplicate, as minimizing a failed run requires.
 
 use labsim::decision::{Decider, Kept, Kind, Taken};
 use labsim::links::Link;
@@ -6,8 +6,8 @@ use labsim::{Config, simulate, thread};
 
 use super::{Pair, ms};
 
-/// Makes 100 calls over a faulty network, with only the faults in `kept`. Returns each call's milliseconds (None if it
-/// is lost), how often the handler ran, and the faults that happened.
+/// Makes 100 calls over a faulty network, allowing only the faults listed in `kept`. Returns each call's duration in
+/// milliseconds (None if it is lost), how often the handler ran, and the faults that happened.
 fn calls(kept: Kept, is_back_rough: bool) -> ((Vec<Option<u128>>, u64), Taken) {
     let decider = Decider::new(kept);
     let theirs = decider.clone();

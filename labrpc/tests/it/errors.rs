@@ -9,7 +9,7 @@ use labsim::{Config, Failure, FailureKind, simulate};
 
 use super::{Pair, STEPS, scenario, timed};
 
-/// Runs `body` on the client node, and returns the failure that it must cause in the simulation.
+/// Runs `body` on the client node of a simulation, and returns the run's failure. Panics if the run does not fail.
 fn fails(body: fn(&ClientEnd)) -> Failure {
     let outcome = simulate(Config::seed(1), move || {
         let pair = Pair::new();

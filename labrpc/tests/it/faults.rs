@@ -19,10 +19,10 @@ const PROPERTIES: &[(&str, Change)] = &[
     ("held", |link| link.held = true),
 ];
 
-/// The result of each call with its milliseconds, and how often the handler ran.
+/// Each call's result and duration in milliseconds, and how often the handler ran.
 type Calls = (Vec<(Result<u64, CallError>, u128)>, u64);
 
-/// Runs `prepare`, and then makes 20 concurrent calls. Removes the faults of the link to the server after 50 ms.
+/// Makes 20 concurrent calls over a network that `prepare` has made faulty. The link to the server heals after 50 ms.
 fn calls(prepare: impl FnOnce(&Pair) + Send + 'static) -> Outcome<Calls> {
     simulate(Config::seed(1).record(true), || {
         let pair = Pair::new();

@@ -1,11 +1,11 @@
-//! Tests of `call_then` and `method_later`, the calls and replies that block no thread, in a simulation.
+//! Tests the non-blocking calls (`call_then`) and deferred replies (`method_later`) in a simulation.
 
 use labrpc::{CallError, Network, Responder, Service};
 use labsim::node::Node;
 use labsim::time::Duration;
 use labsim::{Config, channel, links, simulate, thread};
 
-/// Makes one call, and returns its result. The server passes the call's `Responder` to `then` after a second.
+/// Makes one call, and returns its result. The server waits a second, and then lets `then` answer or drop the call.
 fn result_if(then: fn(Responder<u64>, Node, Node)) -> Result<u64, CallError> {
     let outcome = simulate(Config::seed(1).time_limit(Duration::from_secs(60)), move || {
         let (client, server, network) = (Node::new("client"), Node::new("server"), Network::new());

@@ -1,4 +1,4 @@
-//! The integration tests of labrpc, which check what arrives in calls between nodes, when, and what is counted.
+//! Tests labrpc's calls between nodes: what arrives, when it arrives, and how it is counted.
 //!
 //! A test is a scenario with two nodes and the network between them. Time is virtual and the seeds are fixed, so even a
 //! bound on a mean holds always or never.
@@ -45,7 +45,7 @@ use labsim::node::Node;
 use labsim::time::{Duration, Instant};
 use labsim::{Config, links as wires, simulate, thread};
 
-/// The number of seeds under which each scenario runs. The seeds differ in the order of the threads.
+/// The number of seeds under which `scenario` repeats each test. Each seed schedules the threads differently.
 const SCENARIO_SEEDS: u64 = 20;
 
 /// The tolerance of time assertions. Each step of a simulated thread adds a little virtual time to a delay.
@@ -59,7 +59,7 @@ struct Pair {
     client: Node,
     server: Node,
     network: Network,
-    /// The end that leads from the client to the server.
+    /// The handle through which the client calls the server.
     end: ClientEnd,
 }
 
@@ -177,7 +177,7 @@ fn run<T: Send + 'static>(seed: u64, body: impl FnOnce() -> T + Send + 'static) 
     simulate(Config::seed(seed), body).result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"))
 }
 
-/// Runs a scenario with two nodes, under many seeds.
+/// Runs `body` with a fresh client and server (`Pair`), once for each of many seeds.
 fn scenario(body: impl Fn(&Pair) + Copy + Send + 'static) {
     for seed in 0..SCENARIO_SEEDS {
         run(seed, move || body(&Pair::new()));

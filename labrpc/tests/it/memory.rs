@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Count, Pair, ms, scenario};
 
-/// A cell that two nodes would share if it were passed on without encoding it.
+/// A shared number, which reveals whether a call passes its data by reference instead of copying it.
 #[derive(Clone, Default, Debug)]
 struct Cell(Arc<AtomicU64>);
 

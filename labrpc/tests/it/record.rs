@@ -1,4 +1,4 @@
-//! Tests of the events that calls leave in a recorded run: each message has its causes, and each call ends once.
+//! Tests the event log that calls leave in a run: each message names its causes, and each call ends exactly once.
 
 use std::collections::BTreeMap;
 
@@ -149,7 +149,7 @@ fn recording_changes_nothing() {
     }
 }
 
-/// Runs a scenario that must succeed, and returns its recorded events.
+/// Runs `scenario` with a client and a server, and returns the run's event log. Panics if the run fails.
 #[track_caller]
 fn record_of(scenario: impl FnOnce(&Pair) + Send + 'static) -> Record {
     let outcome = simulate(Config::seed(1).record(true), move || scenario(&Pair::new()));
@@ -157,8 +157,8 @@ fn record_of(scenario: impl FnOnce(&Pair) + Send + 'static) -> Record {
     outcome.record
 }
 
-/// Runs a scenario, and returns for each lost message its leg (request or reply), its reason, and the kinds of its
-/// causes.
+/// Runs `scenario`, and describes each lost message: request or reply, why it was lost, and the kinds of its causing
+/// events.
 fn losses(scenario: impl FnOnce(&Pair) + Send + 'static) -> Vec<(String, String, Vec<&'static str>)> {
     let record = record_of(scenario);
     let losses = record.events.iter().filter(|event| event.kind == "loss");

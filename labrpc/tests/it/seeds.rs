@@ -52,8 +52,8 @@ fn the_same_seed_is_the_same_run() {
     assert_eq!(hashes.len(), 10, "two seeds were the same run");
 }
 
-/// Makes 200 calls from node c to d, while a calls b `others` times. Returns their results, and how often d's handler
-/// ran.
+/// Makes 200 calls from node c to node d, while node a makes `others` unrelated calls to node b. Returns the results of
+/// c's calls, and how often d's handler ran.
 fn calls_beside(seed: u64, others: u64) -> (Vec<Called>, u64) {
     run(seed, move || {
         let network = labrpc::Network::new();
@@ -108,7 +108,8 @@ fn a_call_between_two_nodes_changes_no_other_call() {
     }
 }
 
-/// Makes calls between nodes that offer no service, each with a new end. Returns the milliseconds that each call took.
+/// Makes one failing call for each pair of nodes in `calls`, and returns the milliseconds that each took. No node
+/// offers a service, and each call uses a new `ClientEnd`.
 fn times_to_fail(calls: Vec<(usize, usize)>) -> Vec<u128> {
     run(3, move || {
         let (network, nodes) = (labrpc::Network::new(), ["a", "b", "c", "d"].map(Node::new));

@@ -9,8 +9,8 @@ use labrpc::tcp::{self, Gate, Host, Pass, Trouble, Visitor};
 use labrpc::{CallError, ClientEnd, Service};
 use parking_lot::Mutex;
 
-/// A test `Gate` that accepts every team number but `shunned`. A caller of its own team is a peer, and may call
-/// `inner`.
+/// A test admission policy in which each process has a team number, and the team `shunned` is refused. A caller from
+/// the server's own team is a peer, and may call the method `inner`.
 #[derive(Default)]
 pub(crate) struct Team {
     number: AtomicU64,

@@ -34,8 +34,8 @@ fn bench(service: Service, change: impl FnOnce(&mut Limits)) -> Bench {
 }
 
 impl Bench {
-    /// Calls the method `keep`, and waits until the request has arrived. The returned function answers it, and gives
-    /// the result.
+    /// Starts a call that the server leaves unanswered, and waits until the request has arrived. The returned closure
+    /// answers the call, and returns its result.
     fn keep(&self, end: &ClientEnd, bytes: usize) -> impl FnOnce() -> Result<(), CallError> + use<> {
         let (done_tx, done_rx) = mpsc::channel();
         end.call_then("", "keep", "x".repeat(bytes), move |_, reply| _ = done_tx.send(reply));

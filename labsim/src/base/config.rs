@@ -29,7 +29,7 @@ pub struct Config {
     /// The total time for which the scheduler may delay runnable threads in one run, as a busy machine does. A program
     /// whose timeouts have this much slack is not affected.
     pub delay_limit: Duration,
-    /// Which behaviour the run accepts although it is usually a mistake, such as sleeping with a lock held.
+    /// The usual mistakes, such as sleeping with a lock held, that this run tolerates instead of failing.
     pub rules: Rules,
     /// The run fails if it lasts longer than this: in virtual time if it is simulated, and else in real time.
     pub time_limit: Duration,
@@ -40,13 +40,13 @@ pub struct Config {
     pub stack_bytes: usize,
     /// How many simulated threads may exist at once.
     pub thread_limit: usize,
-    /// The run is abandoned if it has the processor for this much real time and takes no step. It is then in a loop
-    /// that never calls labsim, or in a wait that labsim does not control. The limit is off under a debugger.
+    /// The real time that a run may compute without a simulator step before it is abandoned as hung. Such a run is in a
+    /// loop that never calls labsim, or in a wait that labsim does not control. The limit is off under a debugger.
     pub stall_limit: Duration,
-    /// The run fails if it uses this much CPU time, including the simulations that it starts. The failure names the
-    /// thread and the place in which the run was sampled most often. The verdict depends on how fast the machine is.
-    /// The limit is off under a debugger. Where the system does not report a thread's CPU time (Linux does), real time
-    /// counts instead.
+    /// The CPU time after which the run fails. Simulations that the run starts count too. The failure names the thread
+    /// and the place in which the run was sampled most often. The verdict depends on how fast the machine is. The limit
+    /// is off under a debugger. Where the system does not report a thread's CPU time (Linux does), real time counts
+    /// instead.
     ///
     /// Time in which the OS thread is asleep counts as well, unless it prints: nothing else in a
     /// simulation waits for the machine.
@@ -54,8 +54,8 @@ pub struct Config {
     /// The run is abandoned if the process's memory grows by this many bytes. It is checked a few times a second, on
     /// Linux only.
     pub memory_limit: u64,
-    /// The run fails if a thread waits this long for a lock, or on a condition variable whose condition came true
-    /// without a notification.
+    /// The wait after which a thread counts as stuck, which fails the run. It applies to a lock, and to a condition
+    /// variable whose condition came true without a notification.
     pub stuck_after: Duration,
     /// The run fails if a thread waits this long without a timeout. `None`, the default, lets idle threads wait for
     /// ever.
@@ -63,8 +63,8 @@ pub struct Config {
     /// If true, the run fails if threads take locks in orders that may lead to a deadlock, though perhaps not in this
     /// run ([`FailureKind::Deadlock`](crate::FailureKind::Deadlock)).
     pub lock_order: bool,
-    /// The run fails as a busy loop after this many steps in a few source lines, without an idle moment. See also
-    /// [`Rules::messages_are_work`].
+    /// The number of steps after which a thread that spins in a few source lines, with no idle moment, fails the run as
+    /// a busy loop. See also [`Rules::messages_are_work`].
     pub busy_limit: u64,
     /// If true, a failure includes the stack of each thread.
     pub stacks: bool,
@@ -76,8 +76,8 @@ pub struct Config {
     /// If true, the run records its events and their causes (see [`record`](mod@crate::record)). Recording costs time
     /// and memory, and does not change the run. A run on OS threads records nothing.
     pub record: bool,
-    /// The number of events that a record keeps. Beyond it, events are dropped by their
-    /// [`Class`](crate::record::Class).
+    /// The most events that a run's event log keeps. Beyond it, the least important [`Class`](crate::record::Class) is
+    /// dropped first.
     pub record_limit: usize,
 }
 
@@ -111,9 +111,9 @@ impl Config {
         }
     }
 
-    /// Returns the configuration that [`check`](fn@crate::check) uses, for code that was written for OS threads. It has
-    /// [`Rules::STD`], 50 ms of scheduling delays, stacks of 2 MiB, and a year of virtual time. Long waits are no
-    /// failure.
+    /// Returns a tolerant configuration for code that was written for OS threads. [`check`](fn@crate::check) uses it.
+    /// It has [`Rules::STD`], 50 ms of scheduling delays, stacks of 2 MiB, and a year of virtual time. Long waits are
+    /// no failure.
     pub fn lenient(seed: u64) -> Self {
         Self {
             rules: Rules::STD,

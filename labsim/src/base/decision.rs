@@ -1,4 +1,4 @@
-//! The types that identify a run's decisions: random events, such as a lost message, that can be removed to shrink a
+//! Identifies a run's random events ("decisions"), such as lost messages, so that a replay can omit them to minimize a
 //! failure.
 //!
 //! The module `decision` explains what a decision is.
@@ -9,12 +9,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The kind of a decision, which is an event that shrinking can remove from a run, such as a lost message or a
-/// preemption.
+/// The kind of a random event ("decision") that a replay can omit to minimize a failure, such as a lost message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Kind {
-    /// The test runs a whole scenario, or one round of it.
+    /// The test runs one of its scenarios (a scripted sequence of actions), or one round of a scenario.
     Scenario,
     /// The test uses more servers, clients or threads than the minimum.
     Size,
@@ -41,7 +40,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Each kind with its name in the file of a saved run, in the order of the variants.
+    /// Each kind with the name that stands for it in a replay file, in the order of the variants.
     const WORDS: [(Self, &str); 12] = [
         (Self::Scenario, "scenario"),
         (Self::Size, "size"),
@@ -62,7 +61,7 @@ impl Kind {
         Self::WORDS.into_iter().map(|(kind, _)| kind)
     }
 
-    /// Returns the name of this kind in the file of a saved run.
+    /// Returns the name that stands for this kind in a replay file, such as `slow-sync`.
     pub fn word(self) -> &'static str {
         Self::WORDS[self as usize].1
     }
@@ -72,14 +71,14 @@ impl Kind {
         matches!(self, Self::Fault | Self::Loss | Self::Duplicate | Self::Delay | Self::SlowSync)
     }
 
-    /// True if this kind changes when a thread runs. Reports count all such kinds as preemptions.
+    /// True if events of this kind change the time at which a thread runs. Reports count them all as preemptions.
     pub fn is_preemption(self) -> bool {
         matches!(self, Self::LateStart | Self::WakeUp | Self::Preemption)
     }
 }
 
-/// The identifier of a decision, such as a lost message: its kind, its owner (a link, thread or client), and its index
-/// there.
+/// Identifies one random event of a run, such as a lost message. It holds the event's kind, its owner (a link, thread
+/// or client), and its index among the owner's events.
 ///
 /// The owner is the smallest thing that keeps its identity when others are taken out of the run: a link, a thread, a
 /// client. Decisions with one name are kept or left out together.
@@ -87,7 +86,7 @@ impl Kind {
 pub struct Name(pub Kind, pub u64, pub u64);
 
 impl Name {
-    /// Returns the kind of the decision.
+    /// Returns the kind of the event, such as a loss or a preemption.
     pub fn kind(self) -> Kind {
         self.0
     }
@@ -100,60 +99,63 @@ impl fmt::Display for Name {
     }
 }
 
-/// A decision of a run, such as a lost message or a preemption, with its time and its description.
+/// One random event of a run, such as a lost message or a preemption, with its time and its description.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Decision {
-    /// The name that identifies the decision.
+    /// The identifier of this event, by which a replay keeps or omits it.
     pub name: Name,
-    /// The virtual time of the decision, to the microsecond.
+    /// The virtual time at which the event happened, to the microsecond.
     pub at: Duration,
     /// What happened, in one line.
     pub text: String,
 }
 
-/// The decisions (faults, preemptions and so on) that a shrunk run keeps. It leaves out all others. The default keeps
-/// none.
+/// The random events (faults, preemptions and so on) that a minimized replay keeps. It omits all others. The default
+/// keeps none.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct Kept {
-    /// The kinds whose decisions are all kept.
+    /// The kinds of random events, such as message losses, that the replay keeps entirely.
     pub kinds: BTreeSet<Kind>,
-    /// The single decisions that are kept, of kinds that are not in `kinds`.
+    /// The single events that the replay keeps although their kind is not in `kinds`.
     pub names: BTreeSet<Name>,
-    /// A number that, unless it is 0, changes the values that nodes draw from [`rand`](crate::rand), and so their
-    /// timeouts. Shrinking cannot remove a timeout, so it tries several variants instead.
+    /// A salt for the numbers that nodes draw from [`rand`](crate::rand), and so for their timeouts. 0 changes nothing.
+    /// Minimizing a failure cannot remove a timeout, so it tries several salts instead.
     pub variant: u64,
 }
 
 impl Kept {
-    /// Returns the set of all decisions, which gives the seed's ordinary run with nothing removed.
+    /// Returns a `Kept` that keeps every random event, which gives the seed's ordinary run.
     pub fn all() -> Self {
         Self { kinds: Kind::all().collect(), ..Self::default() }
     }
 
-    /// True if the decision with this name is kept.
+    /// True if the replay keeps the random event `name`.
     pub fn has(&self, name: Name) -> bool {
         self.kinds.contains(&name.kind()) || self.names.contains(&name)
     }
 }
 
-/// The decisions, such as faults and preemptions, that have happened in a run.
+/// The random events, such as faults and preemptions, that have happened in a run.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Taken {
-    /// The number of decisions of each kind.
+    /// How many random events of each kind have happened.
     pub counts: BTreeMap<Kind, usize>,
-    /// The names of the decisions in the order of time, at most [`LISTED_MAX`](Self::LISTED_MAX) of each kind.
+    /// The identifiers of the random events in the order of time, at most [`LISTED_MAX`](Self::LISTED_MAX) of each
+    /// kind.
     pub names: Vec<Name>,
-    /// True if a node has drawn a random number, so that another [variant](Kept::variant) gives another run.
+    /// True if a node has drawn a random number, so that a replay with another [random salt](Kept::variant) would
+    /// differ.
     pub has_variants: bool,
-    /// The time and description of each decision that `Kept::names` lists. It is filled only in a recorded run.
+    /// The time and description of each event that the replay keeps by name (`Kept::names`). Empty unless the run
+    /// records events.
     pub story: Vec<Decision>,
 }
 
 impl Taken {
-    /// The most decisions of one kind that `names` lists.
+    /// The most events of one kind that `names` lists.
     pub const LISTED_MAX: usize = 100_000;
 
-    /// Counts the decisions whose kind satisfies `is_counted`.
+    /// Counts the run's random events whose kind satisfies `is_counted`.
     pub fn count(&self, is_counted: impl Fn(Kind) -> bool) -> usize {
         self.counts.iter().filter(|(kind, _)| is_counted(**kind)).map(|(_, count)| count).sum()
     }
@@ -172,7 +174,8 @@ impl fmt::Display for Taken {
     }
 }
 
-/// A random delay of a message, a disk sync or a thread's start, before shrinking may reduce it to the minimum.
+/// A random delay of a message, a disk sync or a thread's start, as it was drawn. A minimized replay may cut it to
+/// `least`.
 #[derive(Clone, Copy)]
 pub(crate) struct Drawn {
     pub(crate) name: Name,

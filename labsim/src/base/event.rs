@@ -1,4 +1,4 @@
-//! The events of a recorded run.
+//! Defines the types of a run's event log: the events, their fields and their causes.
 //!
 //! The module `record` lists the kinds.
 
@@ -84,7 +84,7 @@ pub enum Value {
     Fields(Vec<Field>),
 }
 
-/// The importance of an event, which decides what is dropped when a record is full.
+/// The importance of an event, which decides what is dropped first when a run's event log is full.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Class {
     /// Events of this class are dropped first, beginning with the oldest.
@@ -108,7 +108,7 @@ pub struct Record {
     pub dropped: u64,
 }
 
-/// The name and the node of a thread in a record.
+/// The name and the node of a thread that appears in a run's event log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct ThreadName {
     /// The name that the thread was spawned with.
@@ -118,7 +118,7 @@ pub struct ThreadName {
 }
 
 impl Record {
-    /// Returns the event with this number, or None if the record has dropped it.
+    /// Returns the event with this number, or None if it was dropped because the event log was full.
     pub fn event(&self, number: u64) -> Option<&Event> {
         self.events.binary_search_by_key(&number, |event| event.number).ok().map(|at| &self.events[at])
     }

@@ -33,8 +33,8 @@ pub struct Failure {
     pub kind: FailureKind,
     /// One or more lines that describe what happened.
     pub message: String,
-    /// The source file, line and column of the failure, if one place is to blame. A file in the workspace has a path
-    /// from its root. A place that was read from a stack has no column.
+    /// The source file, line and column of the failure, if one place is to blame. The path is relative to the workspace
+    /// root, if the file lies below it. A place that was read from a stack has no column.
     pub place: Option<String>,
     /// The time of the failure since the start of the run. It is virtual time, or real time in a run on OS threads.
     pub at: Duration,
@@ -42,8 +42,8 @@ pub struct Failure {
     pub node: Option<String>,
     /// The name of the thread in which the failure happened.
     pub thread: String,
-    /// The failing thread's stack, without the frames of labsim and std. A panic has one if `RUST_BACKTRACE` is set or
-    /// the run is recorded. Another failure has one if its place could only be found there.
+    /// The failing thread's stack, without the frames of labsim and std. A panic has it if `RUST_BACKTRACE` is set or
+    /// the run records events. Other failures have it only if the stack was needed to find their source location.
     pub backtrace: Option<String>,
     /// The stack of each thread that was alive, if [`Config::stacks`](crate::Config::stacks) asked for
     /// them.
@@ -56,14 +56,15 @@ pub struct Failure {
     /// The return addresses from which `backtrace` is made when the run is over. Resolving them to text takes more
     /// stack than a simulated thread has left.
     pub(crate) addresses: Vec<usize>,
-    /// The addresses from which `stacks` is made when the run is over.
+    /// The unresolved return addresses of each thread, from which `stacks` is made when the run is over.
     pub(crate) raw_stacks: Vec<RawStack>,
     /// The line of labsim that detected the failure. It tells failures of one kind apart, such as the step limit and
     /// the thread limit.
     pub(crate) check: CallSite,
     /// The places where the threads of a deadlock wait, or take their locks.
     pub(crate) waits: BTreeSet<CallSite>,
-    /// True if the run has reset a static that an earlier run had used. The seed may then pass when it runs alone.
+    /// True if this run has reset a `static` that an earlier run in the process had used. The failure may stem from
+    /// that, so the seed may pass when it runs alone.
     pub(crate) follows_static_reset: bool,
 }
 
@@ -107,8 +108,8 @@ pub enum FailureKind {
     OutsideWorld,
     /// A thread needed more stack than [`Config::stack_bytes`](crate::Config::stack_bytes).
     StackOverflow,
-    /// The process grew by more than [`Config::memory_limit`](crate::Config::memory_limit), or it kept growing without
-    /// a step of any thread for [`Config::stall_limit`](crate::Config::stall_limit).
+    /// The process grew by more than [`Config::memory_limit`](crate::Config::memory_limit). Or its memory kept growing
+    /// while no thread called labsim for [`Config::stall_limit`](crate::Config::stall_limit).
     Memory,
     /// The clock passed [`Config::time_limit`](crate::Config::time_limit).
     TimeLimit,
@@ -122,8 +123,8 @@ pub enum FailureKind {
 }
 
 impl FailureKind {
-    /// True if this kind of failure depends on the machine, so that the same seed may fail earlier, later, or not at
-    /// all. That also holds for every [`abandoned`](crate::Outcome::abandoned) run.
+    /// True if this kind of failure depends on the host machine, so the same seed may fail earlier, later, or not at
+    /// all. The same is true of any [`abandoned`](crate::Outcome::abandoned) run, whose threads could not be unwound.
     pub fn depends_on_machine(self) -> bool {
         matches!(self, Self::CpuLimit | Self::Memory)
     }
@@ -166,8 +167,9 @@ impl Failure {
         }
     }
 
-    /// Resolves the failure's stack addresses to text, and makes its source path relative to the workspace. `on_fiber`
-    /// is true if the caller is a simulated thread, whose stack is too small for this.
+    /// Prepares the failure for printing: resolves its stack addresses to text, and makes its source path relative.
+    /// Pass `on_fiber` from a simulated thread, whose stack is too small to resolve symbols, so that an OS thread does
+    /// it.
     pub(crate) fn resolved(mut self, on_fiber: bool) -> Self {
         if !on_fiber {
             self = self.with_stacks();

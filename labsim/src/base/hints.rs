@@ -1,4 +1,5 @@
-//! Hints for a failure report: the lines of a source file that use std where a simulation needs labsim.
+//! Scans the source file of a failure for uses of std that should be labsim's, and turns them into hints for the
+//! report.
 //!
 //! Nothing shows at run time that a program has used std's thread-locals or thread ids: it gets a wrong value, and an
 //! assertion fails somewhere else. So the file of that assertion is searched, and the report says what to write.
@@ -15,18 +16,19 @@ use parking_lot::Mutex;
 pub(crate) enum Effect {
     /// The program gets a wrong value.
     WrongValue,
-    /// The operation escapes the simulation and gives a wrong value, unless the program calls `interpose!` to intercept
-    /// it.
+    /// The call acts on the real machine instead of the simulation, and gives a wrong value. `interpose!` prevents that
+    /// by intercepting it.
     Escapes,
-    /// The simulation may miss a bug, because it cannot preempt threads there. This effect never explains a failure.
+    /// The simulation may miss a bug, because it cannot preempt a thread at this call. Such a call never causes a
+    /// failure.
     HidesBugs,
 }
 
 /// The harm that a source line's use of std does, and a message that says what to write instead.
 type Advice = (Effect, &'static str);
 
-/// The patterns that find uses of std in a source line. Each row has a substring, words of which one must follow it,
-/// and the advice. The first matching row applies.
+/// The patterns that find uses of std in a source line. A row matches if the line has its substring, followed by one of
+/// its words. The first matching row gives the advice.
 const ADVICE: [(&str, &[&str], Advice); 9] = [
     ("std::thread", &["sleep"], SLEEP),
     ("std::thread", &["current"], CURRENT),
@@ -61,7 +63,8 @@ pub(crate) struct Hint {
 /// True if the program calls `interpose!`, which intercepts std's threads, sleeps and clocks.
 pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 
-/// Returns hints about the uses of std in the file of `place` (`file:line:column`). An unreadable file gives none.
+/// Returns a hint for each misuse of std in the source file that `place` (`file:line:column`) names. An unreadable file
+/// gives none.
 pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
     static KNOWN: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
     let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };

@@ -1,4 +1,4 @@
-//! The properties of a link, and what they do to a message.
+//! Defines the faults and delays of a simulated network link, and decides what they do to each message.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -38,7 +38,7 @@ impl Link {
         held: false,
     };
 
-    /// Returns the link's properties as the fields of a `link` event.
+    /// Returns the link's settings as named fields, for a `link` event in the run's event log.
     pub(crate) fn fields(&self) -> Vec<Field> {
         let micros =
             |range: &Range<Duration>| vec![range.start.as_micros() as u64, range.end.as_micros() as u64].into();

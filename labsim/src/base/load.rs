@@ -16,7 +16,7 @@ use std::fs;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-/// Part of the panic message of a run that cannot begin because it gets no OS thread.
+/// The text in the panic message of a run that cannot start because the OS refuses to create a thread.
 pub const REFUSED: &str = "the operating system refuses another thread";
 
 /// How often [`receive`] checks whether a thread of this process is starved of CPU time.
@@ -35,9 +35,9 @@ pub struct Usage {
     pub major_faults: u64,
     /// True if the thread does not want a processor, because it is in a system call or waits for a lock.
     pub is_asleep: bool,
-    /// The growth of `cpu` since the previous sample.
+    /// The CPU time that the thread has used since the previous sample.
     pub ran: Duration,
-    /// The growth of `waited` since the previous sample.
+    /// The time for which the thread was runnable but had no processor, since the previous sample.
     pub was_kept: Duration,
     /// True if the thread has had a major page fault since the previous sample.
     pub was_swapped: bool,
@@ -62,8 +62,8 @@ impl Load {
         Self { process: Some(process), ..Self::default() }
     }
 
-    /// Returns the part of `passed`, the time since the last call, in which no thread had to wait for a processor. The
-    /// first call has no earlier sample, and returns zero.
+    /// Returns how much of `passed`, the time since the last call, the threads could use for work. Time in which a
+    /// thread waited for a processor is subtracted. The first call has no earlier sample, and returns zero.
     pub fn work(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let kept_waiting = self.threads.values().map(|usage| usage.kept_waiting(passed)).max();
@@ -71,8 +71,8 @@ impl Load {
         })
     }
 
-    /// Returns how much of `passed`, the time since the last call, counts against a timeout. All of it counts, unless
-    /// some thread wanted a processor and had none in all that time.
+    /// Returns how much of `passed`, the time since the last call, counts against a timeout. That is all of it, or zero
+    /// if some runnable thread got no processor in all that time.
     pub fn wait(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let is_stuck = is_first || self.threads.values().any(Usage::had_no_turn);
@@ -80,7 +80,8 @@ impl Load {
         })
     }
 
-    /// Samples all threads. Returns true for the first sample, and None where the system does not report threads.
+    /// Takes a new sample of each thread's CPU usage. Returns whether it is the first sample, or None if the OS reports
+    /// no usage.
     fn sample(&mut self) -> Option<bool> {
         let now = self.read()?;
         let before = std::mem::take(&mut self.threads);
@@ -114,12 +115,12 @@ impl Load {
 }
 
 impl Usage {
-    /// Returns how long the thread was asleep in the time that has `passed` since the previous sample.
+    /// Returns how much of `passed`, the time since the previous sample, the thread spent asleep.
     pub fn slept(&self, passed: Duration) -> Duration {
         if self.is_asleep { passed.saturating_sub(self.ran) } else { Duration::ZERO }
     }
 
-    /// Fills in the fields that say what has changed since the sample `earlier`.
+    /// Returns this sample with the changes since the sample `earlier` filled in: `ran`, `was_kept` and `was_swapped`.
     fn since(self, earlier: &Self) -> Self {
         Self {
             ran: self.cpu.saturating_sub(earlier.cpu),
@@ -129,13 +130,13 @@ impl Usage {
         }
     }
 
-    /// True if the thread wanted to run since the previous sample, and could not. While the machine reads swapped pages
-    /// back, no thread can run.
+    /// True if the thread was runnable but got no CPU time since the previous sample. Waiting for swapped pages counts
+    /// too, because no thread can run while the machine reads them back.
     fn had_no_turn(&self) -> bool {
         self.was_swapped || !self.is_asleep && self.ran.is_zero()
     }
 
-    /// Returns how long the thread was kept from running in the time that has `passed` since the previous sample.
+    /// Returns how much of `passed`, the time since the previous sample, the thread spent waiting for a processor.
     fn kept_waiting(&self, passed: Duration) -> Duration {
         let rest = passed.saturating_sub(self.ran);
         // The present wait is reported only when the thread gets its turn.

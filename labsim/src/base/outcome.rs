@@ -1,4 +1,4 @@
-//! The outcome of a run.
+//! Defines `Outcome`: the result of a simulation run, with its statistics and logs.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -12,10 +12,10 @@ use super::event::Record;
 use super::failure::Failure;
 use super::note::Note;
 
-/// The result of a run.
+/// The result of a simulation run, with its statistics and logs.
 #[derive(Debug)]
 pub struct Outcome<T> {
-    /// What the body returned, or the first thing that went wrong.
+    /// The value that the run's main closure returned, or the first thing that went wrong.
     pub result: Result<T, Failure>,
     /// The seed that reproduces the run.
     pub seed: u64,
@@ -33,13 +33,15 @@ pub struct Outcome<T> {
     /// The CPU time of the simulation, with the simulations that it has started. For a run on OS threads, it is the CPU
     /// time of the whole process during the run.
     pub cpu: Duration,
-    /// True if the run, or a run that it started, could not be unwound, as in the middle of a destructor. Its OS thread
-    /// then sleeps for ever, and may hold the lock on std's panic hook, so setting another hook would hang. Start as
-    /// few further runs in this process as you can.
+    /// True if labsim had to give up the run's OS thread, because a simulated thread could not be unwound. That happens
+    /// in the middle of a destructor, for example, and a nested run counts too. The OS thread then sleeps for ever, and
+    /// may hold the lock on std's panic hook, so setting another hook would hang. Start as few further runs in this
+    /// process as you can.
     pub abandoned: bool,
-    /// True if the run has left the process unusable. Its abandoned thread will end or exhaust the process, or holds
-    /// the lock of the allocator or of a standard stream, or its unsafe code may have written anywhere. Report the
-    /// failure without those locks, and call [`exit`](crate::exit). After five seconds the process ends by itself.
+    /// True if the run has left the process unusable. Report the failure without allocating or locking a standard
+    /// stream, and call [`exit`](crate::exit). Otherwise the process ends by itself after five seconds. The cause is an
+    /// abandoned thread that will end or exhaust the process, or holds one of those locks, or unsafe code that may have
+    /// written anywhere.
     pub fatal: bool,
     /// The most recent lines that the run's threads have logged with [`note!`](crate::note!).
     pub notes: Vec<Note>,
@@ -50,8 +52,8 @@ pub struct Outcome<T> {
 }
 
 impl<T: Send + 'static> Outcome<T> {
-    /// Executes `body` by means of `run`, and returns the outcome with the body's result in it. `report` receives the
-    /// payload if the body panics.
+    /// Passes `body` to the executor `run`, and returns the run's outcome with `body`'s return value in it. If `body`
+    /// panics, `report` receives the panic's payload.
     pub(crate) fn of(
         body: Box<dyn FnOnce() -> T + Send>,
         report: impl FnOnce(&(dyn Any + Send)) + Send + 'static,
@@ -103,7 +105,7 @@ impl Trace {
 /// One switch to a thread.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TraceStep {
-    /// The run's hash when the thread was resumed.
+    /// The hash of the run's history up to this thread switch, which shows where two runs diverge.
     pub hash: u64,
     /// The virtual time of the switch, in nanoseconds.
     pub nanos: u64,

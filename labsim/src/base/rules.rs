@@ -27,15 +27,15 @@ pub struct Rules {
     /// so poisoning, can be wrong only for a second thread that catches or resumes a panic in that time. An unwinding
     /// thread is preempted only when its turn has lasted long.
     pub caught_panics: bool,
-    /// If this and `caught_panics` are true, even a panic that ends a thread which nobody joins does not fail the run.
+    /// If true, an uncaught panic in a thread that nobody joins does not fail the run. This needs `caught_panics` too.
     pub unjoined_panics: bool,
     /// If true, one in eight waits of `park` and of `std_like`'s `Condvar` wakes up spuriously, as std allows.
     pub spurious_wake_ups: bool,
     /// If true, threads that pass messages or wake each other are never reported as a busy loop, however long they go
     /// on.
     pub messages_are_work: bool,
-    /// If true, a thread may also be preempted just before it drops a lock's guard, or a channel's last sender or
-    /// receiver. It must then not drop these while it holds a lock that labsim does not know.
+    /// If true, a thread may also be preempted just before it drops a lock guard, or a channel's last sender or
+    /// receiver. The program must then not hold a lock from outside labsim during such a drop.
     pub preempts_drops: bool,
     /// What the remaining threads do after the run's main thread has returned.
     pub left_behind: LeftBehind,
@@ -59,7 +59,7 @@ pub enum LeftBehind {
 }
 
 impl Rules {
-    /// The rules of the labs, which accept none of the optional behaviour.
+    /// The rules of the labs, under which every tolerance is off: sleeping with a lock held fails the run, for example.
     pub const STRICT: Self = Self {
         waits_with_lock: false,
         caught_panics: false,

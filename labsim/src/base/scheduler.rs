@@ -1,4 +1,4 @@
-//! The schedulers, which choose the next thread, and the choice of a scheduler by the seed.
+//! Lists the schedulers that can choose the next thread, and picks one of them for each seed.
 //!
 //! `sim/ready.rs` implements them.
 
@@ -13,9 +13,9 @@ use super::stream::scramble;
 pub enum Scheduler {
     /// Picks one of the ready threads uniformly at random, and preempts it at this rate.
     Rate(Preemption),
-    /// Runs the thread with the highest random priority (PCT: Burckhardt et al., 2010). At one scheduling point in this
-    /// many, that thread gets the lowest priority. Priorities are drawn anew at least once a millisecond, so no thread
-    /// starves.
+    /// Runs the thread with the highest random priority (PCT: Burckhardt et al., 2010). With `Priorities(n)`, that
+    /// thread drops to the lowest priority at one scheduling point in n. Priorities are drawn anew at least once a
+    /// millisecond, so no thread starves.
     Priorities(u32),
     /// Gives each operation its own random priority, and runs the highest (POS: Yuan et al., 2018). So a thread may
     /// stand still for long at any point, while the others take turns.
@@ -23,11 +23,13 @@ pub enum Scheduler {
     /// Prefers threads that have more steps left, which makes all interleavings about equally likely (URW: Zhao et al.,
     /// 2025). There is no earlier run in which to count the steps, so each thread draws a guess.
     Walk,
-    /// Chooses like `Walk`, but only at one randomly drawn kind of operation: locks, atomics, or all others (SURW: Zhao
-    /// et al., 2025).
+    /// Makes all interleavings of one kind of operation about equally likely (SURW: Zhao et al., 2025). The kind is
+    /// drawn at random: locks, atomics, or all others. At such an operation it prefers threads with more steps left, as
+    /// `Walk` does.
     SelectiveWalk,
-    /// Chooses like `Operations`, and also stalls the thread at one scheduling point in this many, so that it races
-    /// with timers. Seeds draw this scheduler only if there is a [`delay_limit`](crate::Config::delay_limit).
+    /// Stalls threads at random, so that they race with timers. `Delays(n)` stalls at one scheduling point in n, and
+    /// otherwise runs the operation with the highest random priority, as `Operations` does. Seeds draw this scheduler
+    /// only if there is a [`delay_limit`](crate::Config::delay_limit).
     Delays(u32),
 }
 
@@ -51,8 +53,8 @@ impl Scheduler {
     /// The further schedulers that a seed chooses from if threads may be delayed.
     pub const DELAYING: &[Self] = &[Self::Delays(2), Self::Delays(4), Self::Delays(16), Self::Delays(500)];
 
-    /// Returns the scheduler for a seed. Each block of consecutive seeds, as long as the list of schedulers, gets each
-    /// entry once, in shuffled order.
+    /// Returns the scheduler that `seed` uses. With n schedulers in the list, each block of n consecutive seeds uses
+    /// each once, in shuffled order.
     pub(crate) fn of_seed(seed: u64, delays: bool) -> Self {
         let entries = || Self::USUAL.iter().chain(if delays { Self::DELAYING } else { &[] });
         let count = entries().count() as u64;
@@ -73,7 +75,7 @@ impl Scheduler {
 /// So [`Scheduler::USUAL`] has several rates, and a sweep of seeds tries them all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Preemption {
-    /// The thread is preempted at one operation in this many, on average. 1 means at every operation.
+    /// With `OneIn(n)`, a thread is preempted at one operation in n, on average. 1 means at every operation.
     OneIn(u32),
     /// Threads switch only where they must wait. This hides every atomicity bug, so no seed draws it; it exists for
     /// comparisons.

@@ -1,4 +1,4 @@
-//! Call stacks, cut to the frames of the student's own code.
+//! Captures call stacks for failure reports, and trims them to the frames of the student's own code.
 //!
 //! Of a stack in a simulation, most frames are the simulator's, std's and the machine's. What
 //! matters is the innermost line of the program's own code, its callers, and the call in which it
@@ -60,7 +60,7 @@ impl Stack {
     }
 
     /// Returns the innermost source line of the student's code. A frame without a line number, as at the entry of a
-    /// function, gives way to its caller.
+    /// function, is skipped in favour of its caller.
     pub(crate) fn place(&self) -> Option<&str> {
         let students = || self.frames.iter().filter(|frame| frame.is_students);
         students().find(|frame| frame.has_line).or_else(|| students().next())?.place.as_deref()
@@ -154,10 +154,10 @@ fn resolve(address: usize) -> Vec<Frame> {
     frames
 }
 
-/// Makes a path relative to the workspace's root, as cargo prints it, and leaves a path outside the workspace as it is.
-/// Debug information has absolute paths, and so does a caller in a package that belongs to no workspace.
+/// Makes a path relative to the workspace's root, as cargo prints it. A path outside the workspace stays as it is.
+/// Paths are absolute in debug information, and in the caller locations of a package that belongs to no workspace.
 pub(crate) fn from_workspace(file: &Path) -> &Path {
-    /// The root of labsim's workspace, and of the one that the program was started in.
+    /// The root folders of labsim's Cargo workspace, and of the workspace in which the program was started.
     static ROOTS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
         let own = Path::new(env!("CARGO_MANIFEST_DIR")).parent().map(Path::to_owned);
         let started_in = std::env::current_dir().ok().and_then(|folder| root_of(&folder));

@@ -27,14 +27,14 @@ pub(crate) fn address_of<T: ?Sized>(object: *const T) -> Option<usize> {
     Some(object.addr()).filter(|address| PROGRAM.contains(address))
 }
 
-/// True if a pointer with this address may point to memory that can be freed. Null, a small marker such as
-/// `NonNull::dangling`, and a pointer to a static or a function cannot.
+/// True if `address` may point to memory that can be freed. It is false for null, a small marker such as
+/// `NonNull::dangling`, a static and a function.
 pub(crate) fn may_be_freed(address: usize) -> bool {
     const PAGE: usize = 4096;
     (PAGE..=usize::MAX - PAGE).contains(&address) && !PROGRAM.contains(&address)
 }
 
-/// True if one of these integers is an address in the heap or in a stack at this moment.
+/// True if any of `integers`, read as a pointer, currently points into the heap or into a stack.
 ///
 /// Integers below 2^32 do not count, because they would be such an address by chance too often.
 pub(crate) fn contains_allocated_address(integers: &[u64]) -> bool {

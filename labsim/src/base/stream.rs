@@ -17,8 +17,8 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Creates the random stream for a key, which consists of the run's `seed`, a purpose `name`, an `owner` and an
-    /// `index`.
+    /// Creates an independent, reproducible random stream. The run's `seed`, the purpose (`name`), the thing that draws
+    /// (`owner`) and a counter (`index`) together determine its numbers.
     ///
     /// `name` is the purpose (`"link"`), `owner` is the smallest thing that keeps its identity when
     /// others are removed (the link from 2 to 0), and `index` counts within that owner (its 17th
@@ -114,8 +114,8 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
     range.start + Duration::from_nanos(below(width))
 }
 
-/// Draws one duration from `range` by hashing the key. That is cheaper than a `Stream`, which makes 32 numbers at a
-/// time.
+/// Draws one duration from `range` by hashing the other four arguments. For a single draw, that is cheaper than a
+/// `Stream`, which makes 32 numbers at a time.
 #[inline]
 pub(crate) fn between_once(seed: u64, name: &str, owner: u64, index: u64, range: Range<Duration>) -> Duration {
     let bits = [seed, owner, index].into_iter().fold(fnv1a(name.as_bytes()), |bits, part| scramble(bits ^ part));

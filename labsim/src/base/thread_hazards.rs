@@ -1,4 +1,5 @@
-//! The types that tell an observer of a run about its threads: their recoverable mistakes (hazards), and their waits.
+//! Defines what a test can observe of a run's threads: their mistakes, such as sleeping with a lock held, and their
+//! waits.
 
 use std::fmt;
 use std::panic::Location;

@@ -33,7 +33,7 @@ pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
         .unwrap_or_else(|| "a panic without a message".to_owned())
 }
 
-/// Returns the failure message for a panic that labsim's hook has not seen, because it came from `resume_unwind` or
+/// Returns the failure message for a panic that bypassed labsim's panic hook. That happens with `resume_unwind`, or if
 /// another hook was installed.
 pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
     let message = message(payload);
@@ -47,7 +47,8 @@ pub(crate) fn is_nested() -> bool {
     NESTED.with(|first| first.replace(true))
 }
 
-/// Resets the marker by which `is_nested` detects a panic during a panic. A thread that runs on has caught its panics.
+/// Clears the flag that marks this thread as already panicking, which `is_nested` reads. A thread that runs on has
+/// caught its panics.
 #[inline]
 pub(crate) fn forget_nesting() {
     if cfg!(not(unix)) {

@@ -36,8 +36,8 @@ impl Alarm {
         before.is_some()
     }
 
-    /// Wakes one waiting thread, so that it checks the timer again. One is enough, since each wakes the next when it
-    /// stops waiting.
+    /// Wakes one waiting thread, so that it checks the timer again. One is enough, since each thread wakes the next
+    /// when it stops waiting.
     pub(super) fn nudge(&self) {
         let _ = self.nudge.try_send(());
     }

@@ -34,28 +34,32 @@ impl Side {
 pub(super) enum Claim {
     /// Nothing is reserved. The operation will fail, since the other end is gone or the thread is being killed.
     Closed,
-    /// A message is set aside for the receiver, under this ticket number.
+    /// A message is set aside for the receiver. The number is the ticket with which the receiver collects it.
     Taken(u64),
     /// A slot in the channel's queue is reserved for the sender's message.
     Room,
-    /// In a channel of capacity 0, the thread is paired with a partner thread, under this ticket number.
+    /// In a channel of capacity 0, the thread is paired with a thread at the other end. The number identifies their
+    /// handover.
     Meeting(u64),
 }
 
 /// The interface through which a `select` uses a simulated channel, whatever its message type.
 pub(super) trait Selectable {
-    /// Marks the channel as owned by the simulation that uses it at `place`.
+    /// Ties the channel to the current simulation, so that a use from another one is detected. `place` is the caller's
+    /// location.
     fn bind(&self, core: &Core, place: CallSite);
 
     fn is_ready(&self, core: &Core, side: Side) -> bool;
 
-    /// Reserves the ready operation at `side`, for a thread whose `select` began at the time `since`.
+    /// Reserves this channel's ready send or receive (`side`) for the calling thread, whose `select` began at the time
+    /// `since`.
     fn claim(&self, core: &Core, side: Side, since: u64) -> Claim;
 
     /// Releases a reserved operation that will not be finished.
     fn unclaim(&self, core: &Core, side: Side, claim: Claim);
 
-    /// Returns the handover that a partner thread has reserved for the waiting thread `waiter`, if there is one.
+    /// Returns the direct handover of a message (capacity 0) that the other side has reserved for the thread `waiter`,
+    /// if any.
     fn called(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim>;
 
     /// Passes a wake-up on to another thread, because the woken thread `waiter` is unwound before it can use it.
@@ -84,8 +88,8 @@ impl Operation<'_> {
     }
 }
 
-/// Waits until an operation is ready, reserves it, and returns its index. Returns None at the time `until`. The seed
-/// picks among several ready operations, unless `is_biased`.
+/// Waits until one of `operations` is ready, reserves it, and returns its index. Returns None if the deadline `until`
+/// comes first. Among several ready operations the seed picks one, or the first wins if `is_biased`.
 pub(super) fn choose(
     core: &Core,
     operations: &[Operation<'_>],
@@ -144,7 +148,8 @@ pub(super) fn choose(
     }
 }
 
-/// Waits until an operation is ready, and returns its index without reserving it. Returns None at the time `until`.
+/// Waits until one of `operations` is ready, and returns its index without reserving it. Returns None if the deadline
+/// `until` comes first.
 pub(super) fn await_ready(
     core: &Core,
     operations: &[Operation<'_>],
@@ -187,8 +192,8 @@ fn wakes_at(operations: &[Operation<'_>], until: Option<u64>) -> Option<u64> {
     due.into_iter().chain(until).min()
 }
 
-/// Removes a woken thread from the wait lists of its operations. If a channel that the thread has not `chosen` may have
-/// woken it, wakes another thread of that channel.
+/// Removes a woken thread from the wait lists of all channels in its `select`. A wake-up from a channel that the thread
+/// did not choose is passed on to another waiter of that channel.
 fn leave_lists(core: &Core, operations: &[Operation<'_>], waiter: Waiter, chosen: Option<usize>) {
     let taken = chosen.map(|at| operations[at].list());
     for list in operations.iter().map(Operation::list) {

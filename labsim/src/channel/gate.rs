@@ -1,4 +1,5 @@
-//! Makes a bounded channel of crossbeam drop its unread messages when its receiver goes, as std's `sync_channel` does.
+//! Makes a bounded crossbeam channel drop its unread messages when its receiver is dropped, as std's `sync_channel`
+//! does.
 //!
 //! Crossbeam keeps them until the last sender is gone too. The receiver cannot simply take them out, since each message
 //! that it takes makes room for a sender that should fail. So each send passes a gate that the receiver closes first.
@@ -27,7 +28,7 @@ impl Gate {
         Self { open: Mutex::new(Some(open)), closed, sending: RwLock::new(()) }
     }
 
-    /// Sends within `timeout`, unless the gate is closed first.
+    /// Sends `message`, and waits for room for `timeout` at most. Fails once the receiver has been dropped.
     #[track_caller]
     pub(super) fn send<T>(&self, tx: &Sender<T>, message: T, timeout: Timeout) -> Result<(), SendTimeoutError<T>> {
         let waits_in_world = mode_outside() == Mode::Real && timeout != Timeout::Zero;

@@ -99,8 +99,8 @@ pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     }
 }
 
-/// Creates a [`bounded`] channel that drops its unread messages with its receiver, as std's does. Its ends must not be
-/// used in a `select`, and its receiver must not be cloned.
+/// Creates a [`bounded`] channel whose unread messages are dropped when its receiver is dropped, as in std. Its ends
+/// must not be used in a `select`, and its receiver must not be cloned.
 #[track_caller]
 pub(crate) fn bounded_as_in_std<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     match mode() {
@@ -132,8 +132,8 @@ fn drop_unread<T>(messages: VecDeque<T>) {
     drop(ManuallyDrop::into_inner(messages));
 }
 
-/// Returns the calling thread's mode, and panics in a simulation, where a channel that was made outside must not be
-/// used.
+/// Returns whether the calling thread is in a real-time run or in no run. Panics in a simulation, which must not use a
+/// channel that was created outside of it.
 #[track_caller]
 fn mode_outside() -> Mode {
     let mode = mode();
@@ -161,8 +161,8 @@ enum SenderKind<T> {
 enum ReceiverKind<T> {
     Simulated(Arc<Channel<T>>),
     Real(crossbeam_channel::Receiver<T>, Option<Arc<Gate>>),
-    /// A timer of crossbeam, with a function that converts its ticks to `T`. `T` is `Instant`, but generic code cannot
-    /// know that.
+    /// A crossbeam timer, with a function that converts its ticks to `T`. `T` is always `Instant`, but generic code
+    /// cannot know that.
     RealTimer(crossbeam_channel::Receiver<std::time::Instant>, fn(Instant) -> T),
     /// The receiver of a [`Timer`] on OS threads, with a function that converts its ticks to `T`, which is `Instant`.
     Alarm(Arc<Alarm>, fn(Instant) -> T),

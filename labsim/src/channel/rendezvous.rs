@@ -26,10 +26,11 @@ use crate::sync::Timeout;
 /// A handover in progress in a channel of capacity 0. It exists until the receiver takes the message.
 pub(super) struct Meeting<T> {
     ticket: u64,
-    /// The waiting thread that was picked as the partner, with its side. With `None`, any receiver may take the
-    /// message.
+    /// The blocked thread that was picked to complete this handover, and whether it sends or receives. With `None`, any
+    /// receiver may take the message.
     called: Option<(Side, Waiter)>,
-    /// The message to hand over. It is `None` at first if the sender is in a `select`, which makes its message last.
+    /// The message to hand over. It is `None` at first if the sender is in a `select`, which builds the message only
+    /// after it has chosen this channel.
     message: Option<T>,
     /// The sender or the receiver, whichever is blocked until the other one acts.
     waiting: Option<Waiter>,
@@ -45,8 +46,8 @@ impl<T> Queue<T> {
         Some(self.meetings.remove(at))
     }
 
-    /// Finds the handover for which `waiter` was picked as the partner. Returns its ticket, and whether it has its
-    /// message yet.
+    /// Finds the message handover that the blocked thread `waiter` was picked to complete. Returns the handover's id,
+    /// and whether the sender has supplied the message yet.
     fn calling(&self, side: Side, waiter: Waiter) -> Option<(u64, bool)> {
         let meeting = self.meetings.iter().find(|meeting| meeting.called == Some((side, waiter)))?;
         Some((meeting.ticket, meeting.message.is_some()))
@@ -116,7 +117,8 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Returns the handover that a partner thread has reserved for the waiting thread `waiter`, if there is one.
+    /// Returns the message handover that a thread at the other end has reserved for the blocked thread `waiter`, if
+    /// any.
     pub(super) fn called_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
         let (ticket, is_made) = self.queue.lock().calling(side, waiter)?;
         Some(if is_made { self.take_offer(core, ticket) } else { Claim::Meeting(ticket) })
@@ -131,7 +133,8 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Reserves the message of the handover `ticket` for the calling receiver, and wakes its sender.
+    /// Reserves the message that a blocked sender offers under the id `ticket` for the calling receiver, and wakes that
+    /// sender.
     fn take_offer(&self, core: &Core, ticket: u64) -> Claim {
         let mut queue = self.queue.lock();
         let meeting = queue.remove_meeting(ticket).expect("the meeting was found a moment ago");
@@ -148,15 +151,15 @@ impl<T> Channel<T> {
         ticket
     }
 
-    /// Waits until a receiver takes the message of the handover `ticket`. Returns the message if the time is up, the
-    /// chosen receiver was killed, or every receiver is gone.
+    /// Blocks the sender until a receiver takes the message that it offers under the id `ticket`. Returns None on
+    /// success. Gives the message back if the time is up, the chosen receiver was killed, or every receiver is gone.
     fn hand_over(&self, core: &Core, ticket: u64, until: Option<u64>, place: CallSite) -> Option<T> {
         self.wait_for_the_other(core, ticket, Side::Send, until, place);
         self.queue.lock().remove_meeting(ticket).and_then(|meeting| meeting.message)
     }
 
-    /// Supplies the message of a handover that a `select` has reserved, and waits until it is taken. Returns the
-    /// message as the error if the receiver was killed.
+    /// Hands `message` to the receiver that a `select` has reserved, and waits until it is taken. Returns the message
+    /// as the error if that receiver was killed.
     pub(super) fn fill_meeting(&self, core: &Core, ticket: u64, message: T, place: CallSite) -> Result<(), T> {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return Err(message) };
@@ -167,7 +170,8 @@ impl<T> Channel<T> {
         self.hand_over(core, ticket, None, place).map_or(Ok(()), Err)
     }
 
-    /// Waits for the message of a reserved handover, and takes it. Returns `None` if the sender was killed.
+    /// Waits until the sender that a `select` has reserved supplies its message, and takes it. Returns `None` if the
+    /// sender was killed.
     pub(super) fn collect_meeting(&self, core: &Core, ticket: u64, place: CallSite) -> Option<T> {
         loop {
             let mut queue = self.queue.lock();
@@ -192,8 +196,8 @@ impl<T> Channel<T> {
         unwound.cancel();
     }
 
-    /// Withdraws an unwinding thread from a handover, and wakes its partner. A receiver then finds the handover gone,
-    /// and a sender finds it gone or its message untaken.
+    /// Withdraws an unwinding thread from a message handover, and wakes the thread at the other end. That thread then
+    /// finds the handover cancelled or, if it is the sender, may find its message still untaken.
     pub(super) fn leave(&self, core: &Core, ticket: u64, side: Side) {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return };

@@ -57,7 +57,7 @@ pub struct Select<'a> {
     /// The operations on simulated channels. `SendWrapper` never panics here, since a simulation runs on one OS thread.
     simulated: Vec<SendWrapper<Operation<'a>>>,
     machine: crossbeam_channel::Select<'a>,
-    /// The `Timer` operations among those in the crossbeam selection `machine`, each with its index.
+    /// The `Timer`s that this `Select` waits for on OS threads, each with the index of its operation.
     alarms: Vec<(usize, &'a Alarm)>,
     /// The index of each operation, with the address of its `Sender` or `Receiver`.
     ends: Vec<(usize, usize)>,
@@ -213,8 +213,8 @@ impl<'a> Select<'a> {
         Some(SelectedOperation { index, state: Some(state) })
     }
 
-    /// Returns the operations of a simulated selection, after a scheduling point and the checks for foreign channels
-    /// and held locks.
+    /// Returns this `Select`'s operations on simulated channels. First lets the scheduler preempt the thread, and
+    /// checks that all channels belong to this simulation, and that no lock is held if it may wait.
     fn operations(&self, core: &Core, timeout: Timeout, place: CallSite) -> Vec<Operation<'a>> {
         core.point(place);
         assert!(self.simulated.len() == self.ends.len(), "{MADE_OUTSIDE}");
@@ -241,8 +241,8 @@ impl<'a> Select<'a> {
         alarm.take().map_or(Waited::Nudged, |moment| Waited::Ready((index, State::Tick(alarm, moment))))
     }
 
-    /// Waits for an operation on OS threads, by calling `wait` until the timeout. In a destructor of a killed thread
-    /// every operation fails, and the error is the index of the first.
+    /// Waits on OS threads until an operation is ready, by calling `wait` repeatedly. Returns None after `timeout`. In
+    /// a destructor of a killed thread every operation fails, so it returns `Err` with the first operation's index.
     fn on_machine<R>(
         &mut self,
         timeout: Timeout,
@@ -284,8 +284,9 @@ enum Waited<R> {
     TimedOut,
 }
 
-/// An operation that a `Select` has chosen. Finish it by [`send`](Self::send) or [`recv`](Self::recv) with the channel
-/// end that it was added with. Any other end panics, and so does dropping the operation.
+/// An operation that a `Select` has chosen, and that the caller must finish. Call [`send`](Self::send) or
+/// [`recv`](Self::recv) with the channel end that was added to the `Select`. Any other end panics, and so does dropping
+/// the operation.
 ///
 /// No other thread can take the message or the room away meanwhile. In a
 /// simulation, a thread that is killed before it finishes an operation has received
@@ -302,7 +303,7 @@ enum State<'a> {
     /// reserved.
     Simulated(usize, Operation<'a>, Claim),
     Outside(crossbeam_channel::SelectedOperation<'a>, real::Finishing),
-    /// The tick of a timer on OS threads, which is taken already.
+    /// A timer on OS threads has fired. Its tick is already taken from the timer, and is stored here.
     Tick(&'a Alarm, Instant),
     /// The thread is being killed, so the operation fails without waiting.
     Dead,
@@ -316,7 +317,7 @@ impl SelectedOperation<'_> {
         self.index
     }
 
-    /// Sends the message, or fails as [`Sender::send`].
+    /// Finishes the selected send. Fails if every receiver is gone, as [`Sender::send`] does.
     ///
     /// In a channel of capacity 0, the receiver that waits may be killed first.
     /// Then this waits for another one.
@@ -337,7 +338,8 @@ impl SelectedOperation<'_> {
         }
     }
 
-    /// Receives the message, or fails as [`Receiver::recv`].
+    /// Finishes the selected receive. Fails if the channel is empty and every sender is gone, as [`Receiver::recv`]
+    /// does.
     ///
     /// In a channel of capacity 0, a sender that selects may be killed before it
     /// has made its message. Then this waits for another one.

@@ -1,4 +1,4 @@
-//! A channel of a simulation: messages in a queue, and the threads that wait at its ends.
+//! Implements a channel inside a simulation: a queue of messages, and the threads that wait to send or receive.
 
 use std::collections::VecDeque;
 use std::panic::Location;
@@ -89,8 +89,8 @@ impl<T> Queue<T> {
         self.clock.as_ref()?.due
     }
 
-    /// Takes the oldest message, or a timer's due tick. A periodic timer's next tick counts from this tick, or from
-    /// `since`, the start of the receiver's wait, if that is later.
+    /// Takes the oldest message or, from a timer, the tick that is due. A periodic timer's next tick comes one period
+    /// after this tick, or after `since` (the start of the receiver's wait) if that is later.
     fn pop(&mut self, core: &Core, since: u64) -> Option<T> {
         let Some(clock) = &mut self.clock else { return self.messages.pop_front().inspect(|_| core.did_work()) };
         let due = clock.due.take_if(|due| *due <= core.clock_now())?;
@@ -101,7 +101,7 @@ impl<T> Queue<T> {
 }
 
 impl<T> Channel<T> {
-    /// Creates a channel that counts one sender and one receiver.
+    /// Creates a simulated channel whose counts of senders and receivers both start at 1.
     #[track_caller]
     pub(super) fn new(capacity: Option<usize>, unread: Unread, clock: Option<Clock<T>>) -> Arc<Self> {
         let (owner, made) = (Owner::new(), Location::caller());
@@ -130,8 +130,8 @@ impl<T> Channel<T> {
         })
     }
 
-    /// Wakes a thread that waits at `side`, and all that only watch for readiness, after a message or a free slot has
-    /// appeared.
+    /// Wakes one blocked sender or receiver (`side`), because a free slot or a message has appeared. Also wakes all
+    /// threads that only watch for readiness.
     #[inline]
     fn became_ready(&self, core: &Core, side: Side) {
         self.list(side).wake_one(core);
@@ -412,7 +412,8 @@ impl<T> Selectable for Channel<T> {
         }
     }
 
-    /// Returns the threads that wait at `side`. With capacity 0, a sender is listed only while it is in a `select`.
+    /// Returns the threads that wait to send or to receive (`side`). With capacity 0, a sender is listed only while it
+    /// is in a `select`.
     fn list(&self, side: Side) -> &WaitList {
         match side {
             Side::Send => &self.senders_waiting,

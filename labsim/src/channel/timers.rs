@@ -1,4 +1,5 @@
-//! Timer channels, whose messages are `Instant`s: `after`, `at`, `tick` and `Timer`. It also has `never`.
+//! Creates channels that deliver the time when a timer fires: `after`, `at`, `tick` and `Timer`. `never` delivers
+//! nothing.
 //!
 //! When a message is due is decided in `simulated.rs` and `alarm.rs`.
 
@@ -78,15 +79,15 @@ impl Timer {
         &self.ticks
     }
 
-    /// Lets the timer expire `duration` from now, whether it runs, is stopped, or has expired. Returns true if this
-    /// cancels a tick: the timer was running, or its tick was not received yet.
+    /// Restarts the timer, so that it expires `duration` from now. It may be running, stopped or expired. Returns true
+    /// if this cancels a tick: the timer was running, or its tick was not received yet.
     #[track_caller]
     pub fn reset(&self, duration: Duration) -> bool {
         self.set(Instant::now().checked_add(duration))
     }
 
-    /// Resets the timer as [`reset`](Self::reset) does, but to expire at `deadline`. If that has passed, it expires at
-    /// once.
+    /// Restarts the timer, so that it expires at `deadline`, or at once if that has passed. Returns true if this
+    /// cancels a pending tick, as [`reset`](Self::reset) does.
     ///
     /// # Panics
     ///
@@ -96,8 +97,8 @@ impl Timer {
         self.set(Some(deadline))
     }
 
-    /// Stops the timer until it is reset. Returns true if this cancels a tick, as [`reset`](Self::reset) does. A thread
-    /// that waits for the tick goes on waiting.
+    /// Stops the timer until it is reset. Returns true if it was running or its tick was not received yet, as
+    /// [`reset`](Self::reset) does. A thread that waits for the tick goes on waiting.
     #[track_caller]
     pub fn stop(&self) -> bool {
         self.set(None)

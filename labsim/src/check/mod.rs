@@ -1,4 +1,4 @@
-//! `check`, which runs the body of a test under many seeds and reports the first failure.
+//! Implements `check`, which runs the body of a test under many seeds and reports the first failure.
 //!
 //! Boundary: chooses which runs to make, and leaves each run to `simulate`.
 
@@ -93,8 +93,8 @@ impl Check {
             .filter(|outcome| outcome.result.is_err())
     }
 
-    /// Shrinks the first failing seed, and returns the smallest run that fails in the same way. Returns None if all
-    /// seeds pass, or if the failed run cannot be repeated. Prints nothing.
+    /// Finds the first seed under which `body` fails, and minimizes that run to the fewest faults and preemptions.
+    /// Returns None if all seeds pass, or if the failed run cannot be repeated. Prints nothing.
     #[track_caller]
     pub fn smallest(&self, body: impl Fn() + Send + Sync + 'static) -> Option<RunFile> {
         let (body, place) = (Arc::new(body) as Body, Location::caller());
@@ -106,9 +106,10 @@ impl Check {
         Program { config: Config { seed, ..self.config.clone() }, body: Arc::clone(body), place }
     }
 
-    /// Runs `body` under each seed. The environment variable `LAB_SEED=S` chooses one seed instead, and `LAB_SEEDS=N`
-    /// or `LAB_SEEDS=A..B` several. A run that fails is [shrunk](crate::shrink), unless `LAB_SHRINK=0` is set, and is
-    /// saved to a file in cargo's target folder. `LAB_RUN=FILE` replays only that run.
+    /// Runs `body` under each seed, and panics at the first failure. A failed run is [minimized](crate::shrink), unless
+    /// `LAB_SHRINK=0` is set, and is saved to a file in cargo's target folder. The environment variable `LAB_SEED=S`
+    /// chooses one seed instead, and `LAB_SEEDS=N` or `LAB_SEEDS=A..B` several. `LAB_RUN=FILE` replays only that saved
+    /// run.
     ///
     /// # Panics
     ///
@@ -168,7 +169,7 @@ impl Check {
     }
 }
 
-/// Parses `N` or `A..B`. Returns None unless the range has at least one seed.
+/// Parses a range of seeds: `N` for the first N seeds, or `A..B`. Returns None if it is malformed or empty.
 fn parse_seeds(text: &str) -> Option<RangeInclusive<u64>> {
     let (first, end) = text.split_once("..").unwrap_or(("0", text));
     Some(number(first)?..=number(end)?.checked_sub(1)?).filter(|seeds| !seeds.is_empty())

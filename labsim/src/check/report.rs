@@ -1,4 +1,4 @@
-//! The report that a check prints for a failed run.
+//! Builds the report that `labsim::check` prints when a seed fails.
 
 use std::fmt::Write;
 use std::io;
@@ -17,10 +17,11 @@ use crate::sync::is_refused_reset;
 /// How many of the last thread switches a report shows.
 const TURNS_SHOWN: usize = 12;
 
-/// The most steps of a run that is repeated with a trace for the report. A trace takes 32 bytes for each thread switch.
+/// The longest run, in steps, that is repeated to trace its thread switches for the report. A trace takes 32 bytes for
+/// each switch.
 const TRACED_STEPS_MAX: u64 = 1_000_000;
 
-/// Returns the report for a seed that has failed, in a series of seeds that began with `first_seed`.
+/// Returns the report for the failed run `outcome`. `first_seed` is the seed with which the whole check began.
 pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
     let (seed, mut text) = (outcome.seed, details(outcome, failure));
     if is_refused_reset(failure) {
@@ -68,7 +69,8 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
         + &command(&format!("{}LAB_SEED={seed}", if is_wanted { "" } else { "LAB_SHRINK=0 " }))
 }
 
-/// Returns a warning that the failure may depend on a static that earlier runs have used, and may not repeat alone.
+/// Returns a warning that the failure may not repeat when its seed runs alone, because earlier runs have used a
+/// `static`.
 fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     let warning = "if the reset of a static is the cause, this run may pass when it is repeated alone, as below";
     if first_seed == seed {
@@ -78,7 +80,8 @@ fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     format!("{warning}\nwith the runs before it: {}\n", command(&seeds))
 }
 
-/// Replays a run file, if it belongs to the calling test. Returns the report if the run fails.
+/// Replays a saved run, and returns the report if it fails. A run that another test has saved is skipped with a
+/// warning.
 pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
     if let Some(test) = test_name().filter(|test| *test != file.test) {
         warn(&format!("the check of {test} is not run: LAB_RUN is a run of {}\n", file.test));
@@ -115,7 +118,8 @@ fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
     text
 }
 
-/// Returns the counts of a run's faults and preemptions, and a list of its last decisions.
+/// Formats the steps to a failure: the counts of the run's faults and preemptions, and a line for each of the last
+/// ones.
 fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     let mut text = format!("{taken}{}\n", if taken.story.is_empty() { "" } else { ":" });
     let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
@@ -130,7 +134,7 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     text
 }
 
-/// Saves a run file in cargo's target folder, or else in the temporary folder. Returns its path.
+/// Saves a failed run for replay, in cargo's target folder or else in the temporary folder. Returns the file's path.
 fn write(file: &RunFile) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
     let profile = program.ancestors().find(|folder| folder.join(".cargo-lock").exists());
@@ -172,8 +176,8 @@ fn warn(text: &str) {
     let _ = io::Write::write_all(&mut io::stderr(), format!("warning: {text}").as_bytes());
 }
 
-/// Warns if the `last` run of a check has used none of labsim's threads or locks. Code that still uses std's types
-/// would pass every seed untested.
+/// Warns if a check seems to test nothing, because it has used none of labsim's threads or locks. Code that still uses
+/// std's types would pass every seed. `last` is the outcome of the last seed.
 #[track_caller]
 pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
     let place = Location::caller();

@@ -1,4 +1,5 @@
-//! Shrinks the failed run of a `check`, by running the trials that the module `crate::shrink` chooses.
+//! Minimizes a failed run of `check`, by replaying it with fewer faults and preemptions. `crate::shrink` chooses the
+//! replays.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,12 +13,12 @@ use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
 use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
-/// The number of simulation steps that all trials of shrinking may take together.
+/// The number of simulation steps that all replays together may take to minimize one failed run.
 const STEPS: u64 = 4_000_000;
-/// The CPU time that shrinking may spend, which matters for programs whose steps are very slow.
+/// The CPU time that minimizing a failed run may take. It matters for programs whose steps are very slow.
 const CPU_MAX: Duration = Duration::from_secs(20);
 
-/// A check's body together with one seed and configuration, which can be run again and again.
+/// A test body with one seed and configuration, which can be replayed again and again.
 pub(super) struct Program {
     pub(super) config: Config,
     pub(super) body: Body,
@@ -25,8 +26,8 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// Runs the body with only the decisions (faults, preemptions) in `kept`. Returns the outcome and the decisions
-    /// taken.
+    /// Replays the test body with only the faults and preemptions in `kept`. Returns the outcome, and those that
+    /// happened.
     pub(super) fn run(&self, kept: &Kept, change: impl FnOnce(&mut Config)) -> (Outcome<()>, Taken) {
         let decider = Decider::new(kept.clone());
         let (theirs, body) = (decider.clone(), Arc::clone(&self.body));
@@ -38,8 +39,8 @@ impl Program {
         (check.config(change).sweep(&body, self.place), decider.take())
     }
 
-    /// Shrinks the failed run `whole`. Returns the smallest run that fails in the same way, and the decisions of
-    /// `whole`.
+    /// Minimizes the failed run `whole`. Returns the smallest run that fails in the same way, and all the faults and
+    /// preemptions of the original run.
     pub(super) fn smallest(&self, whole: &Outcome<()>) -> Option<(RunFile, Taken)> {
         let failure = whole.result.as_ref().err().filter(|_| has_ended(whole) && whole.steps < STEPS)?;
         let mut trials = Trials { program: self, wanted: signature(failure), cpu_left: Some(CPU_MAX) };
@@ -61,7 +62,7 @@ impl Program {
     }
 }
 
-/// True if the run has ended cleanly: it was not abandoned, and has not hit a limit that depends on the machine.
+/// True if the run has ended reproducibly: all its threads were unwound, and it hit no limit of CPU time or memory.
 pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
     !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
 }
@@ -77,7 +78,7 @@ fn signature(failure: &Failure) -> Signature {
 struct Trials<'a> {
     program: &'a Program,
     wanted: Signature,
-    /// The CPU time that is left for trials, or None if no further trial may be made.
+    /// The CPU time that is left for replays, or None if no further replay may be made.
     cpu_left: Option<Duration>,
 }
 

@@ -1,4 +1,5 @@
-//! Blobs: the large files of a disk in a real folder. They are stored beside the journal, and are not kept in memory.
+//! Stores the large files ("blobs") of a disk in a real folder. They lie beside the disk's journal, and are not kept in
+//! memory.
 //!
 //! A blob is written once, before a record of the journal names it. So other syncs do not wait for it.
 

@@ -1,4 +1,4 @@
-//! A disk that is stored in a real folder, as a lock file, a journal of changes, and blobs for large files.
+//! Stores a `Disk` in a real folder, as a journal of changes, separate files for large contents, and a lock file.
 //!
 //! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
 //! is outdated, a sync writes a new journal instead. Files are kept in memory too, unless they are blobs.
@@ -43,7 +43,8 @@ pub(super) struct Directory {
     /// The journal's writer, and the blobs that the journal refers to. This lock is held during a sync, and is taken
     /// before `files`.
     journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
-    /// True during a sync. It stays true if the sync panics, because that has lost the writes of other threads too.
+    /// True during a sync. It stays true if the sync panics, so that later syncs fail too: the panic has lost other
+    /// threads' writes.
     is_unfinished: AtomicBool,
     /// The lock file. The operating system releases the lock when this process ends, in whatever way.
     _lock: File,
@@ -52,8 +53,8 @@ pub(super) struct Directory {
 #[derive(Default)]
 struct Files {
     contents: BTreeMap<String, Content>,
-    /// For each file that was written since the last sync, the length of its prefix that is unchanged, and so is in the
-    /// journal.
+    /// For each file written since the last sync, how many of its leading bytes are unchanged. The journal has those
+    /// already.
     kept: BTreeMap<String, usize>,
     written: u64,
 }
@@ -204,7 +205,8 @@ impl Files {
         self.contents.values().filter(|content| matches!(content, Content::Bytes(_))).map(Content::len).sum()
     }
 
-    /// Encodes the changes that the journal lacks, or all files if they are for a new journal.
+    /// Encodes the changes since the last sync for the journal, and marks them as taken. With `is_for_new`, encodes all
+    /// files in full, to start a new journal.
     fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
         let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
         for (name, content) in &self.contents {
@@ -281,8 +283,8 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
 }
 
-/// Loads the files from the journal, and checks their blobs. If all is intact, saves a copy of a torn last record, and
-/// cuts it off.
+/// Recovers the disk's files from its journal, and verifies the large files that are stored beside it. If all is
+/// intact, saves a copy of a torn last record, and cuts that record off.
 fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;

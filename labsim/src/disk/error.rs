@@ -1,4 +1,4 @@
-//! Why a folder cannot be used as a disk.
+//! Defines `OpenError`, which says why a folder cannot be opened as a disk.
 
 use std::path::PathBuf;
 use std::{fmt, io};
@@ -28,7 +28,7 @@ pub enum OpenError {
         /// The offset up to which the file is known to be intact.
         at: u64,
     },
-    /// A later release has written the folder.
+    /// The folder was written by a later release, in a format that this release cannot read.
     Newer {
         /// The path of the journal file.
         file: PathBuf,

@@ -6,8 +6,8 @@ use crate::base::ids::NodeId;
 use crate::dispatch;
 use crate::world::image::Image;
 
-/// Returns the files that would survive if the node crashed now, whether it is up or not. This is no scheduling point,
-/// and any thread of the run may call it, even in an observer.
+/// Returns the files that would survive if the node crashed now, whether it is up or not. The call never switches
+/// threads, and any thread of the run may make it, even in an observer.
 ///
 /// The image shares its bytes with the disk. While the image is kept, the next sync of a file costs a copy of that
 /// file.
@@ -20,8 +20,8 @@ pub fn image_of(node: NodeId) -> Image {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
 }
 
-/// Counts the syncs of a node's disk that made something durable. While the count stays the same, so does the result of
-/// [`image_of`]. This is no scheduling point.
+/// Returns how many syncs of a node's disk have made something durable. While this count stays the same, so does the
+/// result of [`image_of`]. The call never switches threads.
 ///
 /// # Panics
 ///
@@ -44,8 +44,8 @@ impl Disk {
         version_of(self.life().node)
     }
 
-    /// Gives the disk the files of an image, durable at once, so that a node can start from another node's state. This
-    /// takes no time, is no scheduling point, and is not shown to observers.
+    /// Replaces the disk's files by those of `image`, durably, so that a node can start from another node's state. This
+    /// takes no time, never switches threads, and is not shown to disk observers.
     ///
     /// In this example, each sync of a server starts a copy of it in a world of its own, as after a
     /// crash.

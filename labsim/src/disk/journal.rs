@@ -1,4 +1,4 @@
-//! The file format of a disk's journal: a header, and one record for each sync.
+//! Encodes and parses the journal file of a disk: a header, and one record for each sync.
 //!
 //! ```text
 //! journal = "RAFTLAB\n"  version:u32  salt:u32  crc:u32  record..  zeros
@@ -29,7 +29,8 @@ const MAGIC: &[u8; 8] = b"RAFTLAB\n";
 pub(super) const VERSION: u32 = 1;
 const HEAD_BYTES: usize = 20;
 const FRAME_BYTES: usize = 26;
-/// The value of the first and the last byte of a record. No single flipped bit makes it zero, as an unwritten byte is.
+/// The marker byte that begins and ends each journal record. One flipped bit cannot turn it into zero, which means
+/// "unwritten".
 const MARK: u8 = 0xA5;
 /// The smallest unit that a disk writes at once.
 const SECTOR_BYTES: usize = 512;
@@ -94,7 +95,7 @@ pub(super) fn push(changes: &mut Vec<u8>, name: &str, edit: Edit<'_>) {
 }
 
 impl End {
-    /// Encodes the next record, and moves the end of the journal behind it.
+    /// Encodes `changes` as the journal's next record, and advances this end position past it.
     pub(super) fn record(&mut self, changes: &[u8]) -> Vec<u8> {
         let mut frame = vec![MARK];
         frame.extend(self.number.to_le_bytes());
@@ -135,8 +136,8 @@ impl End {
         (rest.take(FRAME_BYTES)? == first && crc32fast::hash(changes) == frame.crc).then_some(changes)
     }
 
-    /// True if the bytes after the last complete record can be a write that a crash has interrupted, and need not be
-    /// damage.
+    /// True if the bytes after the last complete record look like a write that a crash has interrupted, rather than
+    /// like corruption.
     fn is_torn(&self, journal: &[u8]) -> bool {
         let frames: Vec<Frame> = (self.at..journal.len()).filter_map(|at| self.frame(&journal[at..])).collect();
         if self.number == 0 || frames.iter().any(|frame| frame.number > self.number) {
@@ -151,8 +152,8 @@ impl End {
         is_zero(rest.get(length..).unwrap_or_default()) && self.lacks_part(rest, length)
     }
 
-    /// True if the first `length` bytes of `rest`, which follows the last complete record, were not all written. Either
-    /// the write has ended early, or one of their sectors is all zeros.
+    /// True if the `length` bytes after the last complete record (the start of `rest`) were only partly written. That
+    /// is so if the write has ended early, or if one of their sectors is all zeros.
     fn lacks_part(&self, rest: &[u8], length: usize) -> bool {
         if is_zero(rest.get(length - 1..).unwrap_or_default()) {
             return true;

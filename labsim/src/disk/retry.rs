@@ -11,7 +11,7 @@ use crate::{note, watch};
 /// The shortest pause between two tries of a disk operation.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// The most bytes per second that may be wasted on retries of a new file that does not fit.
+/// The most bytes per second that retries may write in vain, while a new file does not fit on the disk.
 const WASTE_BYTES: f64 = (1 << 20) as f64;
 
 /// A kind of disk operation that may have to wait for free space or for a file descriptor.
@@ -23,7 +23,7 @@ pub(super) enum Step {
     Compaction(usize),
     /// The write of a blob (a large file beside the journal) of this many bytes.
     Stage(usize),
-    /// The read of a blob.
+    /// The read of a blob (a large file beside the journal).
     Read,
 }
 

@@ -62,8 +62,8 @@ impl Writer {
         self.end.at
     }
 
-    /// Adds a record, and syncs it. After an error, the next call writes all of it again: the system may have dropped
-    /// the pages that it could not write.
+    /// Appends a record with `changes` to the journal, and syncs it. After an error, the next call writes the whole
+    /// record again, because the OS may have dropped the pages that it could not write.
     pub(super) fn append(&mut self, changes: &[u8]) -> io::Result<()> {
         let mut end = self.end;
         let mut bytes = end.record(changes);

@@ -14,8 +14,8 @@ use crate::world::World;
 pub(crate) mod hook;
 pub(crate) mod visit;
 
-/// Marks a non-blocking operation. In a simulation, another thread may be scheduled here. In a real-time run, the
-/// thread stops here if its node is paused or has crashed.
+/// Lets the scheduler act before a non-blocking operation. In a simulation, another thread may be scheduled here. In a
+/// real-time run, the thread stops here if its node is paused or has crashed.
 #[inline]
 pub(crate) fn step(place: CallSite) {
     match mode() {
@@ -76,7 +76,7 @@ pub(crate) fn thread_name() -> String {
 }
 
 /// Returns the time since the calling thread's run began, or zero outside of a run. It is virtual time in a simulation,
-/// and else real time. The call is no scheduling point.
+/// and else real time. The call never switches threads.
 pub fn elapsed() -> Duration {
     match mode() {
         Mode::Simulated => Duration::from_nanos(sim::with(sim::Core::now)),

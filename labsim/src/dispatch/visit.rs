@@ -1,5 +1,5 @@
-//! Visits, in which a thread from outside a node, such as a test's, calls the node's code directly and survives its
-//! crash.
+//! Lets a thread from outside a node, such as a test's, call the node's code directly ("visit" it) and survive the
+//! node's crash.
 
 use std::cell::Cell;
 use std::fmt;
@@ -9,8 +9,8 @@ use crate::base::ids::{Down, Life};
 use crate::base::unwinding::OnDrop;
 use crate::sim::Core;
 
-/// Runs `call`, which uses a node's memory, on a thread that does not belong to that node. In this way a test can query
-/// a server without a message.
+/// Runs `call`, which accesses a node's memory directly, and returns an error if the node has crashed in the middle of
+/// a change. A test's thread uses this to query a server without a message.
 ///
 /// ```
 /// use labsim::{Config, node::{self, Node}, simulate, sync::Mutex, thread, time::Duration};
@@ -47,7 +47,8 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     })
 }
 
-/// Runs `call` as a [`visit`] to the node `host`. The threads that `call` spawns belong to that node.
+/// Runs `call` on behalf of the node incarnation `host`, so the threads that it spawns belong to that node. A crash of
+/// the node gives an error, as in [`visit`].
 pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer = set_host(Some(host));
     let _restore = OnDrop(|| {
@@ -93,7 +94,8 @@ fn set_visiting(visits: bool) -> bool {
     super::in_simulation(|core| core.set_visiting(visits)).unwrap_or_else(|| VISITS.replace(visits))
 }
 
-/// Aborts the enclosing [`visit`] by unwinding up to it. Returns if the thread is not in a visit, or must not unwind.
+/// Makes the enclosing [`visit`] (a direct call into a node's code) return `Crashed`, by unwinding up to it. Does
+/// nothing if the thread is not in a visit, or must not unwind.
 #[cold]
 pub(crate) fn end_visit() {
     let may_end = super::in_simulation(Core::may_end_visit);

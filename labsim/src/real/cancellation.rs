@@ -24,8 +24,8 @@ use crate::world::World;
 
 thread_local! {
     static CURRENT: RefCell<Option<RealThread>> = const { RefCell::new(None) };
-    /// The nesting depth of lock observers (callbacks that run at an unlock) on this thread. A pause waits until it
-    /// is 0.
+    /// How many lock observers (callbacks that run at an unlock) are running on this thread. A pause of the node waits
+    /// until none is.
     static OBSERVING: Cell<u32> = const { Cell::new(0) };
     /// The number of channel operations that a `select` has chosen for this thread, and that it has yet to finish.
     static FINISHING: Cell<u32> = const { Cell::new(0) };
@@ -42,8 +42,8 @@ pub(crate) struct RealThread {
 
 /// The thread bookkeeping that all threads of one real-time run share.
 pub(super) struct Shared {
-    /// The cancel and pause controls for the threads of each node incarnation, and of no node. None when the run is
-    /// over.
+    /// The controls that cancel or pause threads, by node incarnation. The key None is for threads without a node. The
+    /// whole map is None once the run is over.
     control: Mutex<Option<BTreeMap<Option<Life>, Arc<ThreadControl>>>>,
     pub(super) threads: AtomicUsize,
 }
@@ -143,8 +143,8 @@ pub(crate) fn is_dead() -> bool {
     with(RealThread::is_dead) == Some(true)
 }
 
-/// True if the calling thread must stop now because its node is paused. A running lock observer finishes first, since
-/// threads of other nodes may be waiting for the same listener.
+/// True if the calling thread must stop now because its node is paused. It is false while a lock's observer callback
+/// runs, because threads of other nodes may be waiting for that callback to finish.
 #[inline]
 pub(crate) fn is_paused() -> bool {
     let is_held_back = |thread: &RealThread| thread.control.is_gate_shut.load(Ordering::SeqCst) && !thread.is_dead();
@@ -158,7 +158,8 @@ pub(super) fn stay_while_paused() {
     }
 }
 
-/// Returns `result` after blocking while the thread's node is paused. Ends the thread if its node has crashed.
+/// Blocks while the calling thread's node is paused, and then returns `result` unchanged. Ends the thread if its node
+/// has crashed.
 pub(crate) fn stay<R>(result: R) -> R {
     check();
     result
@@ -198,8 +199,9 @@ impl Drop for Finishing {
     }
 }
 
-/// Unwinds the calling thread, which was cancelled. Returns if it is already unwinding, so that its destructor stops
-/// waiting, or if it must finish a selected channel operation first.
+/// Ends the calling thread, which was cancelled, by unwinding it. It returns instead if the thread is already
+/// unwinding, so that a destructor stops waiting. It also returns if the thread must finish a selected channel
+/// operation first.
 pub(crate) fn die() {
     // It unwinds already, or has an operation to finish (see [`Finishing`]).
     if !std::thread::panicking() && FINISHING.get() == 0 {

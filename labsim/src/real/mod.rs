@@ -79,7 +79,8 @@ fn failure(kind: FailureKind, message: String) -> Failure {
     Failure { node, ..Failure::new(kind, message, at, std::thread::current().name().unwrap_or("unnamed")) }
 }
 
-/// Fails the run for a panic that the panic hook has not seen. The report can only name where the thread was `spawned`.
+/// Fails the run for a panic that bypassed labsim's panic hook. The panic's location is unknown, so the report names
+/// where the thread was spawned.
 pub(crate) fn report_silent_panic(payload: &(dyn Any + Send), spawned: CallSite) {
     if payload.is::<Dying>() || with(|thread| thread.world.has_failed()) != Some(false) {
         return;

@@ -1,4 +1,4 @@
-//! Sleeping, joining and waiting for OS threads in a real-time run. A crash of the thread's node interrupts each wait.
+//! Lets OS threads sleep, join and wait in a real-time run, so that a crash of their node interrupts the wait.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

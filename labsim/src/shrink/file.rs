@@ -1,4 +1,4 @@
-//! Run files: a shrunk run as text, which a person can read and a program can replay.
+//! Reads and writes a minimized failing run as a text file, which a person can read and a program can replay.
 //!
 //! ```text
 //! labsim run, version 1
@@ -29,12 +29,13 @@ use crate::base::decision::{Decision, Kept, Kind, Name};
 
 const FIRST_LINE: &str = "labsim run, version ";
 const VERSION: u64 = 1;
-/// The largest size of a run file that is read.
+/// The size limit for the file of a saved run. A larger file is rejected.
 const BYTES_MAX: u64 = 64 << 20;
-/// The longest description of a decision that still counts for aligning the names after the descriptions in one column.
+/// The widest event description to which a saved run's lines are padded, so that the event ids after them form a
+/// column.
 const TEXT_WIDTH_MAX: usize = 90;
 
-/// A saved run that can be replayed: its seed, the decisions (faults, preemptions) that it keeps, and how it failed.
+/// A saved run that can be replayed: its seed, the faults and preemptions that it keeps, and how it failed.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct RunFile {
     /// The name of the test.
@@ -43,25 +44,28 @@ pub struct RunFile {
     pub seed: u64,
     /// How the run failed, in one line.
     pub breaks: String,
-    /// The hash of the saved run. `neighbour` and `difference` hold only for a replay with the same hash.
+    /// The hash of the saved run's history. The fields `neighbour` and `difference` are valid only for a replay with
+    /// the same hash.
     pub hash: u64,
-    /// A kept decision, such as a fault, whose removal made the run pass.
+    /// One fault, preemption or other kept event without which the run passes.
     pub neighbour: Option<Name>,
-    /// A description of the first thing that changes in the run if the decision `neighbour` is removed. It may be
-    /// empty.
+    /// The first thing that changes in the run if the event `neighbour` is left out, in words. It may be empty.
     pub difference: String,
-    /// The decisions that the run keeps. A file stores only the names that appear in `story`.
+    /// The faults, preemptions and other events that a replay keeps. Single events are saved only if `story` lists them
+    /// too.
     pub kept: Kept,
-    /// The kept decisions, with their times and descriptions.
+    /// The steps to the failure: each kept fault or other event, with its time and description.
     pub story: Vec<Decision>,
-    /// How many decision lines the user has deleted from the file since it was written.
+    /// How many event lines, such as faults, the user has deleted from the saved run's file since it was written.
     pub removed: usize,
-    /// The effects of the decisions, with their times. They are written as comments, and are not read back.
+    /// Timed remarks on what the kept faults have caused. They are written to the file as comments, and are not read
+    /// back.
     pub comments: Vec<(Duration, String)>,
 }
 
 impl RunFile {
-    /// Reads a run file, which may be in UTF-8, UTF-16 or any encoding that contains ASCII, and have any line ends.
+    /// Reads a saved run from a file. The file may be in UTF-8, UTF-16 or any encoding that contains ASCII, with any
+    /// line ends.
     ///
     /// # Errors
     ///
@@ -78,7 +82,7 @@ impl RunFile {
         }
     }
 
-    /// True if the file at `path` is meant to be a run file, judging by its extension or its first line.
+    /// True if the file at `path` seems to hold a saved run, judging by its extension or its first line.
     pub fn is_at(path: &Path) -> bool {
         let mut bytes = Vec::new();
         path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("run"))
@@ -87,7 +91,7 @@ impl RunFile {
                 && lines(&decoded(&bytes)).next().is_some_and(|(_, line)| line.starts_with(FIRST_LINE))
     }
 
-    /// Writes the run file, and creates its folder. An existing file is replaced atomically.
+    /// Saves the run to the file `path`, and creates its folder. An existing file is replaced atomically.
     ///
     /// # Errors
     ///
@@ -103,14 +107,14 @@ impl RunFile {
             .inspect_err(|_| _ = fs::remove_file(&new))
     }
 
-    /// Finds the decision whose removal makes the run pass among `now`, the decisions of a replay. Returns None unless
-    /// the replay's `hash` matches the file's.
+    /// Finds, among a replay's events `now`, the one without which the saved run passes. Returns None unless the
+    /// replay's `hash` equals the saved one.
     pub fn neighbour_of<'a>(&self, hash: u64, now: &'a [Decision]) -> Option<&'a Decision> {
         now.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
     }
 
-    /// Describes the first of the file's decisions that differs from `now`, the decisions of a replay. Returns None if
-    /// all match, or if the user has deleted a decision, which changes the run on purpose.
+    /// Describes the first saved event that is missing or has changed among a replay's events `now`. Returns None if
+    /// all match. Also returns None if the user has deleted an event from the file, which changes the run on purpose.
     pub fn misfit(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
@@ -215,7 +219,7 @@ impl FromStr for RunFile {
     }
 }
 
-/// Returns the trimmed lines of a run file with their numbers, without empty lines and comments.
+/// Returns the trimmed lines of a saved run with their line numbers, without empty lines and comments.
 fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let all = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
     (1..).zip(all.map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))

@@ -1,4 +1,4 @@
-//! Shrinking: the search for the smallest run that still fails.
+//! Minimizes ("shrinks") a failed run: searches for the fewest faults and preemptions with which it still fails.
 //!
 //! [`shrink`] leaves out [decisions](crate::decision) of a failed run for as long as it fails in the same way. A
 //! [`RunFile`] is the result as text. [`check`](fn@crate::check) does all this by itself; this module is for programs
@@ -17,10 +17,10 @@ use crate::base::decision::{Kept, Name, Taken};
 #[doc(hidden)]
 pub use crate::compat::*;
 
-/// A candidate run that shrinking wants tried: the decisions to keep, and limits on its length.
+/// One replay that the search for the smallest failing run wants tried: the events to keep, and limits on its length.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Trial {
-    /// The decisions that the trial keeps.
+    /// The faults, preemptions and other events that this replay keeps.
     pub kept: Kept,
     /// The virtual time after which the trial may be stopped.
     pub time_limit: Duration,
@@ -35,7 +35,7 @@ impl Trial {
     }
 }
 
-/// How a trial has ended.
+/// The verdict on one replay that was tried to minimize a failed run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     /// The trial fails in the same way as the original run.
@@ -44,27 +44,28 @@ pub enum Verdict {
     Passed,
     /// The trial fails in another way, or was stopped.
     Other,
-    /// The trial had to be ended by force. That takes seconds, so it is charged half of the search's budget.
+    /// The replay had to be ended by force. That takes seconds, so it costs the search half of its budget of steps.
     Lost,
 }
 
-/// The result of a trial.
+/// The result of one replay that was tried to minimize a failed run.
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     /// How the trial has ended.
     pub verdict: Verdict,
-    /// The decisions that the trial has taken. They are read only if the verdict is `Same`.
+    /// The faults, preemptions and other events that happened in the replay. They are read only if the verdict is
+    /// `Same`.
     pub taken: Taken,
     /// The virtual time that the trial took.
     pub elapsed: Duration,
     /// The number of steps that the trial took.
     pub steps: u64,
-    /// The trial's costs besides its steps, converted to steps for the search's budget. It must be the same on every
-    /// machine.
+    /// The replay's costs besides its simulation steps, expressed in steps, to be charged to the search's budget. The
+    /// value must be the same on every machine.
     pub overhead: u64,
 }
 
-/// The executor of a shrinking search, which runs candidate runs (trials) of one program under one seed.
+/// Runs the replays ("trials") that the search for the smallest failing run asks for, all of one program and one seed.
 pub trait Runner {
     /// Runs these trials, and returns their results in order. `None` ends the search with the smallest failing run so
     /// far.
@@ -82,12 +83,12 @@ pub trait Runner {
 /// The result of shrinking a failed run.
 #[derive(Clone, Debug)]
 pub struct ShrinkResult {
-    /// The decisions of the smallest run that was found.
+    /// The faults, preemptions and other events of the smallest failing run that was found.
     pub kept: Kept,
-    /// A kept decision, such as a fault, whose removal makes the run pass.
+    /// One fault, preemption or other kept event without which the run passes.
     pub neighbour: Option<Name>,
     /// How many runs were tried.
     pub trials: u64,
-    /// True if every single decision is needed, false if the search ended before that was known.
+    /// True if the failure needs every kept event. False if the search ended before that was known.
     pub is_minimal: bool,
 }

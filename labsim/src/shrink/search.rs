@@ -1,4 +1,4 @@
-//! The shrinking algorithm, which chooses the next runs to try.
+//! Searches for the smallest failing run, by choosing which faults and preemptions to leave out of the next replay.
 //!
 //! This is delta debugging (Zeller and Hildebrandt, 2002): leave out all decisions of a kind, then halves, and at last
 //! single decisions. But a run is chaotic. With one message less a server draws another timeout, another server wins
@@ -15,26 +15,29 @@ use std::time::Duration;
 use super::{Runner, ShrinkResult, Trial, TrialResult, Verdict};
 use crate::base::decision::{Kept, Kind, Name, Taken};
 
-/// The kinds of decision that the test's own code takes, in the order in which the search tries to remove them.
+/// The kinds of removable events that the test's own code causes, in the order in which the search tries to remove
+/// them.
 const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
-/// The kinds of decision that the simulator takes. After most changes to a run, their names refer to other events.
+/// The kinds of removable events that the simulator causes. Their ids are unstable: after most changes to a run, they
+/// mean other events.
 const NOISE: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
 /// How much longer than the smallest failing run so far a trial may last. It is about the time of one election.
 const TIME_SLACK: Duration = Duration::from_millis(500);
-/// The steps that a trial may take beyond 1.25 times those of the smallest failing run so far.
+/// The extra steps that a replay may take, on top of 1.25 times the steps of the smallest failing run so far.
 const STEP_SLACK: u64 = 20_000;
 /// The fixed cost of a trial, in steps, which is charged to the search's budget besides its own steps.
 const TRIAL_STEPS: u64 = 300;
-/// The number of parts into which `keep_one_part` divides the decisions of a kind.
+/// The number of slices into which the search cuts the events of one kind, to try keeping only one slice
+/// (`keep_one_part`).
 const PARTS: usize = 16;
-/// The most decisions of one simulator kind (`NOISE`) that are listed by name. With more, the whole kind is kept, since
-/// nobody could read the list.
+/// The most events of one simulator-made kind, such as preemptions, that a minimized run lists one by one. With more,
+/// it keeps the whole kind, since nobody could read the list.
 const STORY_MAX: usize = 200;
 
-/// Searches for the fewest decisions of `kept` with which the run still fails. `first` is the result of the run with
-/// all of `kept`.
+/// Minimizes a failed run: searches for the fewest events in `kept` (faults, preemptions) with which it still fails.
+/// `first` is the result of the run that keeps all of them.
 ///
 /// Trials begin until `budget` steps are spent. One more trial is always made, to find a decision without which the run
 /// passes.
@@ -60,10 +63,11 @@ pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runn
     ShrinkResult { kept: search.kept, neighbour, trials: search.trials, is_minimal }
 }
 
-/// The state of a shrinking search. Its methods return `None` when the current stage has spent its part of the budget.
+/// The state of the search for the smallest failing run. Its methods return `None` when the current stage has spent its
+/// share of the budget.
 struct Search<'a> {
     runner: &'a mut dyn Runner,
-    /// The decisions of the smallest failing run so far, whose result is `best`.
+    /// The faults and other events that the smallest failing run so far keeps. That run's result is `best`.
     kept: Kept,
     best: TrialResult,
     /// The virtual time at which the original run failed.
@@ -73,7 +77,7 @@ struct Search<'a> {
     limit: u64,
     spent: u64,
     trials: u64,
-    /// The hashes of the decision sets that were tried, so that none is tried twice.
+    /// The hashes of the sets of kept events that were already replayed, so that none is replayed twice.
     known: BTreeSet<u64>,
     is_stopped: bool,
 }
@@ -84,8 +88,8 @@ impl Search<'_> {
         stage(self)
     }
 
-    /// Runs the coarse first stage, which removes whole kinds of decision and large parts of the test. The simulator's
-    /// kinds that are needed stay kept as a whole.
+    /// Runs the search's coarse first stage, which removes whole kinds of events and large parts of the test. A needed
+    /// kind of simulator event, such as preemptions, stays whole.
     fn take_large_steps(&mut self) -> Option<()> {
         // Clients that call as fast as they can would make more calls in a calmer run.
         if self.names(Kind::Operation).len() > STORY_MAX {
@@ -111,7 +115,7 @@ impl Search<'_> {
         self.adopt([self.without(kinds)], variants).map(drop)
     }
 
-    /// Leaves out single decisions until every remaining decision is needed.
+    /// Removes single events, such as faults, from the failing run until the failure needs every remaining one.
     fn take_single_steps(&mut self) -> Option<()> {
         loop {
             let before = self.kept.clone();
@@ -122,8 +126,8 @@ impl Search<'_> {
         }
     }
 
-    /// Splits a kind's decisions into parts, and tries to keep only one part, the last first. Most failures need only
-    /// one scenario, or the calls of one moment. Such runs are cheap too.
+    /// Cuts the events of `kind` into slices, and tries to reproduce the failure with one slice alone, starting with
+    /// the last. Most failures need only one scenario of the test, or the calls of one moment. Such runs are cheap too.
     fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
         let (names, none) = (self.names(kind), self.without(&[kind]));
         if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
@@ -132,8 +136,8 @@ impl Search<'_> {
         Some(())
     }
 
-    /// Tries to remove all decisions of a kind, then halves, quarters, and at last single ones. The kinds take turns,
-    /// so that a kind which the failure needs does not use up the budget.
+    /// Tries to remove the events of each of `kinds` from the failing run: all at once, then halves, quarters, and
+    /// single ones. The kinds take turns, so that a kind which the failure needs does not use up the budget.
     fn halve(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         let mut parts = 1;
         loop {
@@ -147,8 +151,8 @@ impl Search<'_> {
         }
     }
 
-    /// Splits a kind's decisions into `parts` by time, and removes each part that the failure does not need. Returns
-    /// whether it removed any.
+    /// Cuts the events of `kind` into `parts` slices by time, and removes each slice that the failure does not need.
+    /// Returns whether it removed any.
     fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
         let size = self.names(kind).len().div_ceil(parts).max(1);
         let (mut from, mut has_calmed) = (0, false);
@@ -162,13 +166,13 @@ impl Search<'_> {
         }
     }
 
-    /// Returns the distinct names of the decisions of one kind in the smallest failing run so far.
+    /// Returns the distinct ids of the events of `kind`, such as lost messages, in the smallest failing run so far.
     fn names(&self, kind: Kind) -> Vec<Name> {
         let mut seen = BTreeSet::new();
         self.best.taken.names.iter().copied().filter(|name| name.kind() == kind && seen.insert(*name)).collect()
     }
 
-    /// Returns the decisions of the smallest failing run so far, without those of these kinds.
+    /// Returns the events that the smallest failing run so far keeps, minus all events of `kinds`.
     fn without(&self, kinds: &[Kind]) -> Kept {
         let mut kept = self.kept.clone();
         kept.kinds.retain(|kind| !kinds.contains(kind));
@@ -176,8 +180,8 @@ impl Search<'_> {
         kept
     }
 
-    /// Replaces "keep this whole kind" by the list of the kind's decisions in the current run, unless there are too
-    /// many. The run stays the same.
+    /// Switches from keeping every event of `kind` to keeping just those that happened in the best run so far, listed
+    /// by id. The run stays the same. Does nothing if there are too many.
     fn close(&mut self, kind: Kind) {
         let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
         if self.best.taken.count(|other| other == kind) <= most {
@@ -185,8 +189,8 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the candidates, each with up to `variants` sets of random timeouts. Adopts the first that fails in the
-    /// same way as the smallest run so far, and returns its index.
+    /// Replays `candidates` until one reproduces the failure, makes that one the new smallest run, and returns its
+    /// index. Each candidate is tried with up to `variants` sets of random timeouts.
     fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
         let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
         let step_limit = self.best.steps + self.best.steps / 4 + STEP_SLACK;
@@ -221,8 +225,8 @@ impl Search<'_> {
         }
     }
 
-    /// Finds a decision whose removal makes the run pass. It tries the last faults and preemptions first, which are the
-    /// likeliest causes: an early one may only decide who leads.
+    /// Finds one event, such as a fault, without which the failing run passes. It tries the last faults and preemptions
+    /// first, which are the likeliest causes: an early one may only decide who leads.
     fn neighbour(&mut self) -> Option<Name> {
         let mut names: Vec<Name> =
             self.best.taken.names.iter().rev().copied().filter(|name| self.kept.names.contains(name)).collect();

@@ -12,7 +12,8 @@ use crate::world::recorder::fields_of;
 const THREADS_MAX: usize = 100;
 
 impl Core {
-    /// Records the `fail` event with the `further` fields, unless the run has failed before.
+    /// Logs the run's failure as a `fail` event, with the extra fields from `further`. Does nothing if the run has
+    /// failed before.
     pub(super) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
         if self.config.record && !self.world.has_failed() && !self.world.ignores(failure) {
             let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], further()].concat();

@@ -14,7 +14,8 @@ use crate::base::ids::CallSite;
 
 /// How many samples of the threads' source lines are taken to decide whether the run is in a busy loop.
 const SAMPLES: u32 = 4000;
-/// The most source lines that a busy loop may have. They must account for `SHARE` percent of the samples.
+/// The most source lines on which a run may spend its steps and still count as a busy loop. Together they must account
+/// for `SHARE` percent of the samples.
 const PLACES: usize = 8;
 /// The percentage of the samples that must fall on the `PLACES` most frequent source lines in a busy loop.
 const SHARE: u32 = 95;
@@ -29,8 +30,8 @@ impl Core {
         }
     }
 
-    /// Counts a received message or notification as progress, which restarts the busy-loop detection if the rules say
-    /// so.
+    /// Notes that a thread has received a message or a notification. That restarts the busy-loop detection if
+    /// `Rules::messages_are_work` is on.
     #[inline]
     pub(crate) fn did_work(&self) {
         if self.config.rules.messages_are_work {
@@ -45,8 +46,8 @@ impl Core {
         self.steps.get() - self.busy_from.get() > self.config.busy_limit
     }
 
-    /// Takes a sample for the busy-loop detection, at `place` or else where the thread last stopped. Returns true if
-    /// this fails the run.
+    /// Samples a thread's source line for the busy-loop detection: `place`, or else where the thread last stopped.
+    /// Returns true if the samples now show a busy loop, which fails the run.
     #[cold]
     pub(super) fn sample_busy(&self, slot: u32, place: Option<CallSite>) -> bool {
         let (serial, last_place) = {

@@ -1,4 +1,5 @@
-//! Tracks the causes of recorded events. Each thread has a last event, which a thread that it wakes inherits.
+//! Links each recorded event to its cause. The cause is the thread's previous event, or the last event of the thread
+//! that woke it.
 //!
 //! This is done only while the run is recorded, and is never a step.
 //!
@@ -16,7 +17,8 @@ use crate::base::ids::{CallSite, Life};
 pub(crate) enum Causes<'a> {
     /// The cause is the thread's last event. The new event then becomes its last event.
     Last,
-    /// The cause is the thread's last event, which stays its last event. So the new event causes nothing.
+    /// The new event is a side note. The thread's last event causes it, and also remains the cause of the thread's next
+    /// event.
     Aside,
     /// The causes are the events with these numbers. The new event then becomes the thread's last event.
     These(&'a [u64]),
@@ -55,7 +57,7 @@ impl Core {
         self.schedule.borrow().slots.get(self.current.get() as usize).map_or(0, |thread| thread.cause)
     }
 
-    /// Sets whether the running thread's waits are left out of the record. Returns the previous setting.
+    /// Sets whether the running thread's waits are left out of the event log. Returns the previous setting.
     pub(crate) fn set_quiet(&self, quiet: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].quiet, quiet)
@@ -136,8 +138,8 @@ impl Core {
 
     // How a thread takes over another one's last event.
 
-    /// Wakes a thread, and returns whether it was still in the wait `waiter`. The running thread's last event becomes
-    /// the cause of its next one.
+    /// Wakes the thread that `waiter` names, and returns whether it was still in that wait. The waking thread's last
+    /// event becomes the cause of the woken thread's next event.
     #[inline]
     pub(crate) fn wake(&self, waiter: Waiter) -> bool {
         let mut schedule = self.schedule.borrow_mut();
@@ -150,8 +152,8 @@ impl Core {
 }
 
 impl Schedule {
-    /// Passes the last event of the thread in the slot `from` on to the thread in the slot `to`, which it has just
-    /// woken.
+    /// Makes the last event of the waking thread (slot `from`) the cause of the next event of the woken thread (slot
+    /// `to`).
     #[cold]
     pub(super) fn pass_cause(&mut self, from: u32, to: u32) {
         let Some(waker) = self.slots.get(from as usize) else { return };
@@ -170,8 +172,8 @@ impl Schedule {
         }
     }
 
-    /// Passes the last event of the thread `from` on to the threads that it notified under a lock. It has just released
-    /// a lock, so they see its changes only now.
+    /// Updates the cause of the threads that the thread `from` has notified while it held a lock. `from` has just
+    /// released a lock, so they see its changes only now, and its latest event becomes their cause.
     #[cold]
     pub(super) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
@@ -190,8 +192,8 @@ impl Schedule {
         }
     }
 
-    /// Makes the last event of the thread `from`, which has crashed the node incarnation `life`, the cause of all that
-    /// the killed threads still do.
+    /// Makes a crash the cause of all further events of the threads that it kills. `from` is the thread that has
+    /// crashed the node incarnation `life`, and its last event is that crash.
     pub(super) fn pass_cause_to_dying(&mut self, from: u32, life: Life) {
         let cause = self.slots.get(from as usize).map_or(0, |from| from.cause);
         self.slots.iter_mut().filter(|slot| slot.life == Some(life)).for_each(|slot| slot.cause = cause);

@@ -1,4 +1,4 @@
-//! The state of a simulation, its clock, and its first failure.
+//! Holds the state of a simulation, reads its clock, and records its first failure.
 //!
 //! Fields that every step uses are in cells. The others are borrowed for a few lines at a time, and
 //! never while other code runs.
@@ -35,7 +35,7 @@ use crate::world::recorder::Recorder;
 /// The simulation id that marks a lock, channel or other object as used outside of any simulation.
 pub(crate) const OUTSIDE: u32 = 1;
 
-/// The panics that have ended threads, in a run whose rules let a `join` catch a panic.
+/// The panics that have ended threads. They are kept when the run's rules let a `join` catch a panic.
 #[derive(Default)]
 pub(super) struct Panics {
     /// The panics of the threads that nobody has joined yet, by the thread's serial number.
@@ -43,14 +43,14 @@ pub(super) struct Panics {
     pub(super) last_joined: Option<Failure>,
 }
 
-/// The samples of the busy-loop detection. It maps a thread's serial number, slot, file and line to a count and the
-/// call site.
+/// How often the busy-loop detection has seen each thread at each source line. The key is the thread's serial number,
+/// slot, file and line. The value is the count and the call site.
 pub(super) type Samples = BTreeMap<(u32, u32, &'static str, u32), (u32, CallSite)>;
 
 /// The whole state of one simulation: its clock, its threads, its scheduler and its limits.
 pub(crate) struct Core {
-    /// The id of this simulation in the process, which reveals an object that another simulation has used. It does not
-    /// affect the run.
+    /// The id of this simulation, unique in the process. It detects a lock or channel that is shared with another
+    /// simulation, and does not affect the run.
     pub(crate) id: u32,
     /// The ids of the simulations that this simulation is nested in.
     pub(super) outer: Vec<u32>,
@@ -107,7 +107,8 @@ pub(crate) struct Core {
     pub(super) busy: RefCell<Samples>,
     /// The virtual time of the next check for threads that are stuck in a wait.
     pub(super) next_check: Cell<u64>,
-    /// True while stacks are collected. A resumed thread then stores its stack in `shown_stack`, and suspends again.
+    /// True while the threads' stacks are collected for a failure report. A resumed thread then only stores its stack
+    /// in `shown_stack`, and suspends again.
     pub(super) showing_stack: Cell<bool>,
     pub(super) shown_stack: RefCell<Vec<usize>>,
     pub(super) stacks: RefCell<Vec<RawStack>>,
@@ -116,8 +117,8 @@ pub(crate) struct Core {
     /// returns.
     pub(super) drains_until: Cell<Option<(u64, u64)>>,
     pub(super) panics: RefCell<Panics>,
-    /// True if some suspended thread, perhaps the running one itself, was unwinding when the running thread was
-    /// resumed.
+    /// True if any thread was in the middle of unwinding when the running thread was last resumed. That may be the
+    /// running thread itself.
     pub(super) some_thread_unwinds: Cell<bool>,
     /// This run's private copies of the atomics that lie in statics. It maps an address to a version and the value's
     /// bits.
@@ -269,7 +270,7 @@ impl Core {
     }
 
     /// Returns the virtual time, for code that reads the system clock. Time advances by one step, so that a polling
-    /// loop ends. No other thread runs, because a clock may be read where no thread can be unwound.
+    /// loop ends. It never switches threads, because the caller may be at a point where it cannot be unwound.
     pub(crate) fn read_clock(&self) -> u64 {
         self.take_step();
         self.now.get()
@@ -292,7 +293,7 @@ impl Core {
         Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now.get()), self.current_name()) }
     }
 
-    /// Fails the run in the name of the running thread, and marks the run as over.
+    /// Fails the run, blames the running thread, and marks the run as over.
     #[track_caller]
     pub(crate) fn fail(&self, kind: FailureKind, message: String, place: Option<CallSite>) {
         let place = place.map(ToString::to_string);
@@ -303,7 +304,8 @@ impl Core {
         self.fail_with_fields(failure, Vec::new);
     }
 
-    /// Fails the run with `failure`. In a recorded run, the `fail` event also gets the `further` fields.
+    /// Fails the run with `failure`. If the run records events, its `fail` event also gets the extra fields from
+    /// `further`.
     pub(super) fn fail_with_fields(&self, failure: Failure, further: impl FnOnce() -> Vec<Field>) {
         let failure = self.first_cause(failure);
         self.record_failure(&failure, further);

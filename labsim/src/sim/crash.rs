@@ -1,4 +1,4 @@
-//! Crashes: how threads are unwound, and what their destructors may still do.
+//! Kills the threads of a crashed node by unwinding them, and limits what their destructors may still do.
 //!
 //! A crash takes effect at once: none of the node's threads takes another step of its own. Then each
 //! stack is unwound, youngest thread first, because a child may borrow from its parent's frame.
@@ -91,8 +91,8 @@ impl Core {
         }
     }
 
-    /// Unwinds one killed thread. The scheduler's main loop calls this, or another unwinding thread that needs this
-    /// thread's lock.
+    /// Unwinds the killed thread in `slot`. The caller is the scheduler's main loop, or another unwinding thread that
+    /// needs a lock which this thread holds.
     fn unwind(&self, slot: u32) {
         let fiber = self.schedule.borrow_mut().slots[slot as usize].fiber.take();
         let Some(mut fiber) = fiber else {
@@ -119,8 +119,8 @@ impl Core {
         self.schedule.borrow().holders(serial).first().copied()
     }
 
-    /// Unwinds the killed thread in `slot` early, in the middle of unwinding the running thread. Does nothing if `slot`
-    /// is alive, or is the caller.
+    /// Unwinds the killed thread in `slot` now, while the running thread is itself being unwound. Does nothing if that
+    /// thread is alive, or is the running thread.
     fn unwind_out_of_turn(&self, slot: u32) {
         let is_dead = self.schedule.borrow().slots[slot as usize].status == Status::Dying;
         if self.dying.get() && is_dead && slot != self.current.get() {
@@ -128,8 +128,8 @@ impl Core {
         }
     }
 
-    /// Handles a taken lock for a thread that must not wait, by unwinding the lock's killed holders. Returns only if
-    /// the lock may be free now.
+    /// Frees the lock `serial` for a thread that cannot block, such as an unwinding one, by unwinding the killed
+    /// threads that hold it. Returns only if the lock may be free now.
     #[cold]
     pub(crate) fn lock_while_unwinding(&self, serial: u32, place: CallSite) {
         let holders = self.schedule.borrow().holders(serial);
@@ -142,8 +142,9 @@ impl Core {
         }
     }
 
-    /// Unwinds the killed thread `serial`, whose end or initialiser the running thread needs but must not wait for.
-    /// Like [`lock_while_unwinding`](Self::lock_while_unwinding), it returns only on success.
+    /// Unwinds the killed thread `serial` now, for a running thread that needs it to finish but cannot block. The
+    /// running thread is joining it, or needs an initialiser that it runs. Like
+    /// [`lock_while_unwinding`](Self::lock_while_unwinding), it returns only on success.
     #[cold]
     pub(crate) fn await_while_unwinding(&self, serial: u32, why: WaitKind, place: CallSite) {
         let slot = self.schedule.borrow().slot_of(serial);
@@ -190,7 +191,8 @@ impl Core {
         std::mem::replace(&mut self.schedule.borrow_mut().slots[self.current.get() as usize].host, host)
     }
 
-    /// True if the running thread is inside `node::visit`, and may be unwound to abort that visit.
+    /// True if the running thread is calling a node's code directly (`node::visit`), and may be unwound to abort that
+    /// call.
     pub(crate) fn may_end_visit(&self) -> bool {
         !self.must_not_switch() && self.schedule.borrow().slots[self.current.get() as usize].visits
     }
@@ -202,15 +204,15 @@ impl Core {
         !self.must_not_switch() && !self.is_unwinding()
     }
 
-    /// Runs an observer: no other thread runs until it has returned.
+    /// Runs an observer callback, and lets no other thread run until it has returned.
     pub(crate) fn observe<R>(&self, observer: impl FnOnce() -> R) -> R {
         let outer = self.observing.replace(true);
         let _restore = OnDrop(|| self.observing.set(outer));
         observer()
     }
 
-    /// Applies what a lock's observer has done, now that the lock is released: it may have failed the run, or crashed
-    /// or paused a node.
+    /// Stops or suspends the running thread if a lock's observer callback has failed the run, or has crashed or paused
+    /// a node. This is called once the lock is released.
     pub(crate) fn settle_observed(&self, place: CallSite) {
         if self.must_not_switch() {
             return;
@@ -224,8 +226,8 @@ impl Core {
         self.stay_while_paused(place);
     }
 
-    /// Counts a call that a destructor makes while its thread unwinds, and abandons the run after too many. No other
-    /// limit would end such a loop.
+    /// Counts a call into labsim from a destructor of an unwinding thread, and abandons the run after too many. No
+    /// other limit would end a loop in such a destructor.
     #[cold]
     pub(super) fn count_unwinding(&self, place: CallSite) {
         if self.observing.get() && !self.dying.get() && !std::thread::panicking() {
@@ -260,8 +262,8 @@ impl Core {
         }
     }
 
-    /// Unwinds the running thread, which was killed, unless a panic is already under way. In that case it can simply
-    /// return from its body.
+    /// Starts to unwind the running thread, which was killed. Does nothing if a panic is already under way, because the
+    /// thread can then simply return from its body.
     pub(super) fn throw_unless_panicking(&self) {
         if !std::thread::panicking() {
             self.throw();
@@ -274,8 +276,8 @@ impl Core {
         resume_unwind(Box::new(Dying))
     }
 
-    /// Handles a wait in a thread that must not wait. It panics in an observer callback, and abandons the run in a
-    /// destructor.
+    /// Rejects a wait by a thread that cannot block. In an observer callback it panics, and in a destructor it abandons
+    /// the run.
     #[cold]
     pub(super) fn refuse_to_wait(&self, why: WaitKind, place: CallSite) -> ! {
         self.throw_if_revived(place);

@@ -1,5 +1,5 @@
-//! Decides whether a random decision (a fault, a preemption) happens, or is left out to shrink a failing run. A run
-//! from a seed alone keeps all decisions, and lists none.
+//! Decides whether a random event (a fault, a preemption) happens, or is left out to shrink a failing run. A run that
+//! starts from a seed alone keeps all such events, and lists none.
 
 use std::time::Duration;
 
@@ -10,14 +10,15 @@ use crate::base::event::Class;
 use crate::world::Decisions;
 
 impl Core {
-    /// Returns true if the random decision `name` is to happen, and false if shrinking has left it out.
+    /// Returns true if the fault or preemption `name` is to happen, and false if the shrinking of a failure left it
+    /// out.
     #[inline]
     pub(crate) fn decide(&self, name: Name, text: impl Fn() -> String) -> bool {
         self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
     }
 
-    /// Returns true if a random decision about the running thread is to happen, at its last preemption point or just
-    /// `after` it. `text` describes the decision, and follows the thread's name.
+    /// Returns false if shrinking has left out a random event of the running thread, such as a preemption. The event is
+    /// at the thread's last preemption point, or just `after` it. `text` describes it, and follows the thread's name.
     #[inline]
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
         let draws = self.draws.get();

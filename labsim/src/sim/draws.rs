@@ -10,7 +10,8 @@
 use crate::base::ids::Life;
 use crate::base::stream::{fnv1a, scramble};
 
-/// How many kinds of child threads (by name and node) a parent counts separately. Further kinds share a count.
+/// The most groups (by thread name and node) in which a thread counts the threads it spawns. Further ones share a
+/// count.
 const KINDS_MAX: usize = 64;
 
 /// One thread's stream of random numbers for scheduling.

@@ -33,7 +33,7 @@ impl Core {
         }
     }
 
-    /// Stops the run if the threads that outlive the main thread have used up their time or steps. Returns true if so.
+    /// Stops the run, and returns true, if the threads that outlive the main thread have used up their time or steps.
     #[inline]
     pub(super) fn is_drained(&self) -> bool {
         let is_over = |(nanos, steps)| self.now.get() >= nanos || self.steps.get() >= steps;
@@ -43,7 +43,8 @@ impl Core {
         }
     }
 
-    /// Reports a deadlock when no thread is ready and no timer is set, unless all have ended or only leftovers wait.
+    /// Reports a deadlock. Called when no thread is ready and no timer is set. Does nothing if all threads have ended,
+    /// or if those that wait have only outlived the main thread.
     pub(super) fn all_wait_for_ever(&self) {
         if self.drains_until.get().is_none() && self.schedule.borrow().count() > 0 {
             self.report_deadlock();

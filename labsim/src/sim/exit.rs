@@ -1,4 +1,4 @@
-//! Ends the process after a *fatal* run, which is one that the process cannot survive.
+//! Ends the process after a *fatal* run: one that the process cannot survive, such as one that calls `process::exit`.
 //!
 //! The code that started the run gets some seconds to report the failure, and ends the process with
 //! [`exit`]. If it does not, the watchdog does: that code may itself wait for a lock that the stopped
@@ -16,8 +16,8 @@ use crate::base::failure::Failure;
 /// How long the process may go on after a fatal run. See [`Outcome::fatal`](crate::Outcome::fatal).
 const END_WITHIN: Duration = Duration::from_secs(5);
 
-/// The failure report of the first fatal run, and the time left before the watchdog ends the process. The report is
-/// printed if the code that started the run does not report the failure in that time.
+/// The report of the first run that the process cannot survive, and the time left until the watchdog ends the process.
+/// The report is printed if the code that started the run does not report the failure in that time.
 static FATAL: Mutex<Option<(String, Duration)>> = Mutex::new(None);
 
 /// Releases the simulated thread that waits inside `process::exit`. `Some(code)` replaces its exit code.
@@ -44,13 +44,13 @@ pub(super) fn leave() -> Receiver<Option<i32>> {
     may_go_rx
 }
 
-/// Starts the countdown to the end of the process after a fatal run. Only the first call counts.
+/// Starts the countdown to the process's exit, after a run that the process cannot survive. Only the first call counts.
 pub(super) fn note_fatal(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
 }
 
-/// Subtracts `time` from the countdown that a fatal run has started, and ends the process at zero.
+/// Subtracts `time` from the countdown to the process's exit, if `note_fatal` has started it. Ends the process at zero.
 pub(super) fn pass(time: Duration) {
     let mut fatal = FATAL.lock();
     let Some((report, left)) = &mut *fatal else { return };

@@ -48,8 +48,8 @@ pub(super) fn is_switching() -> bool {
 
 /// The stack of one simulated thread, and where on it the thread stopped.
 pub(super) struct Fiber {
-    /// The coroutine that runs the thread. A drop would unwind it, so an unfinished one is leaked: at the end of the
-    /// process, or after a failure of the scheduler, it cannot run any more.
+    /// The coroutine that runs the thread. An unfinished one is leaked, because a drop would unwind it: at the end of
+    /// the process, or after a failure of the scheduler, it cannot run any more.
     coroutine: ManuallyDrop<Coroutine<(), (), (), DefaultStack>>,
     limit: usize,
 }

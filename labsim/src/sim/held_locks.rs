@@ -99,8 +99,8 @@ impl Core {
         }
     }
 
-    /// Asks the hazard listener whether to tolerate a risky act of the running thread, such as a wait under a lock.
-    /// Returns the message if the run must fail.
+    /// Returns `message` if a risky act of the running thread, such as a wait under a lock, must fail the run. Returns
+    /// `None` if the run's hazard listener tolerates the act.
     pub(super) fn unless_tolerated(&self, kind: HazardKind, message: String, place: CallSite) -> Option<String> {
         let node = self.host().or_else(|| self.life()).map(|life| life.node);
         let hazard = Hazard { kind, thread: self.current_name().into_owned(), node, place, message };

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, VecDeque};
 use super::slot::Held;
 use crate::base::ids::Life;
 
-/// How many acquisitions are remembered for each pair of a held and a taken lock. A thread's repeats count once, and a
-/// forgotten acquisition is remembered again when it next occurs.
+/// How often the graph remembers that one given lock was taken while another was held. A thread's repeats count once,
+/// and a forgotten acquisition is remembered again when it next occurs.
 const ACQUISITIONS_MAX: usize = 8;
 
 /// How many pairs of locks are remembered. The limit is needed because a program may create locks without end.
@@ -69,7 +69,7 @@ pub(super) struct LockOrder {
 }
 
 impl LockOrder {
-    /// Adds an acquisition. If it closes a cycle, returns all acquisitions of the cycle, this one
+    /// Adds a nested lock acquisition to the graph. If it closes a cycle, returns the cycle's acquisitions, this one
     /// first.
     pub(super) fn add(&mut self, acquisition: Acquisition) -> Option<Vec<Acquisition>> {
         let pair = (acquisition.held.serial, acquisition.taken.serial);

@@ -31,7 +31,7 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
 }
 
 impl Core {
-    /// Calls `wait`, which blocks on another run, with this OS thread temporarily outside of its simulation.
+    /// Calls `wait`, which blocks until another run lets it go on. Meanwhile this OS thread counts as not simulated.
     pub(super) fn wait_for_another<R>(&self, wait: impl FnOnce() -> R) -> R {
         let set_waiting = |waits| {
             self.pulse.waits_for_another.store(waits, Ordering::Relaxed);

@@ -38,8 +38,8 @@ impl Owner {
         self.enter(core, place, || {})
     }
 
-    /// Returns the object's serial number in the simulation `core`. Calls `reset` first if it is a static new to this
-    /// run.
+    /// Binds the object to the simulation `core`, and returns its serial number there. If the object is a static that
+    /// this run has not used yet, calls `reset` first to clear its state.
     #[inline]
     pub(crate) fn enter(&self, core: &Core, place: CallSite, reset: impl FnOnce()) -> u32 {
         if !self.is_in(core) && self.move_in(core, place) {
@@ -48,7 +48,7 @@ impl Owner {
         self.bound.load(Ordering::Relaxed) as u32
     }
 
-    /// Claims the object for the threads outside of simulations.
+    /// Binds the object to ordinary OS threads, so that a later use inside a simulation is noticed.
     #[inline]
     #[track_caller]
     pub(crate) fn outside(&self) {
@@ -91,7 +91,8 @@ impl Owner {
 }
 
 impl Core {
-    /// Waits until this run has exclusive use of statics. Returns false at once if an enclosing run has it.
+    /// Waits until this run is the only one that may use static locks and channels, and returns true. Returns false at
+    /// once if an enclosing run has that right.
     pub(crate) fn lease_statics(&self) -> bool {
         let is_outer = statics_lease::holder().is_some_and(|run| self.outer.contains(&run));
         if !is_outer {

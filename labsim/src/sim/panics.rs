@@ -50,8 +50,8 @@ impl Core {
         }
     }
 
-    /// Runs `wait` while a thread scope holds a caught panic that it will rethrow. If the run ends meanwhile, the panic
-    /// counts as unjoined.
+    /// Runs `wait`, and meanwhile keeps aside a panic that a thread scope has caught and will rethrow. If the run ends
+    /// during the wait, the panic counts as one that no thread has joined.
     pub(crate) fn holding_panic<R>(&self, wait: impl FnOnce() -> R) -> R {
         let (slot, serial) = (self.current.get() as usize, self.current_serial());
         let own = self.schedule.borrow_mut().slots[slot]

@@ -18,7 +18,8 @@ const PAUSED: u64 = 1 << 32;
 const RESUMED: u64 = 2 << 32;
 
 impl Core {
-    /// Freezes the threads of the node incarnation `life`. If the caller is one of them, returns once they are resumed.
+    /// Freezes the threads of `life`, one incarnation of a node. If the caller is one of them, returns once they
+    /// resume.
     pub(crate) fn pause(&self, life: Life, place: CallSite) {
         let is_own = self.life() == Some(life);
         self.schedule.borrow_mut().freeze(life);

@@ -1,4 +1,4 @@
-//! Charges virtual time for each step of a thread, and implements the *points* at which it may be preempted.
+//! Implements preemption points, at which a thread may lose the processor, and charges virtual time for each step.
 //!
 //! `ready.rs` decides whether the thread is preempted at a point.
 
@@ -49,8 +49,9 @@ impl Core {
         }
     }
 
-    /// Marks a free preemption point just inside either end of a critical section. Only `try_lock` can notice it, so a
-    /// quarter of the runs enable it from the start, and the others at the first `try_lock`.
+    /// Lets the scheduler preempt the running thread while it holds a lock, at no cost in virtual time. Called just
+    /// inside either end of a critical section. Only `try_lock` can notice this, so a quarter of the runs enable it
+    /// from the start, and the others at the first `try_lock`.
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {
         if self.preempts_holders.get() && self.draw(|draws| draws.below(1 << 32)) < self.share_of_points {
@@ -143,8 +144,8 @@ impl Core {
         self.suspend();
     }
 
-    /// Stalls the running thread. The stall lasts until the next timer (to race with the thread that it wakes), for the
-    /// whole remaining delay budget, or for a random time.
+    /// Stalls the running thread for some virtual time. The stall lasts until the next timer (to race with the thread
+    /// that it wakes), for the whole remaining delay budget, or for a random time.
     #[cold]
     fn delay(&self, with_lock: bool, place: CallSite) {
         let (left, to_timer) = (self.delay_left.get(), self.next_due.get().saturating_sub(self.now.get()));
@@ -225,7 +226,7 @@ impl Core {
         !self.dying.get()
     }
 
-    /// Records this thread's stack trace and suspends again, for as long as the scheduler resumes it only for that.
+    /// Stores the calling thread's stack trace for the scheduler, and suspends again. Repeats while the scheduler asks.
     #[cold]
     fn show_stack(&self) {
         while self.showing_stack.get() {

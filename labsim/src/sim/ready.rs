@@ -17,10 +17,10 @@ use crate::base::stream::scramble;
 /// The length of a *round*, for which thread priorities hold, in nanoseconds (about 130 steps). A thread that became
 /// ready in an earlier round runs first: its rank is the round's start plus a priority below this length.
 const ROUND: u64 = 1 << 17;
-/// The nanoseconds for which thread priorities hold in a run that may delay threads anyway.
+/// How long thread priorities stay the same, in nanoseconds, in a run whose scheduler may also delay threads.
 const LONG_ROUND: u64 = 1 << 20;
-/// `Scheduler::SelectiveWalk` preempts at one in this many points of the kinds that it does not focus on. Otherwise a
-/// polling thread would never yield.
+/// The odds (one in this many) that `Scheduler::SelectiveWalk` preempts at a kind of point that it does not focus on.
+/// Without such preemptions, a polling thread would never yield.
 const UNSELECTED: u64 = 64;
 /// The random-walk schedulers guess that a thread has up to `2^GUESS_BITS` steps left.
 const GUESS_BITS: u64 = 6;
@@ -117,7 +117,8 @@ impl Ready {
         Some((self.queue.peek()?.0 >> 32) as u64)
     }
 
-    /// Returns a new rank for the running thread if, after `nanos`, its time slice is over and another thread is ready.
+    /// Returns a new queue position (rank) for the running thread if it must give way after running for `nanos`. It
+    /// must if its time slice is over and another thread is ready.
     pub(super) fn after_time_slice(&self, nanos: u64) -> Option<u64> {
         let is_over = nanos > 2 * self.round_nanos && self.scheduler != Scheduler::Rate(Preemption::Never);
         self.first_rank().filter(|_| is_over).map(|first| first + 1)
@@ -132,7 +133,8 @@ impl Ready {
         }
     }
 
-    /// Gives a thread the lowest priority so far. The ranks in the second half of each round are reserved for this.
+    /// Lowers a thread's scheduling priority below that of all others. The ranks in the second half of each round (the
+    /// period for which priorities hold) are reserved for this.
     #[inline]
     pub(super) fn fall_behind(&self, scheduling: &mut SchedulingState) {
         scheduling.fallen_to = self.now.midpoint(self.round().saturating_add(self.round_nanos));

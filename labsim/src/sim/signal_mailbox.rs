@@ -13,7 +13,8 @@ use crate::base::stack::DEPTH_MAX;
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;
 
-/// How many of the [`DEPTH_MAX`] stored frames are the stack's innermost. The rest form a ring for the outermost.
+/// How many of the [`DEPTH_MAX`] stored stack frames are the innermost ones. The rest keep the outermost, as a ring
+/// buffer.
 const INNERMOST: usize = DEPTH_MAX / 2;
 
 /// Returns the index in `Trap::addresses` at which the stack frame at `depth` is stored.
@@ -26,7 +27,7 @@ const EMPTY: u32 = 0;
 /// The flag that is set in `Trap::state` while a signal handler is filling the mailbox.
 const BEING_FILLED: u32 = 1 << 8;
 
-/// The reason why a signal handler ran on a simulation's OS thread. All but `Sampled` are fatal, and leave the thread
+/// Why a signal handler ran on a simulation's OS thread. All reasons but `Sampled` are fatal, and leave the thread
 /// asleep in the handler for ever.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Caught {
@@ -101,8 +102,9 @@ impl Trap {
         }
     }
 
-    /// Claims the mailbox for a signal handler. Returns false, and the handler must store nothing, if it holds a fatal
-    /// signal, or an unread sample that `caught` may not replace.
+    /// Claims the mailbox, so that a signal handler may store a stack trace in it. Returns false if it is occupied, and
+    /// then the handler must store nothing. Only a fatal signal may replace an unread sample, and nothing replaces a
+    /// fatal signal.
     pub(super) fn begin(&self, caught: Caught) -> bool {
         let is_free = |state: u32| {
             let holds_sample = state & !BEING_FILLED == Caught::Sampled as u32;

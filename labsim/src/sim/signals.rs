@@ -131,8 +131,8 @@ extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context
 
 /// Stores the stack trace and the name of the running simulated thread for the watchdog. Runs in a signal handler.
 ///
-/// Allocates nothing, takes no lock and makes no system call, so that `errno`
-/// stays: reads thread-locals that need no initialisation, and writes atomics.
+/// Allocates nothing, takes no lock and makes no system call, so `errno` does not change. It only reads thread-locals
+/// that need no initialisation, and writes atomics.
 fn note(caught: Caught) {
     with(|core| {
         let trap = &core.pulse.trap;

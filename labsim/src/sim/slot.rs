@@ -23,7 +23,7 @@ pub(crate) enum WaitKind {
     Ready,
     /// The thread waits for the lock with this serial number.
     Lock(u32),
-    /// The thread waits to read the lock with this serial number, queued behind a waiting writer.
+    /// The thread waits for read access to the `RwLock` with this serial number, behind a waiting writer.
     BehindWriter(u32),
     /// The thread waits for a one-time initialisation, which the thread with this serial number is running.
     Once(u32),
@@ -64,8 +64,7 @@ pub(crate) struct Waiter {
     pub(super) epoch: u32,
 }
 
-/// A thread that a lock's holder has notified, with the id of the recorded event that counts as the cause of its
-/// wake-up.
+/// A thread that was notified by the holder of a lock. It comes with the id of the trace event that caused its wake-up.
 pub(super) struct Notified {
     pub(super) slot: u32,
     pub(super) serial: u32,
@@ -134,12 +133,13 @@ pub(super) struct Slot {
     pub(super) panic: Option<Box<Failure>>,
     /// Whether the thread was unwinding from a panic when it was last suspended.
     pub(super) unwinds: bool,
-    /// Whether the thread, if killed now, returns from its closure and needs no unwinding. See `crash.rs`.
+    /// Whether the thread, if killed now, can simply return from its closure, and so needs no unwinding. See
+    /// `crash.rs`.
     pub(super) returns_if_killed: bool,
     /// The thread's stack is larger than usual, and does not go back to the pool.
     pub(super) has_own_stack: bool,
     // While the run is recorded; see `causes.rs`.
-    /// The id of the thread's last recorded event, which is the cause of its next one, or 0 if there is none.
+    /// The id of the thread's latest event in the run's trace, or 0 if none. It counts as the cause of the next event.
     pub(super) cause: u64,
     /// The number that identifies the thread in the run's recorded events.
     pub(super) recorded_as: Option<u32>,

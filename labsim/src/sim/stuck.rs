@@ -21,7 +21,7 @@ use crate::base::thread_hazards::HazardKind;
 /// The interval between two checks for stuck threads, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
 
-/// A thread that was allowed to wait while it holds a lock counts as stuck after this many times `Config::stuck_after`.
+/// The factor that extends `Config::stuck_after` for a thread whose wait under a lock was tolerated.
 const SLOW_HOLDER: u64 = 2;
 
 impl Core {
@@ -113,8 +113,8 @@ impl Core {
         }
     }
 
-    /// Returns true if the lock that thread `slot` waits for has a slow holder, not a stuck one. That is so if the last
-    /// thread in the chain of waits is not blocked for ever, or only recently.
+    /// Returns true if the thread in `slot` waits for a lock whose holder is only slow, and not stuck. That is so if
+    /// the last thread in the chain of waits is not blocked for ever, or only recently.
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
         let last = *self.involved(slot).last().expect("the chain begins with `slot`");
         let holder = &self.schedule.borrow().slots[last as usize];

@@ -1,4 +1,4 @@
-//! The table of threads: the ready ones, the waiting ones, and the timers that end waits.
+//! Holds the scheduler's table of threads: the ready ones, the waiting ones, and the timers that end waits.
 //!
 //! The next thread is picked in `schedule.rs`.
 
@@ -13,7 +13,8 @@ use super::timers::{Timer, Timers};
 use crate::base::config::Config;
 use crate::base::ids::{CallSite, Life};
 
-/// Stale timers are removed when the number of timers exceeds this plus twice the number that the last removal left.
+/// Sets how many timers may pile up before those of ended waits are removed: this many, plus twice the number that the
+/// last removal left.
 const TIMERS_BEFORE_CLEARING: usize = 64;
 
 /// The scheduler's table of all threads, with the ready queue and the timers.
@@ -24,7 +25,7 @@ pub(super) struct Schedule {
     pub(super) timers: Timers,
     /// The node incarnations that are paused now.
     pub(super) paused: Vec<Life>,
-    /// How many timers were left after the last removal of stale timers.
+    /// How many timers were left when those of ended waits were last removed.
     timers_kept: usize,
     pub(super) threads_made: u32,
     pub(super) stacks: Stacks,

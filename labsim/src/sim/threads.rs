@@ -157,7 +157,8 @@ impl Core {
         text
     }
 
-    /// Appends the main thread's wait to `headline`, if a message in a channel without receivers may be its cause.
+    /// Returns the failure message `headline`, with a hint if the main thread may wait for a reply that cannot come.
+    /// That is so if it waits to receive while a channel without receivers keeps an unread message.
     pub(super) fn with_wait_for_unread(&self, headline: String) -> String {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];

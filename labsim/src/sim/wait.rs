@@ -32,7 +32,8 @@ impl Core {
         self.wait_from(self.now.get(), why, place, until)
     }
 
-    /// Waits as `wait` does, in the course of a longer wait that began at `since`.
+    /// Blocks until woken, or until the node's clock shows `until`, as part of a longer wait that began at `since`.
+    /// Returns true on a time-out.
     #[inline]
     pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_in_world(since, why, place, until.map(|until| self.when(until)))
@@ -44,7 +45,8 @@ impl Core {
         self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
     }
 
-    /// Sleeps on the global clock. If the thread is killed meanwhile, returns false instead of unwinding it.
+    /// Sleeps for `duration` on the simulation's global clock. If the thread is killed meanwhile, returns false instead
+    /// of unwinding it.
     pub(crate) fn sleep_unless_killed(&self, duration: Duration, place: CallSite) -> bool {
         let now = self.now.get();
         let set_flag =

@@ -1,4 +1,4 @@
-//! The list of threads that wait for one lock, condition or channel.
+//! Defines `WaitList`, the list of the threads that wait for one lock, condition variable or channel.
 //!
 //! An entry whose wait was ended by a time-out or a crash is recognised by its epoch, and skipped.
 //!

@@ -1,4 +1,4 @@
-//! `std::sync::mpsc` on top of the module `channel`: channels with one receiver, and with std's errors.
+//! Implements the interface of `std::sync::mpsc`, with one receiver and std's errors, on top of labsim's `channel`.
 
 use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `std::sync::Condvar` on top of the module `sync`: its waits take the guard and return it.
+//! Implements the interface of `std::sync::Condvar` on top of labsim's `sync`: a wait takes the guard and returns it.
 
 use std::panic::Location;
 use std::sync::LockResult;

@@ -1,4 +1,4 @@
-//! std's `Mutex` and `RwLock` on top of the module `sync`: locks that a panic poisons.
+//! Implements std's `Mutex` and `RwLock`, which a panic poisons, on top of labsim's `sync`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -144,7 +144,8 @@ macro_rules! lock {
         }
 
         impl<T: ?Sized> $lock<T> {
-            /// Returns a mutable reference to the value, without locking. If the lock is poisoned, it is in the error.
+            /// Returns a mutable reference to the value, without locking. If the lock is poisoned, the error holds the
+            /// reference.
             pub fn get_mut(&mut self) -> LockResult<&mut T> {
                 self.poison.check(sync::for_writing(self.inner.data.get_mut()))
             }

@@ -27,7 +27,7 @@ impl Once {
         Self(sync::Once::new())
     }
 
-    /// Runs `initialise` unless an earlier initialiser has completed, even if an earlier one has panicked.
+    /// Runs `initialise` unless an earlier initialiser has completed. An earlier one that panicked does not prevent it.
     #[track_caller]
     pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialise: F) {
         self.0.call_once_force(|state| initialise(&OnceState { poisoned: state.poisoned() }));

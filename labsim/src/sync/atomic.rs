@@ -1,4 +1,4 @@
-//! Atomics, as in `std::sync::atomic`.
+//! Provides the types of `std::sync::atomic` in a form that the simulator can schedule.
 //!
 //! In a simulation each operation is a step, and all of them are sequentially
 //! consistent: one thread runs at a time, so a weaker `Ordering` is accepted
@@ -130,7 +130,8 @@ macro_rules! atomic {
                 self.exchange(current, new, success, failure)
             }
 
-            /// Does the work of [`compare_exchange`](Self::compare_exchange), without taking a step.
+            /// Sets the value to `new` if it equals `current`, like [`compare_exchange`](Self::compare_exchange), but
+            /// cannot be preempted.
             #[inline]
             #[track_caller]
             fn exchange(

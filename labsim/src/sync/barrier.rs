@@ -1,4 +1,4 @@
-//! Barriers: threads wait until a number of them has arrived.
+//! Implements `Barrier`, at which threads wait until a given number of them have arrived.
 //!
 //! Waiting itself is in `monitor.rs`.
 

@@ -46,7 +46,7 @@ pub struct Condvar {
     pub(super) waiters: WaitList,
     /// The serial number of the mutex that the simulated waiters have released.
     lock: AtomicU32,
-    /// The waiting OS threads of a run on real threads and real time.
+    /// The threads that wait for a notification when a run uses real threads and real time, and not the simulator.
     real_waiters: real::Waiters,
     /// The condition variable for waiting threads that belong to no run, simulated or real.
     condvar: parking_lot::Condvar,
@@ -200,7 +200,8 @@ impl Condvar {
         woken
     }
 
-    /// Wakes all waiting threads. Unlike `notify_all`, it takes no step, and works even if the caller has been killed.
+    /// Wakes all waiting threads. Unlike `notify_all`, it is no preemption point, and works even if the caller was
+    /// killed.
     pub(super) fn wake_all(&self) -> usize {
         match mode() {
             Mode::Simulated => sim::with(|core| self.waiters.wake_all(core)),
@@ -233,7 +234,7 @@ impl Condvar {
         self.wait_with(&lock.inner, held, &|data| lock.end_section(data), timeout, place, None)
     }
 
-    /// Panics, as parking_lot does, if threads wait here with different mutexes. Checks only under
+    /// Panics, as parking_lot does, if threads wait on this `Condvar` with different mutexes. Checks only under
     /// `Rules::caught_panics`.
     fn assert_one_lock(&self, lock: &Exclusive, place: CallSite) {
         dispatch::in_simulation(|core| {
@@ -247,7 +248,7 @@ impl Condvar {
         });
     }
 
-    /// Takes a step, and panics if this `Condvar` belongs to a different simulation than the caller.
+    /// Begins an operation on this `Condvar` with a scheduler step. Panics if it belongs to another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         dispatch::step(place);

@@ -14,7 +14,7 @@ use crate::sim;
 
 pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";
 
-/// Runs `print` with no thread switch, because it takes parking_lot's lock without the simulation knowing.
+/// Runs `print` with no switch of simulated threads. It takes parking_lot's lock, which the simulation does not see.
 pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
     if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
 }
@@ -126,7 +126,7 @@ macro_rules! ways_to_release {
                 Self::released_by(guard, drop, f)
             }
 
-            /// Releases the lock fairly while `f` runs, and takes it again afterwards.
+            /// Hands the lock to the thread that has waited longest, runs `f`, and takes the lock again.
             #[track_caller]
             pub fn unlocked_fair<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
                 Self::released_by(guard, Self::unlock_fair, f)
@@ -150,7 +150,8 @@ macro_rules! ways_to_release {
 }
 pub(super) use ways_to_release;
 
-/// Defines the `map` methods that turn a `$guard` into a `$mapped`. `$guard` must have `parts` and `of_parts`.
+/// Defines the `map` methods, which narrow a `$guard` to a `$mapped` guard for a part of the data. `$guard` must have
+/// the functions `parts` and `of_parts`.
 macro_rules! ways_to_map {
     ($guard:ident -> $mapped:ident $(, $mut:tt)?) => {
         impl<'a, T: ?Sized> $guard<'a, T> {

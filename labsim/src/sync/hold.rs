@@ -45,8 +45,8 @@ pub struct MappedGuard<'a, D> {
 }
 
 impl<'a> LockRequest<'a> {
-    /// Takes the lock within `timeout`. `lock` takes the underlying parking_lot lock, at once or within a given time.
-    /// `reset` restores the initial data of a static.
+    /// Takes the lock within `timeout`, and returns its guard. The closure `lock` takes the underlying parking_lot
+    /// lock, at once or within a given time. `reset` restores the initial data if the lock is a static.
     #[inline]
     #[track_caller]
     pub(super) fn take<D>(
@@ -106,7 +106,7 @@ impl<'a> LockRequest<'a> {
         Some(hold)
     }
 
-    /// Returns true if the lock's current holders would block this request. On OS threads, `outside` gives the answer.
+    /// Returns true if the lock's current holders would block this request. Outside a simulation, returns `outside()`.
     #[track_caller]
     pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
         let place = Location::caller();
@@ -136,7 +136,8 @@ fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
 }
 
 impl Hold<'_> {
-    /// Releases the lock with no preemption point. Returns where it was taken, unless it is still held reentrantly.
+    /// Releases the lock without letting another thread run. Returns the call site that took it, or `None` if the lock
+    /// is reentrant and still held.
     #[inline]
     pub(super) fn release(&mut self, core: &Core, is_fair: bool) -> Option<CallSite> {
         match self.0.take()? {

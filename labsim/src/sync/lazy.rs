@@ -106,7 +106,7 @@ impl<T> OnceLock<T> {
         std::mem::take(self).into_inner()
     }
 
-    /// Consumes the lock and returns the value.
+    /// Consumes the `OnceLock`, and returns its value if it is initialised.
     pub fn into_inner(self) -> Option<T> {
         self.0.state.value.into_inner()
     }

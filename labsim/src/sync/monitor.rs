@@ -24,7 +24,7 @@ impl<S> Monitor<S> {
         Self { state: parking_lot::Mutex::new(state), changed: Condvar::new() }
     }
 
-    /// Takes a step, and panics if the monitor belongs to a different simulation than the caller.
+    /// Begins an operation on the monitor with a scheduler step. Panics if the monitor belongs to another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         self.changed.enter(place);
@@ -35,8 +35,8 @@ impl<S> Monitor<S> {
         f(&mut self.state.lock())
     }
 
-    /// Calls `decide` on the state until it returns `Ok`, and waits for a change after each `Err`, which says why.
-    /// `decide` may change the state, and must not call a student's code.
+    /// Blocks until `decide` returns `Ok` for the state, and returns that value. An `Err` names the reason to wait, and
+    /// the thread tries again after the next change. `decide` may change the state, and must not call a student's code.
     pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, WaitKind>) -> R {
         if mode() == Mode::Simulated {
             return sim::with(|core| {
@@ -73,7 +73,8 @@ impl<S> Monitor<S> {
         wait_in(&self.changed.waiters, core, why, place, None);
     }
 
-    /// Wakes all waiters to check the state again. It works in a killed thread too, so that others learn of its death.
+    /// Wakes all waiters, so that they check the state again. Even a killed thread can call this, so others learn of
+    /// its death.
     pub(super) fn wake_all(&self) {
         self.changed.wake_all();
     }

@@ -22,7 +22,7 @@ type Show<T> = Box<dyn FnMut(&T, &Watch) + Send>;
 struct Observer<T: ?Sized> {
     /// The observer's callback. Its lock is never contended, since only the holder of the mutex calls it.
     show: parking_lot::Mutex<Show<T>>,
-    /// The handle through which the callback publishes values, on behalf of the node that created the mutex.
+    /// The handle through which the mutex's observer publishes values to listeners, in the name of the mutex's node.
     watch: Watch,
     /// Whether a thread was killed while it held the lock, so that the data may be half changed.
     is_half_done: AtomicBool,
@@ -48,7 +48,8 @@ pub(crate) struct Unobserved<T: ?Sized> {
     pub(crate) data: parking_lot::Mutex<T>,
 }
 
-/// The guard of a held mutex. It is `None` while the thread waits on a `Condvar`, and stays so if it dies there.
+/// The guard of a held mutex. It is `None` while the thread waits on a `Condvar`, or if the thread is killed in that
+/// wait.
 pub(crate) type Locked<'a, T> = Option<MappedGuard<'a, parking_lot::MutexGuard<'a, T>>>;
 
 impl<T> Unobserved<T> {

@@ -49,8 +49,8 @@ impl Initialisation {
         self.peek()
     }
 
-    /// Waits until an initialiser has returned. If one has panicked, keeps waiting if `retries` is set, and else
-    /// panics.
+    /// Waits until an initialiser has returned. If one has panicked, panics too, unless `retries` allows another
+    /// attempt.
     #[track_caller]
     pub(super) fn wait(&self, retries: bool) {
         self.0.enter(Location::caller());
@@ -141,8 +141,8 @@ impl Once {
         self.progress().run(false, Location::caller(), |_| initialise());
     }
 
-    /// Runs `initialise` like [`call_once`](Self::call_once), but also after an earlier one has panicked. Its argument
-    /// says whether one has.
+    /// Runs `initialise` unless an initialiser has completed. Unlike [`call_once`](Self::call_once), it also does so
+    /// after an earlier one has panicked, and tells `initialise` whether one has.
     #[track_caller]
     pub fn call_once_force(&self, initialise: impl FnOnce(OnceState)) {
         self.progress().run(true, Location::caller(), initialise);

@@ -1,4 +1,4 @@
-//! Read-write locks: many readers or one writer.
+//! Implements `RwLock`, which admits many readers or one writer, and its guards.
 //!
 //! `rwlock_state.rs` decides which simulated threads get the lock.
 

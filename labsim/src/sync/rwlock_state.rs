@@ -208,7 +208,7 @@ impl Shared {
     }
 
     /// Wakes the readers or the writer that may take the lock next. Waking too many is harmless, since each tries
-    /// again. But while any thread waits, another one must hold the lock or be about to try.
+    /// again. Waking too few is not: while any thread waits, another one must hold the lock or be about to try.
     fn pass_on(&self, core: &Core, was_written: bool) {
         let state = self.state();
         if state.is_written {

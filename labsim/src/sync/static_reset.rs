@@ -46,7 +46,8 @@ pub(super) enum Reset {
 }
 
 impl Reset {
-    /// Notes a reset for the report of a later failure, or fails the run if the reset was refused.
+    /// Acts on the attempt to reset a static. A refusal fails the run, and a reset is noted for a later failure's
+    /// report.
     pub(super) fn report(self, core: &Core, place: CallSite) {
         match self {
             Self::Unneeded => {}
@@ -69,8 +70,8 @@ static WORDS: Mutex<BTreeMap<usize, History>> = Mutex::new(BTreeMap::new());
 /// Whether any run has used a static lock or atomic. While none has, stores outside of simulations are not tracked.
 static IS_IN_USE: AtomicBool = AtomicBool::new(false);
 
-/// Notes a store into a lock's data or an atomic. If the object is a static and the caller is outside of a simulation,
-/// the next run takes the object's value as the initial one, even if the store has not changed the value.
+/// Notes a write to a lock's data or an atomic, so that later runs can start from the new value. This applies only if
+/// the object is a static and the caller is outside of a simulation, and even if the write has not changed the value.
 #[inline]
 pub(super) fn note_store<T: ?Sized>(object: *const T) {
     #[cold]
@@ -86,7 +87,7 @@ pub(super) fn note_store<T: ?Sized>(object: *const T) {
     }
 }
 
-/// Returns `data` unchanged, and notes the mutable access as a store in case the data is in a static.
+/// Returns `data` unchanged. If it is in a static, notes that it may be written, which can change its initial value.
 #[inline]
 pub(crate) fn for_writing<T: ?Sized>(data: &mut T) -> &mut T {
     // Data without a size may have the address of another static.
@@ -115,8 +116,8 @@ pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) ->
     refuse_if_used(Some(guard))
 }
 
-/// Refuses the reset of a static lock whose data cannot be copied, if an earlier run has used it and its size is not
-/// zero.
+/// Returns `Refused` if an earlier run has used this static lock, whose data cannot be copied and so cannot be reset.
+/// Data of size zero needs no reset.
 pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
     fn was_used(address: usize) -> bool {
         IS_IN_USE.store(true, Ordering::Relaxed);
@@ -133,8 +134,8 @@ struct InitialData<T> {
     has_pointer: bool,
 }
 
-/// Lock data that can be restored from a saved copy. The method is not generic, so that it is compiled here and not in
-/// each crate with a lock.
+/// The data of a static lock, which can be reset to a saved copy. The method is not generic, so that it is compiled in
+/// labsim and not in each crate with a lock.
 trait Resettable {
     fn reset(&mut self) -> Reset;
 }

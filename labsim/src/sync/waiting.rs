@@ -1,4 +1,4 @@
-//! Helpers that block a simulated thread in a wait list, or until it gets a lock, with an optional time-out.
+//! Blocks a simulated thread until it is woken or gets a lock, with an optional time-out.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -43,7 +43,8 @@ impl Timeout {
     }
 }
 
-/// A guard for an entry in a wait list. If its thread is woken but dies before it runs, the drop wakes another waiter.
+/// A guard for a thread's entry in a wait list. If the thread is woken but dies before it runs, the guard's drop wakes
+/// another waiter.
 pub(super) struct Chosen<'a> {
     list: &'a WaitList,
     core: &'a Core,
@@ -56,7 +57,8 @@ impl<'a> Chosen<'a> {
         Self { list, core, waiter: list.add(core) }
     }
 
-    /// Ends the wait normally, so that no other waiter is woken in its place. Removes the list entry after a time-out.
+    /// Disarms the guard after a normal end of the wait, so that it wakes no other waiter. Removes the list entry after
+    /// a time-out.
     pub(super) fn settle(self, timed_out: bool) {
         if timed_out {
             self.list.remove(self.waiter);
@@ -82,7 +84,7 @@ pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSi
     chosen.settle(timed_out);
 }
 
-/// Takes the lock `serial` by calling `try_take` and `wait` in turn. Returns false if `timeout` expires first.
+/// Takes the lock numbered `serial`: calls `try_take`, and `wait` after each failed try. Returns false on a time-out.
 #[inline]
 pub(super) fn take(
     core: &Core,

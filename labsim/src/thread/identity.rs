@@ -11,11 +11,12 @@ use crate::base::mode::{Mode, mode};
 use crate::real;
 use crate::sim::{self, ThreadKey};
 
-/// Marks the types of [`thread`](crate::thread), where each thread has a name.
+/// The type parameter that marks a thread handle as from [`thread`](crate::thread), where each thread has a name.
 #[derive(Clone, Copy, Debug)]
 pub struct Named;
 
-/// Marks the types of [`std_like::thread`](crate::std_like::thread), where a name is optional.
+/// The type parameter that marks a thread handle as from [`std_like::thread`](crate::std_like::thread), where a name is
+/// optional.
 #[derive(Clone, Copy, Debug)]
 pub struct Unnamed;
 

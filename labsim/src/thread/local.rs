@@ -57,7 +57,8 @@ impl<T> LocalKey<T> {
         self.try_with(f).expect(DESTROYED)
     }
 
-    /// Calls `f` with this thread's value, or returns an error where [`with`](Self::with) would panic.
+    /// Calls `f` with this thread's value. Unlike [`with`](Self::with), returns an error if the value is already
+    /// destroyed.
     pub fn try_with<F: FnOnce(&T) -> R, R>(&'static self, f: F) -> Result<R, AccessError> {
         self.access(self.make, f)
     }
@@ -71,8 +72,8 @@ impl<T> LocalKey<T> {
         Ok(f(value.downcast_ref().expect("a key has one type")))
     }
 
-    /// Initialises this thread's cell with `begin(value)` or, if it exists already, writes `value` into it with
-    /// `store`.
+    /// Sets this thread's cell to `value`. `begin` creates the cell if there is none yet, and `store` overwrites it
+    /// otherwise.
     #[track_caller]
     fn begin_or<V>(&'static self, value: V, begin: fn(V) -> T, store: fn(&T, V) -> V) {
         let value = Cell::new(Some(value));

@@ -253,7 +253,8 @@ impl<N> Scope<'_, '_, N> {
         waited
     }
 
-    /// Unwinds the scope's remaining threads after the calling thread was killed. Most are gone already, being younger.
+    /// Unwinds the scope's remaining threads after the calling thread was killed. Usually none is left, since a crash
+    /// unwinds the youngest threads first.
     fn unwind_children(&self, place: CallSite) {
         let children = self.children.lock().clone();
         sim::with(|core| core.unwind_children(&children, place));
@@ -291,8 +292,8 @@ struct Child {
 }
 
 impl Child {
-    /// Runs the closure, and then drops `running`, after which the scope may end. References in a function's arguments
-    /// must stay valid until it returns, so the drop is here, where the closure's borrows are behind a box.
+    /// Runs the thread's closure, and then lets its scope end by dropping `running`. References in a function's
+    /// arguments must stay valid until it returns, so the drop is here, where the closure's borrows are behind a box.
     fn run(self) {
         let Child { body, running } = self;
         body();

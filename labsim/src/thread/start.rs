@@ -78,8 +78,8 @@ impl<N> Builder<N> {
         self.start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
-    /// Starts the thread in the node incarnation `life`, to begin after at least `delay`. If the node is down, it never
-    /// runs.
+    /// Starts the thread on `life`, one incarnation of a node, after at least `delay`. If the node is down, the thread
+    /// never runs.
     pub(crate) fn start<T: Send + 'static>(
         self,
         life: std::result::Result<Option<Life>, Down>,
@@ -150,8 +150,8 @@ pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnO
     Box::new(move || std::hint::black_box(body()))
 }
 
-/// Takes the simulation step of a spawn, and returns the random delay before the new thread starts. Returns `None` if
-/// its node has crashed, or the caller was killed.
+/// Returns the random delay before a new thread starts, after a scheduler step for the spawn. Returns `None` if the
+/// thread's node has crashed, or the caller was killed.
 fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> {
     dispatch::step(place);
     if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {

@@ -36,7 +36,8 @@ fn update<V: Default, R>(files: &mut BTreeMap<String, V>, name: &str, change: im
 }
 
 impl DiskEntry {
-    /// Applies `change` to a file, which must leave its first `kept` bytes alone. Returns the length before and after.
+    /// Modifies `file` with `change`, and returns its old and new length. `change` must leave the first `kept` bytes
+    /// alone.
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
         let (before, after) = update(&mut self.files, file, |content| {
             let before = content.len();

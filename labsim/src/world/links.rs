@@ -18,8 +18,8 @@ pub(crate) struct LinkTable {
     /// Whether any link was ever changed. While none was, `entries` need not be locked or read.
     touched: AtomicBool,
     entries: Mutex<BTreeMap<(NodeId, NodeId), LinkEntry>>,
-    /// The object that held-back messages wait on. Its type is erased, since this layer must not depend on the locks in
-    /// it.
+    /// The lock and condition variable on which messages wait while a link holds them back. The type is erased, since
+    /// this layer must not depend on labsim's locks.
     pub(crate) gate: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 

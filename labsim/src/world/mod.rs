@@ -1,5 +1,5 @@
-//! Defines `World`, the state of one simulated or real run: nodes, links, disks, notes, watchers, events and first
-//! failure.
+//! Defines `World`, the shared state of one simulated or real run. It holds the nodes, links, disks, notes, watchers,
+//! events and the first failure.
 //!
 //! Each table has its own lock, which is held for a few instructions, and never while other code
 //! runs: values to drop and functions to call are taken out first. In a simulation these locks are
@@ -34,18 +34,18 @@ pub(crate) mod nodes;
 pub(crate) mod recorder;
 pub(crate) mod watchers;
 
-/// The values of any type that make up the environment of a run or of the process, newest last.
+/// The settings, of any type, that `environment::set` has stored for a run or for the process, newest last.
 pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 
 const REMARKS_KEPT: usize = 4;
 
-/// The most statics that a failure names among those that were reset for the run.
+/// A failure report names at most this many of the statics that were reset for the run.
 const STATICS_NAMED: usize = 3;
 
 /// How long the end of a run waits for a table's lock before it leaves that table out of the outcome.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
 
-/// The random decisions (faults, preemptions) that a shrunk run allows, and those that it has taken so far.
+/// The faults and preemptions that a run may have while a failure is being shrunk, and those that it has had so far.
 #[derive(Debug)]
 pub(crate) struct Decisions {
     pub(crate) kept: Kept,
@@ -63,7 +63,8 @@ pub(crate) struct World {
     pub(crate) notes: Mutex<VecDeque<Note>>,
     pub(crate) watchers: Mutex<WatchTable>,
     pub(crate) environment: Values,
-    /// The random decisions that shrinking allows this run. It is unset if the run follows its seed alone.
+    /// The faults and preemptions that this run may have while a failure is being shrunk. Unset if it follows its seed
+    /// alone.
     pub(crate) decisions: OnceLock<Arc<Decisions>>,
     /// The recorder of the run's events, which is switched on only in a recorded simulation.
     pub(crate) record: Mutex<Recorder>,
@@ -127,7 +128,7 @@ impl World {
         }
     }
 
-    /// Returns true if the node of `life` is up and has not restarted since, so that its actions still count.
+    /// Returns true if `life` is its node's running incarnation: the node has not crashed or restarted since.
     pub(crate) fn is_current(&self, life: Life) -> bool {
         self.nodes.lock().is_current(life)
     }

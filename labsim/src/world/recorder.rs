@@ -1,4 +1,4 @@
-//! Keeps events until the run is over, and drops some if there are too many.
+//! Collects the events of a run for its trace, and drops the least important ones if there are too many.
 //!
 //! There is a limit. When there are a quarter more events than that, the oldest details are
 //! dropped, then the oldest of the rest, but never milestones: the rest shows the end of the run in
@@ -27,12 +27,12 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// Creates a recorder that keeps at most `limit` events, apart from milestones.
+    /// Creates a recorder that keeps at most `limit` events. Events of the class `Milestone` are kept even beyond that.
     pub(crate) fn new(limit: usize) -> Self {
         Self { is_on: true, limit, drop_at: limit + limit / 4, ..Self::default() }
     }
 
-    /// Adds a thread's name to the record, and returns the index by which events refer to it.
+    /// Adds a thread's name to the run's trace, and returns the index by which events refer to the thread.
     pub(crate) fn add_thread(&mut self, thread: ThreadName) -> u32 {
         self.threads.push(thread);
         self.threads.len() as u32 - 1
@@ -102,7 +102,8 @@ impl Recorder {
         });
     }
 
-    /// Takes the record of a finished run, and adds an event for `failure` if the run has not recorded one itself.
+    /// Takes out the recorded events of a finished run. Adds an event for `failure` if the run has not recorded one
+    /// itself.
     pub(crate) fn take(&mut self, failure: Option<&Failure>) -> Record {
         if !self.is_on {
             return Record::default();

@@ -11,7 +11,7 @@ use super::run;
 /// If a program has at most this many possible outcomes, the simulations are expected to reach every one.
 const FEW: usize = 8;
 
-/// The limits on model states, seeds and OS-thread runs for checking one program.
+/// How much work to spend on one test program: limits on the model's states, on seeds and on runs on OS threads.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Effort {
     /// The most model states to explore. A program with more states is skipped.
@@ -44,7 +44,7 @@ pub(crate) struct Tally {
     pub(crate) at_points: u64,
     /// The number of outcomes that some simulation produced.
     pub(crate) simulated: u64,
-    /// The number of simulated outcomes that need a thread switch where the model has no preemption point.
+    /// The number of outcomes that a simulation produced although the model has no preemption point that allows them.
     pub(crate) beyond_points: u64,
     /// The number of outcomes that the model allows for programs that cannot deadlock.
     pub(crate) possible_on_os: u64,
@@ -54,7 +54,7 @@ pub(crate) struct Tally {
     pub(crate) on_os_between_points: u64,
     /// The number of OS-thread outcomes that a simulation could produce, but no seed did.
     pub(crate) missed: u64,
-    /// Descriptions of the outcomes that no seed produced, in programs that have only a few outcomes.
+    /// Descriptions of the possible outcomes that no seed produced. Only programs with few outcomes are covered.
     pub(crate) unreached: Vec<String>,
     /// The number of programs for which the seeds produced every outcome that a simulation can have.
     pub(crate) complete: u64,
@@ -124,7 +124,8 @@ pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> R
     Ok(())
 }
 
-/// Runs `program` on OS threads, plain and under `run_real`, and returns its outcomes. Fails on one not in `possible`.
+/// Runs `program` on OS threads, plain and under `run_real`, and returns its outcomes. One outside `possible` is an
+/// error.
 fn run_on_os(
     program: &Arc<Program>,
     effort: Effort,
@@ -143,7 +144,8 @@ fn run_on_os(
     Ok(on_os)
 }
 
-/// Shrinks a program that disagrees with the model for as long as it still does. Returns it and the disagreement.
+/// Shrinks a test program that disagrees with the model. Returns the smallest one that still does, and its
+/// disagreement.
 pub(crate) fn smallest(mut program: Program, mut difference: String, effort: Effort) -> (Program, String) {
     // A difference may be rare: each candidate gets all of the seeds. What they
     // do not reach is no difference.

@@ -1,5 +1,5 @@
-//! Programs whose outcomes were counted by hand: the model must have as many, and the seeds must
-//! reach them all.
+//! Tests the model and the simulator against small programs whose outcomes were counted by hand. The model must have as
+//! many outcomes, and the seeds must reach them all.
 
 use super::check::{Effort, Tally, examine};
 use super::model::{Grain, explore};

@@ -20,8 +20,8 @@ use super::run;
 /// Enough seeds to reach every outcome, since each of these programs has only a few.
 const SEEDS: u64 = 1000;
 
-/// A test case of an interleaving that simulations miss: its name, the operations of the main thread and of another,
-/// and the results that main gets by running between two of the other's.
+/// A test case for an interleaving that simulations miss. It holds a name, the main thread's operations, the other
+/// thread's operations, and the results that main gets by running between two of the other's.
 type Hidden = (&'static str, &'static [Op], &'static [Op], [Ret; 2]);
 
 /// Pairs of operations between which a simulated thread is never preempted, though an OS thread can be.

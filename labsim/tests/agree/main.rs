@@ -81,7 +81,8 @@ const SIMULATED_PERCENT_MIN: u64 = 60;
 /// do.
 const MISSED_PERCENT_MAX: u64 = 3;
 
-/// How many outcomes of few-outcome programs the seeds may miss, per 100 programs. Seeds seldom starve a thread.
+/// How many possible outcomes the seeds may miss per 100 programs, counting only programs with few outcomes. Some are
+/// missed because seeds seldom starve a thread.
 const UNREACHED_PERCENT_MAX: u64 = 2;
 
 fn number(variable: &str, otherwise: u64) -> u64 {

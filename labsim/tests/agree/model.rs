@@ -1,4 +1,4 @@
-//! A model checker that lists every outcome of a test program, from the documented meaning of its operations alone.
+//! Lists every outcome that a test program may have, using only the documented meaning of its operations.
 //!
 //! The model is a set of states and of steps between them, and [`explore`]
 //! follows every one. There is no time in it: a time-out may pass at any moment

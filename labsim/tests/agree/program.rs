@@ -27,7 +27,8 @@ use proptest::sample::select;
 /// The index of the main thread, which starts the others.
 pub(crate) const MAIN: usize = 0;
 
-/// The most operations that a thread keeps from its script, not counting spawns and unlocks.
+/// The most operations in one thread of a generated test program, not counting spawns, unlocks and the clean-up at its
+/// end.
 const OPS_MAX: usize = 5;
 
 /// How many locks, how many channels and how many atomics a test program has.
@@ -66,7 +67,7 @@ pub(crate) enum Op {
     DropReceiver(usize),
 
     Load(usize),
-    /// Stores the number from [`Program::mark`] in an atomic word.
+    /// Stores a value that identifies this operation (see [`Program::mark`]) in the atomic with this index.
     Store(usize),
     CompareExchange(usize),
     FetchAdd(usize),
@@ -115,7 +116,8 @@ impl Program {
         Self { threads: threads.collect(), capacities }
     }
 
-    /// Returns candidates for shrinking: the program without its last thread, one operation, or one channel's bound.
+    /// Returns smaller variants of the program, for shrinking. Each lacks the last thread, one operation, or a
+    /// channel's bound.
     pub(crate) fn smaller(&self) -> impl Iterator<Item = Program> + use<> {
         let Program { threads, capacities } = self;
         let mut smaller = Vec::new();
@@ -159,9 +161,9 @@ impl Program {
     }
 }
 
-/// What a thread holds, has dropped and has spawned at one position in its script.
+/// Tracks what a thread has locked, dropped and spawned so far, to tell which of its next operations are valid.
 struct Scope {
-    /// For each lock, whether the thread may be holding it here.
+    /// For each lock, whether the thread may be holding it at this position in its list of operations.
     held: [bool; EACH],
     senders_gone: [bool; EACH],
     receivers_gone: [bool; EACH],
@@ -169,7 +171,8 @@ struct Scope {
     unjoined: Vec<usize>,
 }
 
-/// Makes a thread's `script` well-formed: drops invalid operations, and adds missing spawns, unlocks, drops and joins.
+/// Turns a thread's random operations (`script`) into valid ones. It removes those that are not allowed, and adds
+/// missing spawns, unlocks, drops and joins.
 fn complete(thread: usize, threads: usize, script: &[Op], capacities: &[Option<usize>; EACH]) -> Vec<Op> {
     let others: Vec<usize> = if thread == MAIN { (1..threads).collect() } else { Vec::new() };
     let mut scope = Scope {

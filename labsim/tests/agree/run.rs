@@ -20,8 +20,8 @@ use super::program::{EACH, MAIN, Op, Outcome, Program, Ret};
 /// The step limit of a simulation, which is more than any test program needs.
 const STEPS_MAX: u64 = 10_000;
 
-/// The time-outs used in simulations, where a step takes about 1 us. Some expire at once, some mid-program, and one
-/// never.
+/// The time-outs of simulated test programs, in microseconds. A step takes about one, so some expire at once, some
+/// mid-program, and one never.
 const SIMULATED_TIMEOUTS_US: [u64; 8] = [0, 1, 2, 4, 8, 16, 40, 10_000];
 
 /// Time-outs on OS threads. Short, since they take real time.

@@ -135,7 +135,7 @@ fn waiters_are_woken_in_every_order() {
     assert_eq!(orders.len(), 6, "only {orders:?}: a program that relies on one order is not caught");
 }
 
-/// A race between two threads ends in the same way whether or not other threads have run before.
+/// Shows that a race between two threads mostly ends in the same way whether or not other threads have run before.
 #[test]
 fn threads_keep_their_choices_if_others_are_taken_out() {
     let race = |others: usize| {

@@ -19,8 +19,7 @@ fn kinds(file: &RunFile) -> Vec<Kind> {
     file.story.iter().map(|decision| decision.name.kind()).collect()
 }
 
-/// Returns a counter that three threads increment 30 times in all. Reads and writes lock separately, so updates can be
-/// lost.
+/// Lets three threads increment a counter 30 times in all, and returns it. The code has a race that can lose updates.
 pub(super) fn sum() -> u32 {
     let sum = Mutex::new(0);
     let add = |_| {
@@ -103,7 +102,7 @@ fn other_random_numbers_may_stand_in_for_a_decision() {
     assert!(files.iter().all(|file| file.story.is_empty()) && files.iter().any(|file| file.kept.variant > 0));
 }
 
-/// A fake `Runner` for shrinking, whose run has 150 message losses and fails if three particular ones are kept.
+/// A fake `Runner` for tests of shrinking. Its run has 150 lost messages, and fails if three particular losses remain.
 struct Losses {
     width: usize,
     trials_left: usize,

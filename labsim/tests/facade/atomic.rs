@@ -1,4 +1,4 @@
-//! Tests the atomics: what each operation returns, and that each operation is a step.
+//! Tests the atomics: what each operation returns, and that a thread can be preempted at each one.
 
 use labsim::sync::Arc;
 use labsim::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, AtomicU64, AtomicUsize, Ordering::SeqCst};

@@ -16,8 +16,7 @@ struct Waiters {
 
 #[derive(Default)]
 struct Shared {
-    /// How many threads have begun to wait. Their waits release this mutex, so whoever locks it knows that they do
-    /// wait.
+    /// How many threads have begun to wait. A thread holds this mutex until it waits, so the count is never ahead.
     begun: Mutex<usize>,
     called: Condvar,
     woken: AtomicUsize,
@@ -50,7 +49,8 @@ impl Waiters {
     }
 }
 
-/// Runs `scenario` in simulations and on plain OS threads. Unlike under `run_real`, waits there are never interrupted.
+/// Runs the test body `scenario` in simulations and on plain OS threads. It skips `run_real`, where waits can be
+/// interrupted.
 fn in_simulations_and_outside(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     scenario();
@@ -242,7 +242,7 @@ fn a_time_out_does_not_swallow_a_notification() {
     });
 }
 
-/// Shows that notifiers and waiters on OS threads count the same wake-ups, though time-outs race with notifications.
+/// Shows that on OS threads the notifier reports as many wake-ups as the waiter sees, even if they race with time-outs.
 #[test]
 fn real_waiters_and_notifiers_count_the_same_wake_ups() {
     const WAITS: usize = 5_000;

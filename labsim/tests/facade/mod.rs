@@ -53,7 +53,7 @@ use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Failure, FailureKind, run_real, simulate};
 
-/// How many seeds run each scenario. They differ in the order of the threads.
+/// How many seeds each test body is simulated with. The seeds differ in the order of the threads.
 const SCENARIO_SEEDS: u64 = 50;
 
 /// How many seeds are searched for a bug that some of them must show.
@@ -68,21 +68,21 @@ const LONG: Duration = Duration::from_secs(60);
 /// The tolerance for virtual times, which covers the cost of a few simulation steps.
 const STEPS: Duration = Duration::from_micros(500);
 
-/// Runs `scenario` in simulations, under `run_real`, and on plain OS threads.
+/// Runs the test body `scenario` in simulations, under `run_real`, and on plain OS threads.
 #[track_caller]
 fn everywhere(scenario: impl Fn() + Clone + Send + 'static) {
     in_both_worlds(scenario.clone());
     scenario();
 }
 
-/// Runs `scenario` in simulations and under `run_real`.
+/// Runs the test body `scenario` in simulations, and on OS threads under `run_real`.
 #[track_caller]
 fn in_both_worlds(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     in_a_real_world(scenario);
 }
 
-/// Runs `scenario` in a simulation for each of `SCENARIO_SEEDS` seeds, and panics if one fails.
+/// Simulates the test body `scenario` with each of `SCENARIO_SEEDS` seeds, and panics if one fails.
 #[track_caller]
 fn in_simulations(scenario: impl Fn() + Clone + Send + 'static) {
     for seed in 0..SCENARIO_SEEDS {
@@ -91,14 +91,14 @@ fn in_simulations(scenario: impl Fn() + Clone + Send + 'static) {
     }
 }
 
-/// Runs `scenario` on OS threads under `run_real`, and panics if it fails.
+/// Runs the test body `scenario` on OS threads under `run_real`, and panics if it fails.
 #[track_caller]
 fn in_a_real_world(scenario: impl FnOnce() + Send + 'static) {
     let outcome = run_real(Config::seed(0).time_limit(LONG), scenario);
     outcome.result.unwrap_or_else(|failure| panic!("in a real world: {failure}"));
 }
 
-/// Simulates `scenario` with `seed`, and returns its failure. Panics if it passes.
+/// Simulates the test body `scenario` with `seed`, and returns its failure. Panics if it passes.
 #[track_caller]
 fn failure_of<T: Send + 'static>(seed: u64, scenario: impl FnOnce() -> T + Send + 'static) -> Failure {
     match simulate(Config::seed(seed), scenario).result {

@@ -156,8 +156,8 @@ fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
     });
 }
 
-/// Shows that a reader that is woken just as it times out passes the turn on, since no other thread would wake the
-/// writer.
+/// Shows that a waiting writer still gets the lock if a reader ahead of it is woken just as that reader times out. The
+/// reader must pass the turn on, since no other thread would wake the writer.
 #[test]
 fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
     everywhere(|| {

@@ -84,7 +84,8 @@ fn scopes_nest() {
     });
 }
 
-/// Shows that a scope can spawn many more threads than its list holds at first, with only a few alive at once.
+/// Shows that a scope can spawn many threads over time, a few at once. They outnumber the first capacity of its thread
+/// list.
 #[test]
 fn a_scope_has_room_for_many_threads() {
     everywhere(|| {

@@ -501,7 +501,8 @@ fn the_seed_picks_one_of_the_ready_operations() {
     assert_eq!(run(17), run(17));
 }
 
-/// Shows that a select that is woken for one channel, but receives from another, wakes another waiter of the first.
+/// Shows that a select passes on a wake-up that it does not use. If it is woken for one channel but receives from
+/// another, it wakes another waiter of the first.
 #[test]
 fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
     in_simulations(|| {

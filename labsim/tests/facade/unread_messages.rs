@@ -23,8 +23,8 @@ impl Drop for Message {
     }
 }
 
-/// A sender or receiver of any channel library, as a closure. It tries to send the message, or ignores it and tries to
-/// receive, and describes the result.
+/// A closure that uses one end of a channel, from any library, and describes the result. A sender tries to send the
+/// given message. A receiver ignores it, and tries to receive.
 type End = Box<dyn Fn(Message) -> String>;
 
 /// A function that makes the ends of a channel: two senders, and then one or two receivers.
@@ -65,8 +65,8 @@ macro_rules! as_in_std {
     };
 }
 
-/// Sends three messages, drops the channel's ends in permutation number `order` of 24, and returns the log. After each
-/// drop, it uses the remaining ends.
+/// Fills a channel, drops its ends one by one, and returns a log that shows when the messages were dropped. It first
+/// sends three messages, and uses the remaining ends after each drop. `order` picks one of the 24 orders of the drops.
 fn script(ends: Ends, capacity: Option<usize>, mut order: usize) -> Vec<String> {
     let (log, mut ends, mut count) = (Log::default(), ends(capacity), 0);
     let note = |line: String| log.lock().unwrap().push(line);
@@ -109,8 +109,8 @@ fn channels_like_stds_drop_messages_when_stds_do() {
     assert_same(as_in_std!(std), as_in_std!(labsim::std_like));
 }
 
-/// Drops the receiver of a full channel while three senders wait or are about to. Returns how many sends failed, and
-/// how many messages still exist while a sender does.
+/// Drops the receiver of a full channel while three senders wait or are about to. Returns the number of failed sends,
+/// and of messages that the channel has not dropped, though a sender remains.
 macro_rules! receiver_goes_before_waiting_senders {
     ($bounded:path, $capacity:expr) => {{
         let ((tx, rx), token) = ($bounded($capacity), Arc::new(()));
@@ -156,8 +156,8 @@ fn a_crash_ends_a_wait_for_room_in_a_channel_like_stds() {
     });
 }
 
-/// Shows that a hang on the reply to an unread message, which OS threads have too, is reported with the channel at
-/// fault.
+/// Shows that the failure report names the channel if a thread hangs waiting for the reply to a message that is never
+/// read. The program hangs on OS threads too.
 #[test]
 fn a_wait_for_the_reply_to_an_unread_message_fails_and_names_the_channel() {
     let made = format!("the bounded channel made at {}:{}:", file!(), line!() + 2);

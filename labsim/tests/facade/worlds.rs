@@ -1,4 +1,4 @@
-//! Tests that objects cannot cross between runs, how a run ends, and that seeds find concurrency bugs.
+//! Tests three things: that a lock or channel of one run fails in another, how a run ends, and that seeds find races.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -210,7 +210,7 @@ fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     ending();
 }
 
-/// Checks how the run ended, and that the waiting thread has ended.
+/// Asserts that the run has the failure `kind` (or none), and that its waiting thread has ended, as `gone` shows.
 #[track_caller]
 fn assert_over(scenario: &str, outcome: Outcome<()>, kind: Option<FailureKind>, gone: &mpsc::Receiver<()>) {
     let (result, seed) = (outcome.result, outcome.seed);
@@ -284,7 +284,7 @@ fn a_thread_that_waits_for_a_lock_ends_with_the_real_world() {
     assert_over("lock", outcome, None, &gone_rx);
 }
 
-/// The first failure is reported, and not its consequences.
+/// Shows that a run reports its first failure, and not the later ones that follow from it.
 #[test]
 fn a_run_reports_its_first_failure() {
     for seed in 0..SCENARIO_SEEDS {
@@ -302,7 +302,8 @@ fn a_run_reports_its_first_failure() {
 
 // Bugs that seeds find.
 
-/// Lets two threads increment a counter with separate locks for the read and the write, and returns the sum.
+/// Lets two threads increment a counter, and returns it. Each unlocks between its read and write, so an update can be
+/// lost.
 fn add_carelessly() -> u32 {
     let sum = Arc::new(Mutex::new(0));
     let add = |sum: &Mutex<u32>| {
@@ -332,7 +333,8 @@ fn no_update_is_lost_without_preemption() {
     }
 }
 
-/// Waits for a flag that another thread sets and notifies. Unless `check_under_the_lock`, the wake-up can be lost.
+/// Waits for a flag that another thread sets and announces on a `Condvar`. If `check_under_the_lock` is false, it reads
+/// the flag without the lock, so the wake-up can be lost.
 fn wait_for_flag(check_under_the_lock: bool) {
     let shared = Arc::new((Mutex::new(()), Condvar::new(), AtomicBool::new(false)));
     spawn_with("setter", &shared, move |shared| {
@@ -449,7 +451,8 @@ impl Ledger {
     }
 }
 
-/// Runs one thread for each script, and checks that no addition is lost and that messages arrive in order.
+/// Runs a random program, one thread for each list of actions. Checks that no addition is lost and messages keep their
+/// order.
 fn run_program(scripts: &[Vec<Act>]) {
     let ledger = Arc::new(Ledger::default());
     let (tx, rx) = channel::bounded(2);
@@ -510,7 +513,7 @@ fn random_programs_keep_their_invariants_and_their_hash() {
         .unwrap();
 }
 
-/// Different seeds must give different hashes, or equal hashes for equal seeds would prove little.
+/// Shows that different seeds give different run hashes. Otherwise equal hashes for equal seeds would prove little.
 #[test]
 fn another_seed_is_another_run() {
     let scripts = [vec![Act::Add(0, 1), Act::Move { from: 0 }, Act::Send], vec![Act::Send, Act::TryAdd(1, 5)]];

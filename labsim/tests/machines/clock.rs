@@ -83,7 +83,7 @@ fn every_wait_goes_by_the_clock_of_the_node() {
     }
 }
 
-/// Asserts that `wait` takes `expected` in total if `change` alters the node's clock after 400 ms.
+/// Asserts how long `wait` takes in total when `change` alters the node's clock 400 ms into the wait.
 #[track_caller]
 fn assert_takes(what: &str, wait: fn(), change: impl Fn(Node) + Send + Copy + 'static, expected: Duration) {
     for seed in 0..20 {

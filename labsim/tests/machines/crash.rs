@@ -1,4 +1,4 @@
-//! Crashes and restarts of nodes.
+//! Tests that a crash ends all threads of a node, and that a restart brings none of them back.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

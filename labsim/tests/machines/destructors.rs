@@ -1,5 +1,5 @@
-//! Tests that the destructors of crashed threads run without affecting other threads, and that a thread cannot survive
-//! a crash by catching the unwinding.
+//! Tests how a crash ends a thread: its destructors run without affecting other threads, and catching the unwinding
+//! does not keep it alive.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

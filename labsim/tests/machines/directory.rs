@@ -19,7 +19,7 @@ fn blobs(folder: &Path) -> Vec<PathBuf> {
     paths.filter(|path| path.to_string_lossy().contains("blob-")).collect()
 }
 
-/// Writes, syncs and crashes at random. Returns the contents of the files `a` and `b` after each step.
+/// Applies random writes, syncs and crashes to a disk. Returns the contents of its two files after each step.
 fn play(seed: u64, mut restart: impl FnMut() -> Disk) -> Vec<[Vec<u8>; 2]> {
     let (mut draws, mut disk, mut seen) = (Stream::new(seed, "steps", 0, 0), restart(), Vec::new());
     for step in 0..80 {

@@ -1,4 +1,5 @@
-//! Tests `watch::tolerate`, which lets a run go on after a hazard such as a wait under a lock, and `Node::visit`.
+//! Tests `watch::tolerate`, which lets a run go on after a risky act such as a wait under a lock. Also tests
+//! `Node::visit`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +13,8 @@ use crate::spawn_on;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Simulates `body` with a hazard listener that always returns `answer` (true tolerates the hazard). Returns each
-/// hazard with its source line, and the kind of the run's failure, if any.
+/// Simulates `body`, and returns its hazards (such as a wait under a lock) with their source lines, and the kind of its
+/// failure, if any. If `answer` is true, the run goes on after a hazard.
 fn tolerating(answer: bool, body: impl FnOnce() + Send + 'static) -> (Vec<(HazardKind, u32)>, Option<FailureKind>) {
     let seen = Arc::new(std::sync::Mutex::new(Vec::new()));
     let theirs = Arc::clone(&seen);

@@ -92,7 +92,7 @@ fn images_share_what_has_not_changed() {
     });
 }
 
-/// Taking a disk image is not a scheduler step, so a disk observer on another node, which must not block, can do it.
+/// Taking a disk image is not a scheduler step. So a disk observer, which must not block, can take one of any node.
 #[test]
 fn an_image_is_no_step() {
     let steps = |takes_image: bool| {

@@ -48,7 +48,7 @@ use labsim::{Config, Failure, simulate, thread};
 
 use crate::common::{MS, alone};
 
-/// How many seeds run each scenario. They differ in the order of the threads.
+/// The number of seeds with which a test body is run. Each seed orders the threads differently.
 const SEEDS: u64 = 200;
 
 /// Simulates `body` with `seed` and returns its result. Panics if the run fails.
@@ -57,14 +57,14 @@ fn run<T: Send + 'static>(seed: u64, body: impl FnOnce() -> T + Send + 'static) 
     simulate(Config::seed(seed), body).result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"))
 }
 
-/// Runs the scenario under every seed and collects the results.
+/// Simulates `scenario` once with each seed below `SEEDS`, and collects the results.
 #[track_caller]
 fn run_seeds<T: Send + 'static>(scenario: impl Fn() -> T + Send + Copy + 'static) -> Vec<T> {
     (0..SEEDS).map(|seed| run(seed, scenario)).collect()
 }
 
-/// Runs `scenario` with every seed, and asserts that at least one run returns true. A scenario returns true if it hit
-/// the race that it tests, and checks its own correctness either way.
+/// Runs `scenario` with every seed, and asserts that at least one run hits the race under test. The closure returns
+/// true if it hit that race, and makes its own assertions either way.
 #[track_caller]
 fn must_hit(scenario: impl Fn() -> bool + Send + Copy + 'static) {
     let hits = run_seeds(scenario).into_iter().filter(|hit| *hit).count();
@@ -106,7 +106,7 @@ fn failure_of<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send
     }
 }
 
-/// Crashes a new node `doomed`, and runs `destructor` while its thread `dying` unwinds.
+/// Runs `destructor` during a crash, while the thread `dying` of a new node `doomed` unwinds.
 fn at_a_crash(destructor: impl FnMut() + Send + 'static) {
     let node = Node::new("doomed");
     node.spawn("dying", move || {

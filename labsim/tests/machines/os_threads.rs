@@ -425,7 +425,8 @@ fn draws_and_fates_of_a_real_run_are_those_of_its_seed() {
 
 // Pauses.
 
-/// Asserts that a thread blocked in `wait` stays stopped while its node is paused, even after `end` ends the wait.
+/// Asserts that a thread of a paused node stays stopped even after its wait is over. The thread blocks in the closure
+/// `wait`, and the closure `end` releases it.
 fn stays_after(wait: impl FnOnce() + Send + 'static, end: impl FnOnce()) {
     let node = Node::new("paused");
     let went_on = Arc::new(AtomicBool::new(false));

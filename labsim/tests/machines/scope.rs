@@ -11,14 +11,15 @@ use labsim::{Config, FailureKind, simulate, thread};
 use super::{MS, OnDrop, SEEDS, failure, run_seeds};
 use crate::spawn_on;
 
-/// A value that scoped threads borrow. Its destructor checks that no thread still does.
+/// A stack value that scoped threads borrow. Dropping it while one of them still uses it aborts the process.
 #[derive(Default)]
 pub(crate) struct Frame {
     pub(crate) users: AtomicU32,
 }
 
 impl Frame {
-    /// Sends on `began`, and counts the calling thread as a user of this `Frame` until `wait` returns or unwinds.
+    /// Counts the calling thread as a user of this `Frame` while `wait` runs. Sends on `began` just before it calls
+    /// `wait`.
     pub(crate) fn use_while(&self, began: &Sender<()>, wait: impl FnOnce()) {
         self.users.fetch_add(1, Ordering::SeqCst);
         let _last = OnDrop(|| _ = self.users.fetch_sub(1, Ordering::SeqCst));
@@ -191,15 +192,16 @@ fn children_go_first_when_the_run_ends() {
     }
 }
 
-/// When a destructor needs a parent's lock and so forces it to unwind early, its scoped children still unwind first.
+/// In a crash, scoped threads unwind before their parent. This holds even if the parent has to unwind early, because
+/// another thread's destructor needs its lock.
 #[test]
 fn a_parent_that_is_unwound_out_of_turn_takes_its_children_first() {
     run_seeds(|| take_children_first(|| ()));
     run_seeds(|| take_children_first(thread::park));
 }
 
-/// Crashes a parent thread that holds a lock and calls `wait` in its scope, while another thread's destructor needs
-/// that lock.
+/// Crashes a node on which one thread's destructor needs a lock that the parent of scoped threads holds. The parent
+/// calls `wait` inside its scope.
 fn take_children_first(wait: fn()) {
     let node = Node::new("doomed");
     let number = Arc::new(Mutex::new(7));

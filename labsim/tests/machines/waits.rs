@@ -137,7 +137,7 @@ fn run_a_moment(steps: u64) {
     (0..labsim::rand::below(steps)).for_each(|_| thread::yield_now());
 }
 
-/// On a zero-capacity channel, a send succeeds exactly if a receiver took the message, whenever receivers crash.
+/// On a zero-capacity channel, a send succeeds if and only if a receiver took the message, even when receivers crash.
 #[test]
 fn a_send_succeeds_exactly_if_the_message_was_taken() {
     type Receive = fn(&channel::Receiver<u64>) -> Option<u64>;
@@ -191,7 +191,7 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
     }
 }
 
-/// When senders crash at any moment, receivers go on with the other senders, and get no message twice or unsent.
+/// When senders crash, receivers go on with the other senders. They get no message twice, and none that was not sent.
 #[test]
 fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
     let fell = run_seeds(|| {

@@ -45,8 +45,8 @@ fn half_a_change_is_never_published() {
     });
 }
 
-/// Crashes a node inside a critical section (if `is_within`) or after it, and takes the lock in `node::visit`. Returns
-/// the result of the visit and the published values.
+/// Locks a mutex inside `node::visit`, and returns the result and the values that the mutex published. Another user of
+/// the mutex crashes: while it holds the lock if `is_within`, or else after the unlock.
 fn visit_of_a_node_that_crashes(is_within: bool) -> (Result<u32, Crashed>, Vec<u32>) {
     let (lock, heard) = observed();
     let (node, theirs) = (Node::new("server"), Arc::clone(&lock));
@@ -82,7 +82,8 @@ fn a_visit_sees_no_half_made_change() {
     labsim::run_real(Config::seed(1), check).result.unwrap();
 }
 
-/// A mutex whose holder crashed can still be locked outside `node::visit`, as by a destructor, but publishes nothing.
+/// After its holder crashed, an observed mutex publishes nothing. It can still be locked outside `node::visit`, as by a
+/// destructor.
 #[test]
 fn a_half_made_change_is_not_published_after_a_crash() {
     run_seeds(|| {

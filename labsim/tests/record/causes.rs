@@ -1,4 +1,5 @@
-//! Tests the cause that each recorded event gets. Many seeds are run, since the thread order must not matter.
+//! Tests which earlier event labsim records as the cause of each event. Many seeds run, since thread order must not
+//! matter.
 
 use labsim::channel::unbounded;
 use labsim::node::{Node, NodeId};
@@ -9,7 +10,7 @@ use labsim::{links, thread, watch};
 use super::{MS, SEEDS, only, recorded, say};
 use crate::spawn_with;
 
-/// Asserts under many seeds that `cause` is the only cause of `effect`.
+/// Asserts that the event `cause` is the only recorded cause of the event `effect`, under many seeds of `body`.
 #[track_caller]
 fn assert_caused(cause: Option<&str>, effect: &str, body: impl Fn() + Copy + Send + 'static) {
     for seed in 0..SEEDS {
@@ -68,8 +69,8 @@ fn a_notified_thread_takes_over_the_cause() {
     });
 }
 
-/// A notification sent under a lock takes effect at the unlock, so the cause of the waiter's next event is the event
-/// that the lock's observer emits there.
+/// A notification sent under a lock takes effect at the unlock. So the waiter's next event is recorded as caused by the
+/// event that the lock's observer emits at that unlock.
 #[test]
 fn a_notification_with_a_lock_held_takes_effect_at_the_unlock() {
     assert_caused(Some("published"), "sees", || {

@@ -1,4 +1,4 @@
-//! Tests the events that labsim itself records, and their fields.
+//! Tests the kinds of events that labsim itself records during a run, and their fields.
 
 use labsim::disk;
 use labsim::node::{Node, NodeId};
@@ -210,7 +210,7 @@ fn a_failure_is_the_last_event_and_has_its_cause() {
     }
 }
 
-/// Every failure is recorded as the last event: by the run itself, even during a panic, or else by the watchdog.
+/// Every failure is the last recorded event of its run. The run records it, even in a panic, or else the watchdog does.
 #[test]
 fn every_failure_is_an_event() {
     fn naps() {

@@ -1,4 +1,4 @@
-//! Tests which events a full `Record` drops, how an event is amended, and how a record is serialized.
+//! Tests a run's event log (`Record`): which events it drops when full, how events are amended, and its serialization.
 
 use labsim::node::Node;
 use labsim::record::{self, Class, Event, Record, Value};
@@ -103,7 +103,7 @@ fn an_event_can_be_found_and_amended() {
     assert_eq!(record.event(u64::MAX), None);
 }
 
-/// `record::amend` finds its event even after others were dropped, when its number no longer gives its position.
+/// `record::amend` finds an event by its number even after the full event log has dropped other events.
 #[test]
 fn an_event_is_found_where_some_were_dropped() {
     let record = limited(|| {

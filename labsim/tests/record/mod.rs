@@ -23,7 +23,7 @@ use crate::common::MS;
 use crate::spawn_with;
 
 const SEEDS: u64 = 50;
-/// Simulates `body` with recording on, and returns the record. Panics if the run fails.
+/// Simulates `body` with recording on, and returns the recorded events. Panics if the run fails.
 #[track_caller]
 fn recorded(seed: u64, body: impl FnOnce() + Send + 'static) -> Record {
     let outcome = simulate(Config::seed(seed).record(true), body);

@@ -82,7 +82,7 @@ impl Configuration {
         }
     }
 
-    /// Returns the sets of servers in each of which an election or a commit needs a majority: two if `Joint`, else one.
+    /// Returns the sets of voting servers: two if `Joint`, else one. An election or a commit needs a majority of each.
     pub fn voters(&self) -> impl Iterator<Item = &Servers> {
         let (old, new) = self.old_and_new();
         std::iter::once(old).chain(matches!(self, Self::Joint { .. }).then_some(new))

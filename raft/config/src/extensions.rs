@@ -1,4 +1,4 @@
-//! Additions to the paper's elections, from Ongaro's thesis. The labs do not ask for them; a real cluster uses them.
+//! Defines optional election features from Ongaro's thesis. The labs do not ask for them; a real cluster uses them.
 
 /// The optional election features from Ongaro's thesis that a server uses. By default it uses none.
 ///

@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Configuration;
 
-/// The membership configurations of one server's log: the one at its start, and those in its entries. Each change of
-/// the last one is published as a [`Latest`], so that the program that runs the Raft knows the members.
+/// The history of membership configurations in one server's log, beginning with the one in effect at the log's start.
+/// Whenever the last one changes, it is published as a [`Latest`], so that the program that runs the Raft knows the
+/// members.
 ///
 /// ```
 /// use raft_config::{Configuration, Configurations};
@@ -43,8 +44,8 @@ pub struct Base {
 }
 
 impl Configurations {
-    /// Starts to track a log without entries. Pass a snapshot's last index and configuration, or else 0 and
-    /// [`Configuration::first`].
+    /// Creates the configuration history for a log without entries. Pass a snapshot's last index and configuration, or
+    /// else 0 and [`Configuration::first`].
     pub fn new(index: u64, configuration: Configuration) -> Self {
         labsim::watch::publish(|| Base { index, configuration: configuration.clone() });
         let configurations = Self(vec![(index, configuration)]);

@@ -1,4 +1,4 @@
-//! The settings of a Raft cluster: its servers (§6), its timeouts and its limits.
+//! Defines the settings of a Raft cluster: its servers (§6), its timeouts and its limits.
 //!
 //! A Raft, its tests and the program that runs it as a process all need these types, so they are not in the crate that
 //! a student writes. Only part 2E needs them, and `raft/docs/2e.md` says how.

@@ -27,15 +27,16 @@ pub struct Limits {
     pub batch_bytes: usize,
     /// The maximum number of snapshot bytes in one InstallSnapshot request.
     pub piece_bytes: usize,
-    /// The size to which a service lets the log grow, in per cent of its last snapshot, even beyond its usual limit.
-    /// This keeps the cost of snapshots per command constant, however large the state is (§5.1.2 of Ongaro's thesis).
+    /// How large a service lets the log grow before it takes a snapshot, in per cent of the last snapshot's size. This
+    /// applies even beyond the log's usual limit. It keeps the cost of snapshots per command constant, however large
+    /// the state is (§5.1.2 of Ongaro's thesis).
     pub log_percent: usize,
     /// How many snapshots in a row a leader may skip because a responsive follower still needs the entries they cover.
     pub snapshots_skipped: usize,
     /// The maximum size of a command's key and value together, in bytes. A service refuses larger commands.
     pub command_bytes: usize,
-    /// The total bytes of started but uncommitted commands at which a service refuses new ones. The key-value service
-    /// counts small and large commands separately, so that neither kind starves.
+    /// The limit on the total bytes of started but uncommitted commands, at which a service refuses new ones. The
+    /// key-value service counts small and large commands separately, so that neither kind starves.
     pub uncommitted_bytes: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Leader election: §5.2 and §5.4.1 of the paper, lab 2A.
+//! Elects a leader, as in §5.2 and §5.4.1 of the paper. You write this in lab 2A.
 
 use std::sync::Arc;
 

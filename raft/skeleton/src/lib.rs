@@ -1,4 +1,5 @@
-//! Raft, which you write in labs 2A to 2D. Begin with `README.md` beside this folder; `docs` has a page for each part.
+//! The Raft library that you write in labs 2A to 2D. Begin with `README.md` beside this folder; `docs` has a page for
+//! each lab part.
 //!
 //! | file | is |
 //! |---|---|

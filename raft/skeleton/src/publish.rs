@@ -18,7 +18,8 @@ pub struct StateView<'a> {
     pub server: ServerId,
     /// The server's current term.
     pub term: Term,
-    /// The server's role in `term`. It counts as a candidate only once it has raised its term for the election.
+    /// The server's role in its current term. A server is a candidate only once it has raised its term for the
+    /// election.
     pub role: RoleName,
     /// The candidate that the server voted for in its current term, if any.
     pub voted_for: Option<ServerId>,
@@ -73,7 +74,7 @@ impl Publisher {
         }
     }
 
-    /// Compares a log with the previously published one, remembers it, and returns the first index that is new.
+    /// Returns the first log index that is new since the last published view, and remembers this log for the next call.
     ///
     /// Two logs that have the same term at an index are the same up to there (Log Matching, Figure 3). So the search
     /// runs backwards from the end, and stops at the first known entry.
@@ -113,7 +114,8 @@ mod tests {
         terms.iter().map(|term| Entry { term: *term, command: bytes::Bytes::default() }).collect()
     }
 
-    /// Passes each log, given as its base and terms, to one publisher. Returns the first new index of each log.
+    /// Feeds a series of logs, each a snapshot index and entry terms, to one `Publisher`. Returns the first new index
+    /// of each.
     fn said(logs: &[(Index, &[Term])]) -> Vec<Index> {
         let mut publisher = Publisher::default();
         logs.iter().map(|(base, terms)| publisher.note(*base, &entries_of(terms))).collect()

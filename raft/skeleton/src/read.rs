@@ -1,4 +1,4 @@
-//! Read-only requests that need no log entry, from the end of §8 of the paper. This is optional, for lab 3A.
+//! Confirms read-only requests without a log entry (end of §8 of the paper). This is optional, for lab 3A.
 
 use labsim::time::Instant;
 

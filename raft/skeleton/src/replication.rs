@@ -1,4 +1,4 @@
-//! Log replication: §5.3 and §5.4.2 of the paper, lab 2B. Heartbeats are part of lab 2A.
+//! Replicates the log, as in §5.3 and §5.4.2 of the paper. You write this in lab 2B, and the heartbeats in lab 2A.
 
 use bytes::Bytes;
 

@@ -1,4 +1,4 @@
-//! Log compaction: §7 of the paper, lab 2D.
+//! Compacts the log with snapshots, as in §7 of the paper. You write this in lab 2D.
 
 use bytes::Bytes;
 
@@ -17,8 +17,9 @@ impl Raft {
         panic!("2D: not implemented yet: raft/docs/2d.md")
     }
 
-    /// Returns the size in bytes of Raft's files on disk, without the snapshot. In part 3B your service may compare it
-    /// with `max_raft_state`. It works as it is, and the tests do not call it.
+    /// Returns the size in bytes of Raft's files on disk, without the snapshot. In lab 3B your service may compare it
+    /// with `max_raft_state` to decide when to take a snapshot. You need not change this function, and the tests do not
+    /// call it.
     ///
     /// It also counts entries that the service has not received yet, which no snapshot can drop. If your service
     /// makes too many snapshots when it has a backlog, leave those entries out.

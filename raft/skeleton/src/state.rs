@@ -17,7 +17,7 @@ pub(crate) struct State {
     // Persistent state on all servers.
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
-    /// The log entries, starting with index 1. From part 2D on, they start after the snapshot.
+    /// The log entries, starting with index 1. From lab 2D on, they start after the snapshot.
     pub(crate) log: Vec<Entry>,
     // 2D: the snapshot, and the last entry that is in it.
 
@@ -57,8 +57,7 @@ impl State {
         self.role == RoleName::Leader
     }
 
-    /// Returns the view of this server that the tests see whenever its lock is released. Keep it true as you add
-    /// fields.
+    /// Returns the summary of this state that the tests check at each unlock. Keep it up to date as you add fields.
     pub(crate) fn view(&self) -> StateView<'_> {
         StateView {
             server: self.me,

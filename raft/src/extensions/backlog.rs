@@ -1,4 +1,4 @@
-//! Estimates how far the service has read the apply channel, for `Raft::state_bytes`.
+//! Estimates which entries the service has already received from the apply channel, for `Raft::state_bytes`.
 //!
 //! `last_applied` is ahead of the service by the batch that the applier has taken, and by the messages that wait in
 //! the channel.

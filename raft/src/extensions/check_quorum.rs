@@ -1,4 +1,4 @@
-//! Check-quorum: a leader steps down if no majority has replied for an election timeout (§6.2 of the thesis).
+//! Makes a leader step down if no majority has replied for an election timeout (check-quorum, §6.2 of the thesis).
 //!
 //! A leader without a majority can commit nothing. If it went on leading, clients would wait for it and fill its log.
 //! With pre-vote it could also stop the whole cluster: followers that still hear it elect no other leader.

@@ -31,8 +31,7 @@ pub(super) const METHOD: &str = "SnapshotPiece";
 /// The RPC request that carries one chunk of a snapshot to a follower.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SnapshotChunk {
-    /// The leader's term. It is part of the snapshot's identity, since two leaders may encode the same entries
-    /// differently.
+    /// The leader's term. It helps to identify the snapshot, since two leaders may encode the same entries differently.
     term: Term,
     last_included: EntryId,
     configuration: SnapshotConfiguration,
@@ -84,8 +83,9 @@ pub(super) struct SnapshotSender {
 }
 
 impl State {
-    /// Returns the next request for a follower that needs `snapshot`, or `None` if `snapshot` should be sent whole now.
-    /// While a chunk is in flight, the request is a heartbeat that checks whether the snapshot is installed.
+    /// Returns the next request of a chunked transfer of `snapshot` to a follower. Returns `None` if the snapshot
+    /// should go in one request now. While a chunk is in flight, the request is a heartbeat that checks whether the
+    /// snapshot is installed.
     pub(crate) fn chunk_request(
         &self,
         snapshot: &InstallSnapshotArgs,
@@ -120,19 +120,20 @@ impl SnapshotSender {
         self.snapshot.last_included
     }
 
-    /// Returns true if the next part of the snapshot may be sent, because no part is in flight.
+    /// Returns true if the next request of the snapshot transfer may be sent, because none is in flight.
     pub(super) fn is_due(&self) -> bool {
         self.sent_at.is_none()
     }
 
-    /// Returns true if the snapshot can go in one InstallSnapshot request of `bytes_max`. That request has no field for
-    /// a configuration, so the snapshot must not need one.
+    /// Returns true if the snapshot can go in one InstallSnapshot request of at most `bytes_max` bytes. That request
+    /// has no field for the cluster's members, so they must still be the initial ones.
     fn fits_inline(&self, bytes_max: usize) -> bool {
         self.configuration == SnapshotConfiguration::Initial && (1..=bytes_max).contains(&self.snapshot.data.len())
     }
 
-    /// Returns the transfer to continue with. That is `newest` if this one has not begun, so that no progress is lost,
-    /// or if the follower is unresponsive, so that the old snapshot is freed.
+    /// Chooses between continuing this snapshot transfer and switching to the leader's `newest` snapshot. It switches
+    /// if this transfer has not begun, which loses no progress, or if the follower is unresponsive, which frees the old
+    /// snapshot.
     fn renewed(self, newest: Self, is_unresponsive: bool) -> Self {
         let has_begun = self.offset > 0 || self.is_complete || !self.is_due();
         if newest.last_included() != self.last_included() && (is_unresponsive || !has_begun) {
@@ -160,7 +161,8 @@ impl SnapshotSender {
         Some(Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done }))
     }
 
-    /// Treats the snapshot request in flight as lost if the follower has replied to a later request, sent at `sent_at`.
+    /// Treats the snapshot request in flight as lost if the follower has replied to a later one. `sent_at` is when the
+    /// answered request was sent.
     pub(super) fn note_reply(&mut self, sent_at: Instant) {
         self.sent_at.take_if(|own| *own < sent_at);
     }
@@ -193,8 +195,8 @@ impl Raft {
         responder.send(reply);
     }
 
-    /// Installs the snapshot that arrived in chunks. If the chunks are gone, it sends no reply, since any reply would
-    /// tell the leader that the snapshot is installed.
+    /// Installs the snapshot that arrived in chunks. Sends no reply if the chunks are no longer buffered, since any
+    /// reply would tell the leader that the snapshot is installed.
     pub(crate) fn install_from_chunks(
         self: &Arc<Self>,
         args: InstallSnapshotArgs,

@@ -63,7 +63,7 @@ fn wait_for_leader<'a>(servers: &[&'a Server]) -> (&'a Server, Term) {
     }
 }
 
-/// Checks that `disturb` deposes the leader in the paper's Raft, but never when the extensions are on.
+/// Checks that the fault `disturb` deposes the leader of a plain Raft, but never when the extensions are on.
 fn only_deposes_without_extensions(disturb: fn(&Network, &[Server; 3]) -> bool) {
     assert_eq!(in_clusters(Extensions::real_cluster(), disturb), [true; 20], "the leader keeps its term");
     assert_eq!(in_clusters(Extensions::default(), disturb), [false; 20], "the disturbance is a real one");

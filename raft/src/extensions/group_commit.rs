@@ -1,5 +1,4 @@
-//! Group commit, which lets all replies that become due during one disk sync share the next sync (§10.2.1 of the
-//! thesis).
+//! Lets all replies that become due during one disk sync share the next sync (group commit, §10.2.1 of the thesis).
 //!
 //! A reply waits as a callback, and no thread waits with it. So a slow or full disk delays the replies that depend on
 //! the disk, and nothing else.
@@ -70,8 +69,8 @@ impl GroupCommit {
 }
 
 impl State {
-    /// Marks the disk sync as done. If the state did not change during the sync, the callbacks queued meanwhile need no
-    /// further sync, so this moves them to `callbacks`.
+    /// Marks the disk sync as done. If the state did not change during the sync, the callbacks that were queued
+    /// meanwhile need no further sync, and move to `callbacks` to be run.
     pub(crate) fn end_sync(&mut self, callbacks: &mut Vec<AfterSync>) {
         self.group_commit.saver = SaverStatus::Idle;
         if self.unsaved == Unsaved::default() {

@@ -1,5 +1,5 @@
-//! Leadership transfer. A leader that is about to stop makes a follower the leader, so that clients do not wait for an
-//! election timeout (§3.10 of the thesis).
+//! Lets a leader that is about to stop hand its leadership to a follower (§3.10 of the thesis). Clients then need not
+//! wait for an election timeout.
 //!
 //! The leader takes no more commands, waits until a follower has its whole log, and sends that follower a TimeoutNow.
 //! The follower begins an election at once, without a pre-vote, and its RequestVote deposes the leader. If that has not

@@ -20,8 +20,8 @@ pub(crate) struct LossDetector {
 }
 
 impl State {
-    /// Checks an AppendEntries reply for signs that the follower has lost acknowledged entries, and if so resets its
-    /// match index. It runs before the leader handles the reply.
+    /// Resets a follower's match index if its AppendEntries replies show that it has lost entries that it had
+    /// acknowledged. It runs before the leader handles the reply.
     pub(crate) fn detect_lost_entries(
         &mut self,
         sent: RequestInfo,

@@ -1,4 +1,4 @@
-//! The features that a cluster on real machines needs beyond the Raft paper. No lab requires them.
+//! Adds the features that a cluster on real machines needs beyond the Raft paper. No lab requires them.
 //!
 //! Each extension is one file, and costs the paper's files a field and a few calls. Sections are those of Ongaro's
 //! thesis, "Consensus: Bridging Theory and Practice".

@@ -18,8 +18,8 @@ use crate::message::Index;
 use crate::replication::{Request, RequestInfo};
 use crate::state::State;
 
-/// The minimum delay between a batch that was not full and the next pipelined batch. Waiting this briefly for the reply
-/// costs less than another message.
+/// The minimum delay before the leader sends another batch of entries while a partly filled batch has no reply. Waiting
+/// this briefly for the reply costs less than another message.
 const GAP_MIN: Duration = Duration::from_millis(3);
 
 /// The most unacknowledged bytes that a leader resends without proof of a loss. More could saturate a slow link.
@@ -61,8 +61,8 @@ struct Batch {
 }
 
 impl State {
-    /// Records the time of a follower's reply, after the reply was handled. Treats much older unacknowledged requests
-    /// as lost.
+    /// Records when a follower's reply arrived, and treats much older unanswered requests as lost. It runs after the
+    /// reply was handled.
     pub(crate) fn note_reply(&mut self, sent: RequestInfo) {
         let heartbeat = self.tuning.timeouts.heartbeat;
         let Some(progress) = self.progress_if_current(sent.to, sent.term) else { return };
@@ -97,7 +97,7 @@ impl Flow {
     }
 
     /// Returns when the next batch or snapshot chunk may be sent, or `None` if a reply must arrive first. `at_once` is
-    /// a past instant that stands for "immediately".
+    /// a past instant, returned to mean "immediately". `window` limits the batches in flight.
     pub(crate) fn ready_at(&self, at_once: Instant, window: usize) -> Option<Instant> {
         match (&self.mode, self.in_flight.back()) {
             (Mode::Snapshot(sender), _) => sender.is_due().then_some(at_once),
@@ -110,7 +110,7 @@ impl Flow {
         }
     }
 
-    /// Treats the unacknowledged batches as lost when a heartbeat is due, unless they are too large to resend.
+    /// Treats the unacknowledged batches as lost, unless they are too large to resend. It runs when a heartbeat is due.
     pub(crate) fn stop_waiting(&mut self) {
         if self.in_flight.iter().map(|batch| batch.bytes).sum::<usize>() <= RESENT_BYTES_MAX {
             self.forget_in_flight();
@@ -138,9 +138,9 @@ impl Flow {
         }
     }
 
-    /// Handles a follower's refusal of the batch after index `refused`, when that batch does not start at its next
-    /// index. If the batch was pipelined, its predecessor is late or lost, so it is resent once the predecessor has a
-    /// reply.
+    /// Schedules a resend of a pipelined batch that the follower refused because the batch before it is late or lost.
+    /// `refused` is the index before the batch, which does not start at the follower's next index. The batch goes again
+    /// once its predecessor has a reply.
     pub(crate) fn note_gap(&mut self, refused: Index) {
         if let Some(slot) = self.in_flight.iter().position(|batch| batch.is_pipelined && batch.prev == refused) {
             self.in_flight.truncate(slot);

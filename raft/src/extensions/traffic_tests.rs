@@ -31,7 +31,7 @@ pub(super) fn start(network: &Network, node: Node) -> Server {
 }
 
 /// Runs `body` on three servers that are 40 ms apart and have applied one command. The first server is the leader, and
-/// its term must not change.
+/// its term must not change. `window` limits the batches in flight to a follower.
 fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
     let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
         let mut limits = Limits::default();

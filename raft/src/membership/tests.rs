@@ -68,8 +68,8 @@ fn a_stranger_is_heard_only_without_a_leader_2e() {
     outcome.result.unwrap();
 }
 
-/// A new server can win an election once its log has the change that adds it. This matters because a candidate with the
-/// joint configuration may need its vote, yet have an older log.
+/// A new server can win an election once its log has the membership change that adds it. This matters because a
+/// candidate with the joint configuration may need its vote, yet have an older log.
 #[test]
 fn a_new_server_can_be_elected_once_it_has_its_change_2e() {
     let mut added = server_named(3, 3);

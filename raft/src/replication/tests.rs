@@ -302,7 +302,7 @@ fn figure_8_step_by_step_2c() {
     }
 }
 
-/// Stale AppendEntries replies do not change the leader's record of the follower (StaleReply).
+/// Stale AppendEntries replies do not change the leader's next and match index for the follower (rule StaleReply).
 #[test]
 fn late_answers_move_nothing_2b() {
     let mut leader = leader_of(3, &[1, 1, 2, 2]);

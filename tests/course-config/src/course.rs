@@ -1,4 +1,4 @@
-//! Defines and parses `tests/course.toml`, which sets a course's parts, points, seeds and starter files.
+//! Defines and parses `tests/course.toml`, which sets a course's lab parts, points, seeds and files for students.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -32,16 +32,16 @@ pub struct Course {
     pub starter: StarterFiles,
 }
 
-/// The grading penalties for warnings and safety violations, in per cent of a part's points.
+/// The grading penalties for warnings and safety violations, in per cent of a lab part's points.
 #[derive(Clone, Copy, PartialEq, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Weights {
-    /// The deduction for each rule that has warnings, in per cent of the part's points.
+    /// The deduction for each rule about which the tests warn, in per cent of the lab part's points.
     pub warning_percent: f64,
-    /// The maximum deduction for all warnings together, in per cent of the part's points.
+    /// The maximum deduction for all warnings together, in per cent of the lab part's points.
     pub warnings_max_percent: f64,
-    /// The maximum score of a part that has a safety violation, in per cent of its points.
+    /// The maximum score of a lab part that has a safety violation, in per cent of its points.
     pub safety_cap_percent: f64,
 }
 
@@ -52,7 +52,7 @@ pub struct Weights {
 pub struct Seeds {
     /// The number of seeds for an ordinary test.
     pub default: NonZeroU32,
-    /// The number of seeds for a test that draws its setup and its faults from the seed.
+    /// The number of seeds for an adversary test, which picks its setup and its faults at random from the seed.
     pub adversary: NonZeroU32,
     /// The number of seeds for individual tests, by test name. It overrides `default` and `adversary`.
     #[serde(default)]
@@ -64,22 +64,23 @@ pub struct Seeds {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Part {
-    /// The part's name, such as `2a`, which is also the suffix of its tests' names.
+    /// The lab part's name, such as `2a`, which is also the suffix of its tests' names.
     pub name: String,
-    /// The title that names the part's topic.
+    /// A short title that names the topic of the lab part.
     pub title: String,
-    /// The folder of the crate in which students write the part.
+    /// The folder of the crate in which students write this lab part.
     #[serde(rename = "crate")]
     pub package: String,
-    /// The path of the part's handout.
+    /// The path of the page that gives students the instructions for this lab part.
     pub page: String,
-    /// The earlier parts that this part builds on.
+    /// The names of the earlier lab parts that this one builds on.
     #[serde(default)]
     pub needs: Vec<String>,
-    /// Whether the part is a bonus, whose tests run only when they are named or once the student has begun it.
+    /// Whether this lab part is a bonus. Its tests then run only on request, or once the student has begun to write it.
     #[serde(default)]
     pub bonus: bool,
-    /// The words that show that a student has begun this bonus part, if the code of one source file contains them all.
+    /// The words by which a student's work on this bonus lab part is detected. The work counts as begun once the code
+    /// of one source file contains them all.
     #[serde(default)]
     pub begun_with: Vec<String>,
     /// The points of each test, by its name.
@@ -95,7 +96,7 @@ pub struct StarterFiles {
     pub copied: Vec<String>,
     /// The files and folders within `copied` that students do not get.
     pub left_out: Vec<String>,
-    /// The folders of the crates whose own tests are turned off in the students' workspace.
+    /// The folders of the crates whose own `cargo test` tests are turned off in the students' workspace.
     #[serde(default)]
     pub untested: Vec<String>,
     /// The crates that students may get already solved, if their course begins with a later lab.
@@ -127,7 +128,7 @@ fn default_starter() -> StarterFiles {
 }
 
 impl Course {
-    /// Reads the course of the workspace at `root`.
+    /// Reads the course configuration from `tests/course.toml` in the workspace at `root`.
     ///
     /// # Errors
     ///
@@ -161,12 +162,12 @@ impl Course {
         course.check().map(|()| course)
     }
 
-    /// Returns the part of the course with this name, if there is one.
+    /// Returns the lab part with this name, such as `2a`, if the course has one.
     pub fn part(&self, name: &str) -> Option<&Part> {
         self.parts.iter().find(|part| part.name == name)
     }
 
-    /// Returns the parts with these names, in the order of the course.
+    /// Returns the lab parts with these names, in the order of the course.
     ///
     /// # Errors
     ///
@@ -181,7 +182,8 @@ impl Course {
         }
     }
 
-    /// Checks what parsing cannot: the ranges of percentages, and the names of parts, prerequisites and tests.
+    /// Validates the parsed course: the ranges of percentages, the paths, and the names of lab parts, prerequisites and
+    /// tests.
     fn check(&self) -> Result<(), String> {
         let weights = [
             ("warning_percent", self.weights.warning_percent),

@@ -13,7 +13,7 @@ mod workspace;
 pub use self::course::{COURSE_FILE, Course, Part, Seeds, StarterFiles, Weights};
 pub use self::workspace::{Metadata, workspace_around};
 
-/// Reads the file at `path` and passes its contents to `parse`, or `None` if it is missing. An error names the file.
+/// Reads the file at `path` and parses it. `parse` gets `None` if the file is missing. An error names the file.
 fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T, String>) -> Result<T, String> {
     let parsed = match std::fs::read(path) {
         Ok(bytes) => parse(Some(&bytes)),

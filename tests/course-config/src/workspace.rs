@@ -17,12 +17,12 @@ pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
 pub struct Metadata {
     /// The version number of the handout that the student was given. `None` stands for the first one.
     pub handout: Option<i64>,
-    /// The parts that the student writes. None stands for all parts of the course.
+    /// The lab parts that the student writes, such as `2a`. `None` stands for all lab parts of the course.
     pub parts: Option<Vec<String>>,
 }
 
 impl Metadata {
-    /// Reads the table of the workspace at `root`. A missing table is an empty table.
+    /// Reads `[workspace.metadata.raftlab]` from the `Cargo.toml` in `root`. A missing table counts as empty.
     ///
     /// # Errors
     ///

@@ -31,7 +31,7 @@ fn main() {
     }
 }
 
-/// Creates a student workspace from `workspace`, and returns the wall and CPU seconds of its first build and test.
+/// Measures the first build and test in a new student workspace, made from `workspace`. Returns wall and CPU seconds.
 fn measure(workspace: &Path) -> [f64; 2] {
     let starter = env::temp_dir().join(format!("raftlab-first-build-{}", std::process::id()));
     let made = cargo(workspace).args(["lab", "starter"]).arg(&starter).output().expect("cargo starts");

@@ -21,7 +21,7 @@ use serde::Deserialize;
 const PARTS: [(&str, u64); 6] = [("2a", 40), ("2b", 15), ("2c", 2), ("2d", 6), ("3a", 1), ("3b", 1)];
 const ROUNDS: usize = 5;
 
-/// The fields of a line of `lab run --json` that are measured. The summary at the end has no steps.
+/// The CPU time and step count of one test run, from a line of `lab run --json`. The final summary line has no steps.
 #[derive(Deserialize)]
 struct RunLine {
     cpu_us: u64,
@@ -74,8 +74,8 @@ fn cargo_lab() -> Command {
     command
 }
 
-/// Returns a command that runs this `lab` binary outside any workspace, since it refuses one that it was not built
-/// from.
+/// Returns a command that runs the `lab` binary `program` in the temporary folder. The binary refuses to run inside a
+/// workspace that it was not built from.
 fn command_of(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.current_dir(env::temp_dir());

@@ -24,9 +24,10 @@ use tests::suites::{self, LabTest};
 
 /// The number of seeds that each test is run with. The printed time is their mean.
 const SEEDS: u64 = 10;
-/// How many times each seed is run in each mode. Only the fastest run counts.
+/// How many times each seed is run in each benchmark mode of `WAYS`. Only the fastest run counts.
 const ROUNDS: usize = 3;
-/// The four modes that are compared (bare, watched, recorded, again), each as a checking level and whether to record.
+/// The four benchmark modes (bare, watched, recorded, again). Each says how much a run checks, and whether it records
+/// its events.
 const WAYS: [(Watching, bool); 4] =
     [(Watching::Nothing, false), (Watching::Steps, false), (Watching::Steps, true), (Watching::Promises, true)];
 

@@ -20,7 +20,8 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Creates a `Cli` whose folder, below `temporary`, belongs to the calling test and looks like a fresh workspace.
+    /// Creates a `Cli` that runs `program` in a fresh dummy workspace. The calling test gets its own folder below
+    /// `temporary`.
     pub fn new(program: impl Into<PathBuf>, temporary: &str) -> Self {
         let test = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
         let cli = Self { program: program.into(), folder: Path::new(temporary).join(test), variables: Vec::new() };
@@ -38,8 +39,8 @@ impl Cli {
         cli
     }
 
-    /// Prepares a command with these space-separated arguments, without the inherited variables that would alter a test
-    /// run.
+    /// Prepares a command with these space-separated arguments. Removes inherited environment variables such as
+    /// `LAB_SEED`.
     pub fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(&self.program);
         for name in ["CARGO_TARGET_DIR", "LAB_STRICT", "LAB_SEED", "LAB_SEEDS"] {
@@ -94,14 +95,14 @@ impl Finished {
         self
     }
 
-    /// Checks that standard output contains each of these parts.
+    /// Asserts that standard output contains each of the strings in `parts`.
     #[track_caller]
     pub fn prints(self, parts: &[&str]) -> Self {
         assert_eq!(parts.iter().find(|part| !self.stdout.contains(**part)), None, "it is not printed by {self}");
         self
     }
 
-    /// Checks that standard error contains each of these parts.
+    /// Asserts that standard error contains each of the strings in `parts`.
     #[track_caller]
     pub fn warns(self, parts: &[&str]) -> Self {
         assert_eq!(parts.iter().find(|part| !self.stderr.contains(**part)), None, "it is not on stderr of {self}");

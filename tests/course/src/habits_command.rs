@@ -52,7 +52,7 @@ impl Habits {
         Ok(if held == tried { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
     }
 
-    /// Grades a case and prints the result. Returns whether the grade is as the case expects.
+    /// Grades a program with the quirks of `case` on, and prints the result. Returns whether the grade is as expected.
     fn try_case(&self, case: &Case<'_>, grader: &Grader) -> Result<bool, String> {
         let grade = case.grade(grader, self.seeds)?;
         let reports: Vec<String> = grade.reports.keys().map(ToString::to_string).collect();

@@ -12,11 +12,11 @@ use course::hostile::{self, CPU_LIMIT_MS, Needs, Program};
 use serde_json::{Value, json};
 use tests::check::Kind;
 
-/// The option for a memory limit below a student's, to spare the machine. It leaves room for a backtrace's debug
-/// information.
+/// The command-line option for a memory limit below the default, to spare the machine. It leaves room for a backtrace's
+/// debug information.
 const MEMORY: &str = "--limit-memory-mib 1024";
-/// The option for a wall-time limit that expires before the in-process watchdog reports a hung program. It is still
-/// long enough that repeated timeouts make the runner give up the test.
+/// The command-line option for a short wall-time limit per run. It expires before the in-process watchdog reports a
+/// hung program, but is long enough that repeated timeouts make the runner give up the test.
 const WALL: &str = "--limit-wall-ms 1100";
 /// The failure message of a run that exceeds the wall-time limit `WALL`.
 const TIMED_OUT: &str = "no end after 1.1 s of wall time";
@@ -26,7 +26,7 @@ fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_hostile"), env!("CARGO_TARGET_TMPDIR")).with("LAB_STRICT", "1")
 }
 
-/// Executes `run` with these arguments, with verbose reports and by default with the memory limit `MEMORY`.
+/// Runs `hostile run --verbose` with these arguments. Adds the memory limit `MEMORY` unless they set their own.
 fn run(cli: &Cli, arguments: &str) -> Finished {
     cli.run(&format!("run {arguments} --verbose {}", if arguments.contains("--limit-memory") { "" } else { MEMORY }))
 }
@@ -49,7 +49,7 @@ fn assert_passed(output: &Finished, test: &str, seeds: u32) {
     assert!(has_row(output, [test, "1.0/1", &format!("{seeds}/{seeds}")]), "{test} has not passed {output}");
 }
 
-/// Asserts that each program has the result and the report that it declares.
+/// Asserts that `output` shows the expected verdict and failure report for each of `programs`.
 #[track_caller]
 fn assert_reported<'a>(programs: impl IntoIterator<Item = &'a Program>, output: &Finished, seeds: u32) {
     for program in programs {
@@ -172,8 +172,8 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
     run(&cli(), "dice --seeds 3 --jobs 1").exits(0);
 }
 
-/// One seed reveals nondeterminism with any number of workers, since the two compared processes never have the same
-/// history.
+/// A single seed reveals nondeterminism, with any number of workers. The two compared processes never have run the same
+/// tests before.
 #[test]
 fn two_processes_differ_at_once_and_at_a_place() {
     let cli = cli();
@@ -206,7 +206,7 @@ fn one_process_finds_only_what_changes_from_run_to_run() {
     assert_passed(&output.prints(&["FAILED static_dice", "they part at switch "]), "process_dice", 1);
 }
 
-/// Asserts that each seed of `now_and_then_endings` has its own result, in order.
+/// Asserts that `output` has one correct result per seed, in order, for the test program that exits under some seeds.
 fn assert_each_seed_counts(output: &Finished, seeds: usize) {
     let lines = output.json();
     assert_eq!(lines.len(), seeds + 1, "{output}");
@@ -266,8 +266,7 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
     assert_passed(&output, "innocent_last", 1);
 }
 
-/// The runner gives up a test after three seeds in a row time out, and prints the first report without waiting for the
-/// rest.
+/// The runner skips a test's remaining seeds after three in a row time out. It prints the first report without waiting.
 #[test]
 fn a_test_that_only_costs_time_is_given_up() {
     let cli = cli();
@@ -300,7 +299,7 @@ fn servers_that_show_no_state_get_a_note_unless_all_runs_failed() {
     assert_eq!(["sleep_outside", "sleep_outside innocent_first"].map(has_note), [false, true]);
 }
 
-/// Failures at one line have one long report. A failure of the same rule at another line has its own report.
+/// Several tests that fail at the same source line share one full report. The same error at another line gets its own.
 #[test]
 fn a_mistake_that_many_tests_find_is_reported_once() {
     let tests = ["drop_panics", "crash_panics", "spawn_outside", "sleep_outside"];
@@ -320,7 +319,7 @@ fn a_mistake_that_many_tests_find_is_reported_once() {
     }
 }
 
-/// A run that starts an OS thread still has an event record, since its process survives although its thread is stuck.
+/// A run that fails by starting an OS thread still has its recorded events, since its worker process survives.
 #[test]
 fn a_run_that_leaves_the_simulation_has_steps_and_a_record() {
     run(&cli(), "spawn_outside --seeds 1").prints(&["how it happened", "see it: "]);
@@ -337,7 +336,7 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
     assert!(!cli.folder.join("lost.ndjson").exists(), "an empty record is left");
 }
 
-/// A seed gets the same report alone, in a sweep and in a replay, so following the `again:` hint never shows less.
+/// A failing seed gets the same report when run alone, among many seeds, or replayed. So rerunning it never shows less.
 #[test]
 fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
     // The first line has the wall time. Only the report of a recorded rerun has a page.
@@ -358,8 +357,7 @@ fn a_single_run_shows_its_output_at_once() {
     assert!((3 << 20..5 << 20).contains(&shown), "{shown} bytes were shown");
 }
 
-/// `--debug` runs tests in the command's own process. If one exits, the exit code is the runner's and not the
-/// program's.
+/// `--debug` runs tests in the runner's own process. If a test exits that process, the runner still sets the exit code.
 #[test]
 fn a_debugger_gets_the_code_in_this_very_process() {
     let output = run(&cli(), "innocent_first exit_endings innocent_last --seeds 1 --jobs 1 --debug");

@@ -126,7 +126,7 @@ fn cli() -> Cli {
     cli.with(ENABLED, "1").with("LAB_SEEDS", "1").with("LAB_STRICT", "1").with("LAB_VERBOSE", "1")
 }
 
-/// Runs the tests of some programs in one process, as cargo would.
+/// Runs the `#[test]`s of the programs in `names` (separated by spaces) in one child process, as cargo would.
 fn run(cli: &Cli, names: &str) -> Finished {
     // Standard input is like a terminal at which nobody types: the pipe stays open.
     let mut command = cli.command(&format!("{names} --exact"));
@@ -179,7 +179,8 @@ fn a_process_survives_programs_that_use_up_their_cpu_time() {
     );
 }
 
-/// A process that must end prints its report to stderr first, since libtest will never show the captured output.
+/// When a program forces the test process to end, its report goes to stderr first, since libtest's captured output is
+/// lost.
 #[test]
 fn a_process_that_must_end_reports_first() {
     for program in programs(UnderCargo::Ends) {

@@ -15,7 +15,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// A workspace of the calling test, and the program that was built from its sources.
+/// A student-like workspace for the calling test, and the `lab` binary that was built from its sources.
 struct Student {
     folder: PathBuf,
     program: PathBuf,
@@ -78,7 +78,7 @@ fn copy(from: &Path, to: &Path) {
         .for_each(|entry| copy(&entry.path(), &to.join(entry.file_name())));
 }
 
-/// Runs a command, checks its exit code and that it prints these parts, and returns its output.
+/// Runs `command`, and returns its output. Asserts that it exits with `code` and prints each string in `parts`.
 #[track_caller]
 fn expect(command: &mut Command, code: i32, parts: &[&str]) -> String {
     let output = command.output().unwrap();
@@ -224,7 +224,8 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     student.lab(sweep, 2, &["stale.run, line 1", "1/1"]);
 }
 
-/// Under `cargo test`, a failed lab test is shrunk and saved runs are tried. This test reruns itself as that lab test.
+/// Under `cargo test`, a failing run is shrunk and saved, and saved runs are replayed as regression tests. This test
+/// starts itself again as the failing lab test.
 #[test]
 fn cargo_test_shrinks_and_tries_saved_runs_2a() {
     fn body(lab: &Lab) {

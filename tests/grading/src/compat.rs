@@ -1,4 +1,4 @@
-//! Items kept for programs of earlier releases: lists of rule ids, and watchers that report [`Violation`]s.
+//! Keeps code from earlier releases compiling: it provides lists of rule ids, and checkers that report [`Violation`]s.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -26,7 +26,7 @@ pub const MEMBERSHIP: [&str; 7] = ids(Some(Group::Membership));
 /// The ids of all rules.
 pub const IDS: [&str; Rule::ALL.len()] = ids(None);
 
-/// Gives the first test as a placeholder during deserialization. The real test replaces it afterwards.
+/// Returns the first lab test, as a placeholder during deserialization. The real test replaces it afterwards.
 impl Default for &'static LabTest {
     fn default() -> Self {
         suites::all().next().expect("there are tests")
@@ -60,7 +60,8 @@ pub fn often(rule: &str) -> Option<String> {
 /// differs.
 #[doc(hidden)]
 pub trait Watcher: Debug + Send {
-    /// Turns on checking of all that a server acknowledges against the state that a restart would find on its disk.
+    /// Turns on a stricter check: whatever a server acknowledges must be in the state that a restart would load from
+    /// its disk.
     fn thorough(&mut self) {}
 
     /// Is called just before a server crashes.
@@ -69,19 +70,19 @@ pub trait Watcher: Debug + Send {
     /// Is called when a server starts or restarts. `model` still describes the server before the restart.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// Checks the first view (published state) of a server after a start. `model` still has the log from before the
+    /// Checks the first state that a server publishes after it starts. `model` still has the log from before the
     /// restart.
     fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Violation> {
         Ok(())
     }
 
-    /// Checks that everything that was due before the time `moment` has happened.
+    /// Checks that no action that a server owed before the time `moment`, such as a heartbeat, is still missing.
     fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Violation> {
         Ok(())
     }
 
-    /// Checks a published view (a server's state) that equals the last one, except perhaps for the election deadline.
-    /// Most critical sections publish such a view.
+    /// Checks a server that publishes an unchanged state, as most critical sections do. Only its election deadline may
+    /// differ.
     fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Violation> {
         self.check_due(model, moment)
     }

@@ -1,4 +1,4 @@
-//! The lab suites, which grade a Raft.
+//! Grades a student's Raft and key-value service with the test suites of the labs.
 //!
 //! Modules depend on each other in one direction only, as the crates do. Each module knows those
 //! above it in this table and none below.

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct GroupLayout {
-    /// The name of the group. The group of a test's setup has none.
+    /// The name of the group. The test's main group, which its `Setup` asks for, has none.
     pub name: Option<String>,
     /// The node number of the group's server 0.
     pub first: u32,
@@ -70,7 +70,7 @@ impl Topology {
         self.locate(one).is_some_and(|(group, _)| group.is_raft && group.server(other).is_some())
     }
 
-    /// The group with this name. The group of a test's setup is found under the empty name.
+    /// Returns the server group with this name. The empty name finds the test's main group.
     pub fn find(&self, name: &str) -> Option<&GroupLayout> {
         self.groups.iter().find(|group| group.name.as_deref().unwrap_or_default() == name)
     }

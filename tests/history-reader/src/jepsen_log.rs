@@ -44,7 +44,7 @@ impl<'a> Line<'a> {
         self.kind != ":invoke" && (!is_read || !reader.rest().trim().is_empty())
     }
 
-    /// Returns the line's event. None if the operation is not a client's.
+    /// Parses the line as a client's call or return. Returns `None` for a line of the nemesis, Jepsen's fault injector.
     pub(super) fn event(&self) -> Result<Option<Event<'a>>, String> {
         if self.process == ":nemesis" {
             return Ok(None);
@@ -97,7 +97,7 @@ fn is_process(word: &str) -> bool {
     word == ":nemesis" || word.parse::<i64>().is_ok()
 }
 
-/// Returns true if the line's prefix names a Jepsen logger that prints operations, and nothing that resembles one.
+/// Returns true if a line's prefix names one of the Jepsen loggers that print operations.
 fn is_of_jepsen(before: &str) -> bool {
     let logger = before.trim_end_matches([' ', '\t', '-', ':']);
     logger.ends_with("jepsen.util") || logger.ends_with("jepsen.print")

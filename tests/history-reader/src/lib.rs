@@ -68,7 +68,8 @@ pub struct History {
     pub by_pairs: bool,
 }
 
-/// Parses a history in any supported format. If `may_pair` is true and all values are pairs, they mean `[key value]`.
+/// Parses a history in any supported format. If `may_pair` is true and every value is a pair, each is read as a key and
+/// its value.
 pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     if text.trim().is_empty() {
         return Err(Malformed::file("is empty: expected a history"));
@@ -90,12 +91,13 @@ pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     }
 }
 
-/// Parses a history like `read` with `may_pair`, and returns only its operations. An empty text has none.
+/// Parses a history, and returns only its operations. If every value is a pair, each is read as a key and its value. An
+/// empty text has no operations.
 pub fn parse(text: &str) -> Result<Vec<Operation>, Malformed> {
     if text.trim().is_empty() { Ok(Vec::new()) } else { read(text, true).map(|history| history.operations) }
 }
 
-/// Parses the `--initial` argument `word` as the initial value of an object of `model`.
+/// Parses the argument of `--initial`: the value that each register or key has before the history begins.
 pub fn initial(model: Model, word: &str) -> Result<Arc<str>, String> {
     if model == Model::Mutex {
         return Err("a mutex is free at first: --initial is for registers and keys".to_owned());
@@ -175,14 +177,15 @@ fn forms(text: &str, notation: Notation, operations: &mut Operations) -> Result<
     ended
 }
 
-/// Whether the first bracket encloses all events, and not just one.
+/// Returns true if the file's first bracket encloses a list of all events, and is not the start of a single event.
 fn holds_maps(reader: &Reader<'_>) -> bool {
     let mut inside = reader.clone();
     inside.pass();
     inside.peek().is_none_or(|first| "{[(#])".contains(first))
 }
 
-/// Converts a map, or a vector of process, type, function and value, to an event. Returns `None` for the nemesis.
+/// Converts a parsed map or vector to a client's call or return. A vector lists process, type, function and value.
+/// Returns `None` for an event of the nemesis, Jepsen's fault injector.
 fn event(form: Value<'_>) -> Result<Option<Event<'_>>, String> {
     let entries = match form.untagged() {
         Value::Map(entries) => entries,

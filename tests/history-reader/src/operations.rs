@@ -174,7 +174,7 @@ impl Operations {
         }
     }
 
-    /// The key of an event, if it has one, and its value.
+    /// Returns the key of an event, if it has one, and its value.
     fn split<'e, 'a>(&self, event: &'e Event<'a>) -> Result<(Option<Arc<str>>, &'e Value<'a>), String> {
         let (key, value) = match (self.keys, &event.value, event.value.pair()) {
             (Some(Keys::Pairs), Value::Nil, _) => (None, &Value::Nil),
@@ -253,7 +253,8 @@ fn call(function: &str, key: Option<Arc<str>>, value: &Value<'_>) -> Result<Call
     })
 }
 
-/// Converts a key to the string that a `Call` stores: a string key of get, put or append as it is, any other as EDN.
+/// Converts a key to the string that a `Call` stores. A string key of get, put or append stays as it is, and any other
+/// key is written as EDN.
 fn key_name(function: &str, key: &Value<'_>) -> Arc<str> {
     match (function, key) {
         ("get" | "put" | "append", Value::Text(text)) => (&**text).into(),

@@ -16,10 +16,10 @@ use super::{History, Malformed, abbreviated};
 use linear::may_end_in;
 use linear::{Call, Clock, Operation, Outcome};
 
-/// The newest version of the record format that this reader supports.
+/// The newest format version of saved runs (`--ndjson`) that this reader supports.
 const VERSION: u64 = 2;
 
-/// Parses the record of a run (from `cargo lab replay --ndjson`). Returns `None` if the text is in another format.
+/// Parses a run that `cargo lab replay --ndjson` has saved. Returns `None` if the text is in another format.
 pub(super) fn read(text: &str) -> Option<Result<History, Malformed>> {
     let first = text.lines().next().filter(|first| first.starts_with('{') && first.contains("\"fingerprint\""))?;
     let mut run = Run::default();
@@ -38,7 +38,7 @@ struct Run {
     events: Option<u64>,
     /// The command that records the run again.
     rerun: Option<String>,
-    /// True if the record lacks the run's earliest events.
+    /// True if the file lacks the run's earliest events.
     is_partial: bool,
     history: Vec<Operation>,
     /// The index in `history` of each open call, by the number of its `invoke` event.
@@ -60,8 +60,8 @@ impl Run {
         Ok(())
     }
 
-    /// Fails if the file was cut off before the run's last event. Gaps in between mean that a user selected lines, and
-    /// pass.
+    /// Fails if the file was cut off before the run's last event. A file with gaps passes, because a user has selected
+    /// its lines.
     fn is_whole(&self, text: &str) -> Result<(), String> {
         let lines = text.trim_end().lines();
         let Some((events, first)) = self.events.zip(lines.clone().nth(1)) else { return Ok(()) };
@@ -142,7 +142,7 @@ impl Run {
     }
 }
 
-/// Parses one line of a record as a JSON object.
+/// Parses one line of a saved run as a JSON object.
 fn object(line: &str) -> Result<Value<'_>, String> {
     let object = Reader::new(line, Notation::Json).value()?.filter(|value| matches!(value, Value::Map(_)));
     object.ok_or_else(|| "expected an event of a record".to_owned())
@@ -164,7 +164,8 @@ fn number(object: &Value<'_>, name: &str) -> Result<u64, String> {
     text(object, name)?.parse().map_err(|_| format!("expected a number as \"{name}\""))
 }
 
-/// Parses a call such as `Put("k", "v")`. `text` is the full value, if `words` has it only abbreviated.
+/// Parses the call that `words` spells out, such as `Put("k", "v")`. `text` is the full value, if the call abbreviates
+/// it.
 fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
     let expected = || super::expected("Get, Put or Append", &words);
     let (function, rest) = words.split_once('(').ok_or_else(expected)?;

@@ -1,4 +1,4 @@
-//! Checks a history for linearizability, by splitting it by key, searching each part, and combining the results.
+//! Checks a history for linearizability: searches each key's operations separately, and combines the results.
 //!
 //! Keys do not affect each other, so a history is linearizable if each key's part of it is (Herlihy
 //! and Wing call this locality). One hard key should not hide a breach in an easy one: each part
@@ -20,7 +20,8 @@ use super::model::{Object, Table};
 use super::plan::{Event, events};
 use super::search::{Budget, SearchEnd, Usage, search};
 
-/// The step budget per event of the quick first search, which each key gets before any key gets a full search.
+/// How many steps per event the quick first search of a key may take. Every key gets this search before any gets a full
+/// one.
 const SHORT_STEPS_PER_EVENT: u64 = 64;
 const SHORT_STEPS_MIN: u64 = 10_000;
 
@@ -51,8 +52,8 @@ pub struct Limits {
 }
 
 impl Default for Limits {
-    /// Returns limits of 1 GiB and one thread, with no deadline or step limit. The check goes key by key, with times in
-    /// seconds.
+    /// Returns limits of 1 GiB and one thread, with no deadline or step limit. Keys are checked separately, and
+    /// messages show times in seconds.
     fn default() -> Self {
         Self {
             deadline: None,
@@ -98,8 +99,8 @@ pub enum Verdict {
 pub struct Breach {
     /// The key whose operations are not linearizable, or `None` if the history has a single object without a key.
     pub key: Option<Arc<str>>,
-    /// A valid order of the operations up to just before the return of `first_bad`, as indexes into the history. It may
-    /// include operations that had not returned by then.
+    /// A valid order of the operations before the history breaks (at the return of `first_bad`), as history indexes. It
+    /// may include operations that had not returned by then.
     pub prefix: Vec<usize>,
     /// The history index of the first operation whose return makes the history impossible to linearize.
     pub first_bad: usize,
@@ -121,11 +122,11 @@ pub enum BreachKind {
     Twice,
     /// The operation returned a value whose write had not begun.
     FromTheFuture,
-    /// The result lacks a write, although it has a later write.
+    /// A read's result lacks a write, although it contains a later one.
     Lost,
-    /// The result misses a write that had returned, or been read, before the operation began.
+    /// A read's result misses a write that had returned, or been read, before the read began.
     Stale,
-    /// The result has effects in another order than the order in which they happened or were read.
+    /// A read's result has writes in an order other than the one in which they happened, or were read before.
     Order,
     /// No pair of operations proves the violation; only all operations together do.
     Other,
@@ -154,7 +155,8 @@ pub fn check(model: Model, history: &[Operation], limits: &Limits) -> Judgement 
     Judgement { verdict, states, steps, keys: by_key.len(), memo_bytes: bytes }
 }
 
-/// Splits the history's events by key, in order of first use. With `whole`, all events form one part.
+/// Splits the history's events into one list per key, in order of first use. If `whole` is true, returns a single list
+/// of all events.
 fn parts(history: &[Operation], whole: bool) -> Vec<Vec<Event>> {
     let mut numbers: Table<Option<&str>, usize> = Table::default();
     let mut parts: Vec<Vec<usize>> = Vec::new();
@@ -213,7 +215,7 @@ impl Checker<'_> {
         })
     }
 
-    /// Searches each of the parts (keys) in `open`, and stops after the first one that is not linearizable.
+    /// Searches for a valid order for each undecided key in `open`. Stops after the first key that has none.
     fn round(&self, open: &[usize], is_short: bool) -> Vec<(usize, SearchEnd, usize)> {
         let next = AtomicUsize::new(0);
         let first_broken = AtomicUsize::new(usize::MAX);
@@ -250,8 +252,8 @@ impl Checker<'_> {
         *self.total.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs one search within `steps` and the overall limits. Returns how it ended and the event position that it
-    /// reached.
+    /// Searches for a valid order of `events`, within `steps` and the overall limits. Returns how the search ended, and
+    /// how far into the events it got.
     fn search(&self, events: &[Event], steps: u64) -> (SearchEnd, usize) {
         let left = self.limits.steps.unwrap_or(u64::MAX).saturating_sub(self.used().steps);
         let bytes = self.limits.memory / self.threads;
@@ -264,8 +266,8 @@ impl Checker<'_> {
         (ended, used.reached as usize)
     }
 
-    /// Finds the first return that makes `events` non-linearizable, and explains it. They are linearizable up to
-    /// `reached`.
+    /// Finds the first return that makes `events` non-linearizable, and explains it. The events before position
+    /// `reached` are known to be linearizable.
     fn breach(&self, events: &[Event], reached: usize) -> Breach {
         // Nearly always it is a return that reveals something of the state, for a write can be
         // placed last. But a write must come before its client's next call, which may be made, and

@@ -10,7 +10,7 @@ use super::explain_get;
 use super::history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
 use super::model::{NIL, Object, Table, step};
 
-/// An explanation of a violation: its kind, the contradicted operation, and what to say about the offending one.
+/// An explanation of a violation: its kind, the contradicted operation, and a sentence about the offending one.
 pub(super) type Explanation = (BreachKind, Option<usize>, String);
 
 /// A history that is not linearizable, with the operation whose return shows that.
@@ -32,7 +32,7 @@ impl Evidence<'_> {
         self.history[index].describe(self.clock)
     }
 
-    /// Whether `first` surely came before `second`: in time, or because one client made both.
+    /// Returns true if operation `first` surely came before `second`, by their times or because one client made both.
     pub(super) fn precedes(&self, first: usize, second: usize) -> bool {
         let (one, other) = (&self.history[first], &self.history[second]);
         let is_clients_order =
@@ -40,7 +40,7 @@ impl Evidence<'_> {
         one.precedes(other) || is_clients_order
     }
 
-    /// Returns true if the operation at `index` began after `bad` returned, so that `bad` cannot have seen it.
+    /// Returns true if the operation at `index` began after the offending operation (`bad`) had returned.
     pub(super) fn is_to_come(&self, index: usize) -> bool {
         self.precedes(self.bad, index)
     }

@@ -53,7 +53,7 @@ impl<'a> Writes<'a> {
         self.writers.get(&piece).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the operation that wrote a piece, if there is only one such operation.
+    /// Returns the index of the put or append that wrote `piece`, if exactly one did.
     fn writer(&self, piece: Piece<'_>) -> Option<usize> {
         match self.writers(piece) {
             [writer] => Some(*writer),
@@ -257,7 +257,8 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
     Some((BreachKind::Stale, Some(write), sentence))
 }
 
-/// Returns true if a put whose text satisfies `is_meant` may lie between `operation` and the offending get.
+/// Returns true if a put may have taken effect between `operation` and the offending get. Only puts whose text
+/// satisfies `is_meant` count.
 fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str) -> bool) -> bool {
     evidence.indexes.iter().any(|&index| {
         let is_put = piece(evidence, index).is_some_and(|piece| piece.is_put && is_meant(piece.text));
@@ -265,7 +266,7 @@ fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str
     })
 }
 
-/// Detects a result that contains an overwritten text: a put began after its writes, and returned before the get.
+/// Detects a get's result that contains a text which a put had overwritten before the get began.
 fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     if read.base().is_none() && writes.starts(read.text).count() > 1 {
         return None; // It can be taken apart in another way.
@@ -364,7 +365,7 @@ fn contradicts_another_read(
     None
 }
 
-/// Detects a result that is a proper prefix of an earlier get's result, although no put can have come in between.
+/// Detects a get that returned only the beginning of what an earlier get returned, with no possible put between them.
 fn contradicts_a_longer_read(evidence: &Evidence<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     let longer =
         evidence.indexes.iter().copied().filter(|index| evidence.precedes(*index, evidence.bad)).find_map(|other| {

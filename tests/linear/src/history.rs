@@ -72,7 +72,7 @@ impl Call {
         matches!(self.plain(), Self::Get { .. } | Self::Read)
     }
 
-    /// Returns the text that the call writes, if it is so long that [`Display`](fmt::Display) shows only its ends.
+    /// Returns the full text of a put or append, if it is so long that [`Display`](fmt::Display) abbreviates it.
     pub fn long_text(&self) -> Option<&str> {
         match self {
             Self::Put { value, .. } | Self::Append { value, .. } => ends(value).map(|_| &**value),

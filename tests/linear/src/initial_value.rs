@@ -33,7 +33,7 @@ pub fn missing_initial(
     })
 }
 
-/// Lists plausible initial values: what the offending operation read, and what compare-and-sets up to then expected.
+/// Lists plausible initial values: what the offending operation read, and what earlier compare-and-sets expected.
 fn candidates(history: &[Operation], breach: &Breach) -> Vec<Arc<str>> {
     let bad = &history[breach.first_bad];
     let observed_value = match &bad.outcome {

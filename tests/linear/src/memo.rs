@@ -1,5 +1,5 @@
-//! Remembers the configurations that the search has visited, so that none is explored twice. A configuration is a set
-//! of already linearized ("placed") operations, and the state after them.
+//! Remembers the configurations that the linearizability search has visited, so that none is explored twice. A
+//! configuration is the set of operations that are already ordered ("placed"), and the state after them.
 //!
 //! An entry has three parts: the placed operations among those that must be placed, the state, and
 //! the placed operations among the optional ones. Suppose that the search comes to an equal first
@@ -42,8 +42,9 @@ impl Memo {
         Self { words: Vec::new(), buckets: vec![NONE; BUCKETS_MIN], entries: 0, bytes_max }
     }
 
-    /// Looks a configuration up, and adds it if it is new. An entry matches if its `must` is equal and its bit set
-    /// `may` is a subset of the given one. Trailing zero words of `may` do not count.
+    /// Looks up a search configuration, and adds it if it is new. `must` encodes the ordered operations that have
+    /// returned, and the state; `may` is the bit set of those that never returned. An entry matches if its `must` is
+    /// equal and its `may` is a subset. Trailing zero words of `may` do not count.
     pub(super) fn visit(&mut self, hash: u64, must: &[u64], may: &[u64]) -> Lookup {
         let mut at = self.buckets[self.bucket(hash)];
         while at != NONE {

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use super::history::{Call, Model, Operation, Outcome};
 
-/// The kind and the initial value of a history's objects.
+/// The kind (register, mutex or key/value store) and the initial value of the objects that a history's clients use.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Object<'a> {
     pub(super) model: Model,
@@ -50,7 +50,8 @@ const HELD: &str = "held";
 /// The state of a key whose text is empty.
 const EMPTY: State = 0;
 
-/// The state of a key whose string is not a prefix of any get's result. No get matches it, and appends keep it.
+/// The dead-end state of a key whose string is not a prefix of any get's result. Appends cannot leave it, and no get
+/// matches it.
 pub(super) const NOWHERE: State = State::MAX;
 
 /// The state that an operation needs, and the state that it leads to.
@@ -90,7 +91,7 @@ pub fn may_end_in(call: &Call, outcome: &Outcome) -> bool {
     !matches!((outcome, call.is_read()), (Outcome::Value(_), false) | (Outcome::Done, true))
 }
 
-/// A prefix of strings that gets returned: the first `length` bytes of the sorted strings `low..high`.
+/// A common prefix of some of the gets' results. It is the first `length` bytes of the sorted results `low..high`.
 #[derive(Clone, Copy)]
 struct Prefix {
     low: u32,
@@ -201,7 +202,8 @@ impl StateMachine {
         }
     }
 
-    /// Returns true if the string of `from` is a prefix of that of `to`, so that appends alone may lead there.
+    /// Returns true if appends alone may turn state `from` into `to`, because the first string is a prefix of the
+    /// second.
     pub(super) fn may_grow(&self, from: State, to: State) -> bool {
         if from == NOWHERE || to == NOWHERE {
             return false;
@@ -210,8 +212,8 @@ impl StateMachine {
         from.length <= to.length && (from.low..from.high).contains(&to.low)
     }
 
-    /// Returns the range of `texts` that begin with the string of `state`. It is `None` for a register and for
-    /// `NOWHERE`.
+    /// Returns the range of the gets' sorted results that begin with the string of `state`. It is `None` for a register
+    /// and for `NOWHERE`.
     pub(super) fn range(&self, state: State) -> Option<Range<u32>> {
         let prefix = self.prefixes.get(state as usize).filter(|_| self.model == Model::KeyValue)?;
         Some(prefix.low..prefix.high)

@@ -46,14 +46,14 @@ pub(super) struct Op {
     /// The position of the operation's call among the events.
     pub(super) call: u32,
     pub(super) returned: u32,
-    /// The client's previous operation if it returned at the very time of this call, or else `NONE`. Time does not
-    /// order the two, but the client does.
+    /// The same client's previous operation, if that returned at the very time of this call; otherwise `NONE`. It must
+    /// come first, although the times are equal.
     pub(super) after: u32,
-    /// Whether another operation has this one as its `after`.
+    /// True if the same client's next call began at the very time of this return, and so must be ordered after it.
     pub(super) leads: bool,
     /// Whether another operation that returned has the same effect.
     pub(super) has_twins: bool,
-    /// The operation's group in `Plan::optional` if it never returned, or else `NONE`.
+    /// For an operation that never returned, its group of equal operations in `Plan::optional`; otherwise `NONE`.
     pub(super) class: u32,
     /// The index of the operation's [`OpQueue`], or [`NONE`] if it is in no queue. `rank` is its position there.
     pub(super) queue: u32,
@@ -93,7 +93,7 @@ impl OpQueue {
     }
 }
 
-/// For a key and a string that a get returned, the indexes of the queues of puts whose value is a prefix of it.
+/// Maps a key and a get's result to the puts that may have written its beginning, as indexes of their queues.
 pub(super) type Origins = Table<(u32, State), Vec<u32>>;
 
 /// The operations and lookup tables that a linearizability search works on.
@@ -105,9 +105,10 @@ pub(super) struct Plan {
     /// The operations that never returned, which the search may leave out. Each queue has one effect, in call order.
     pub(super) optional: Vec<OpQueue>,
     pub(super) key_count: usize,
-    /// One queue of reads per key, in return order, followed by one queue of puts per key and value, in call order.
+    /// The queues of reads and puts. First comes one of reads per key, in return order, then one of puts per key and
+    /// value, in call order.
     pub(super) queues: Vec<OpQueue>,
-    /// For each string that a get returned, the queues of the puts from whose value appends may have built it.
+    /// For each result of a get, the queues of the puts that may have written its beginning.
     pub(super) origins: Origins,
     /// For each event position, the index of its operation in `ops`, or [`NONE`] if that never returned or is ignored.
     pub(super) owner: Vec<u32>,

@@ -62,8 +62,8 @@ pub(super) struct Usage {
     pub(super) steps: u64,
     pub(super) states: u64,
     pub(super) bytes: usize,
-    /// The event position of the furthest return before which a failed search could order all operations. The history
-    /// may be linearizable beyond it.
+    /// How far a failed search got: the event position of the furthest return up to which it ordered all operations.
+    /// The history may be linearizable beyond it.
     pub(super) reached: u32,
 }
 
@@ -85,14 +85,16 @@ pub(super) fn search(
     (ended, used)
 }
 
-/// The point in the candidates for the next operation at which the search resumes after backtracking.
+/// The search's position among the candidates for the next operation. It resumes there after backtracking.
 #[derive(Clone, Copy)]
 enum Cursor {
-    /// The search is trying returned operations whose result a read may see, from after this event position.
+    /// The search tries operations that have returned and whose effect a read may see. It resumes after this event
+    /// position.
     Returned(u32),
-    /// The search is trying operations that never returned, from this queue on.
+    /// The search tries operations that never returned. It resumes at the queue with this index.
     Optional(u32),
-    /// The search is trying returned operations whose result no read sees, from after this event position.
+    /// The search tries operations that have returned and whose effect no read sees. It resumes after this event
+    /// position.
     Nowhere(u32),
 }
 
@@ -287,7 +289,7 @@ impl Search {
         (!has_twins || !self.has_better_twin(op)).then_some(to)
     }
 
-    /// Whether another operation with the same effect may come next, and returned earlier.
+    /// Returns true if `op` need not be tried, because an equal operation that returned earlier may also come next.
     fn has_better_twin(&self, op: u32) -> bool {
         let this = &self.plan.ops[op as usize];
         let is_better = |twin: &Op| {
@@ -439,7 +441,8 @@ impl Search {
     }
 }
 
-/// Returns true if the bit of `op` is set: in `must` if the operation has returned, and otherwise in `may`.
+/// Returns true if the search has placed `op` in its order. The bit set `must` covers the operations that returned, and
+/// `may` the others.
 fn has(must: &[u64], may: &[u64], returned_count: u32, op: u32) -> bool {
     let (words, bit) = match op.checked_sub(returned_count) {
         None => (must, op),
@@ -448,7 +451,7 @@ fn has(must: &[u64], may: &[u64], returned_count: u32, op: u32) -> bool {
     words[bit as usize / 64] >> (bit % 64) & 1 == 1
 }
 
-/// Builds the circular, doubly linked list of the events that have an owner, as `next` and `previous` arrays.
+/// Links the events that belong to a returned operation into a circular list. Returns its `next` and `previous` arrays.
 fn linked(owner: &[u32]) -> (Vec<u32>, Vec<u32>) {
     let end = owner.len();
     let (mut next, mut previous) = (vec![0; end + 1], vec![0; end + 1]);

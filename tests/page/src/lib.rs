@@ -46,8 +46,8 @@ const SCRIPTS: [&str; 14] = [
     include_str!("scripts/main.js"),
 ];
 
-/// Writes the HTML page of a recorded run. `header` must have a `story` (the explanation of the run), and a cluster's
-/// `record` must have the fields that `story::labelled` adds.
+/// Writes the HTML page that shows a recorded run. `header` must have a `story` field with the report's steps to the
+/// failure. The `record` of a cluster's events must have the fields that `story::labelled` adds.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! Packs the events of a run into columns for the HTML page, which takes a fifth of the space of JSON lines.
+//! Packs a run's events into columns for the HTML page. The columns take a fifth of the space of JSON lines.
 //!
 //! Numbers and times are differences to the event before, a cause is how many numbers earlier it is, and texts are
 //! numbers of a list. Each kind of event has a column for each of its fields. `scripts/data.js` reads this.
@@ -51,8 +51,8 @@ const SHOWN: [&str; 39] = [
     "vote",
     "warning",
 ];
-/// The most events that a page shows in full, which a browser loads in a second. Of a longer run's earlier events, it
-/// keeps only those of `ALWAYS_SHOWN` and of the story.
+/// The most events that a page shows in full; a browser loads so many in a second. Of a longer run's earlier events,
+/// the page keeps only the `ALWAYS_SHOWN` kinds and those that the failure report cites.
 const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 13] = [
     "boot", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote", "warning",
@@ -156,8 +156,8 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     Ok(Packed { header, strings: strings.all, columns, fields })
 }
 
-/// Returns the event from which the page shows a long run in full, preferably where all servers' states were recorded.
-/// Returns `None` if the whole run fits.
+/// Returns the event from which on the page shows a long run in full, or `None` if the whole run fits. It prefers a
+/// point at which all servers' states were recorded.
 fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> {
     let wanted = shown.len().checked_sub(events_max).filter(|wanted| *wanted > 0)?;
     let is_first = |at: usize| shown[at].kind == "state" && shown[at - 1].kind != "state";
@@ -165,8 +165,8 @@ fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> 
     Some(shown[first])
 }
 
-/// Returns the causes of an event, and replaces a cause that the page omits by its nearest shown ancestor. The search
-/// stops at a timer, because what a thread did before it slept is no cause.
+/// Returns the causes of an event, as the page shows them. An omitted cause is replaced by its nearest shown ancestor.
+/// That search stops at a timer, because what a thread did before it slept is no cause.
 fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
     let shown = |cause: &u64| {
         let mut cause = record.event(*cause)?;

@@ -19,7 +19,7 @@ impl Default for Settings {
     }
 }
 
-/// The reason why `Raft::start` did not accept a command. These are normal conditions, since bugs panic instead.
+/// The reason why `Raft::start` did not accept a command. Both reasons are normal conditions, not bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StartError {
     /// This server is not the leader, as far as it knows. Try another server.
@@ -39,7 +39,7 @@ impl fmt::Display for StartError {
 
 impl std::error::Error for StartError {}
 
-/// The reason why `Raft::read_index` cannot let this server serve a read from its own state. Nothing was executed.
+/// The reason why `Raft::read_index` refused to confirm a linearizable read on this server. Nothing was executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadError {
     /// This server is not the leader, or was deposed during the read. Try another server.

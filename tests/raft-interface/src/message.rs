@@ -48,7 +48,7 @@ pub struct EntryId {
 pub struct Entry {
     /// The term in which a leader received the entry.
     pub term: Term,
-    /// The command for the state machine. Raft inspects it only to recognise a configuration (§6, part 2E).
+    /// The command for the state machine. Raft inspects it only to recognise a membership change (§6, lab part 2E).
     pub command: Bytes,
 }
 
@@ -99,8 +99,8 @@ pub struct AppendEntriesReply {
     pub retry_at: Index,
 }
 
-/// The InstallSnapshot request, which the leader sends to a follower that lacks entries that are already compacted
-/// (§7). Unlike in Figure 13, one request may carry the whole snapshot, since the labs do not ask for chunks.
+/// The InstallSnapshot request, which the leader sends when a follower needs entries that are already compacted (§7).
+/// Unlike in Figure 13, one request may carry the whole snapshot, since the labs do not ask for chunks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
     /// The leader's term.

@@ -63,8 +63,7 @@ struct Campaign {
     ask_at: Option<Instant>,
 }
 
-/// How far a follower's log is known to match the current leader's, and the highest commit index that this leader has
-/// sent.
+/// What a follower has learned from its current leader: how far their logs match, and the leader's commit index.
 #[derive(Debug, Default)]
 struct Agreed {
     up_to: Index,
@@ -92,7 +91,7 @@ pub(crate) struct Actor {
     log: Log,
     snapshot: Bytes,
     role: Role,
-    /// When the server starts an election, unless it is the leader.
+    /// The time at which the server starts an election, unless it is the leader.
     deadline: Instant,
     agreed: Agreed,
     commit: Index,
@@ -234,7 +233,7 @@ impl Actor {
         }
     }
 
-    /// Runs `promise` as soon as all writes so far are synced, which may be at once.
+    /// Runs the closure `promise` as soon as all writes so far are synced to disk, which may be at once.
     fn when_synced(&mut self, promise: impl FnOnce(&mut Self) + Send + 'static) {
         let ticket = self.given + u64::from(!self.writes.is_empty());
         if ticket == self.synced {
@@ -360,7 +359,8 @@ impl Actor {
         AppendEntriesReply { term: self.term, success: true, retry_at: 0 }
     }
 
-    /// Follows the sender of a leader's request and resets the election timer. Returns false if its term is old.
+    /// Accepts `leader` as the leader of `term`, and resets the election timer. Returns false instead if that term is
+    /// old.
     fn hear_leader(&mut self, term: Term, leader: ServerId) -> bool {
         if term < self.term {
             return false;
@@ -432,8 +432,7 @@ impl Actor {
 
     // Leading.
 
-    /// Returns the leader state, with the context that it needs to send requests, or `None` if this server does not
-    /// lead.
+    /// Returns the leader's state and the context for sending its requests, or `None` if this server does not lead.
     fn office(&mut self) -> Option<(&mut Office, Desk<'_>)> {
         let Role::Leader(office) = &mut self.role else { return None };
         let desk = Desk {

@@ -1,4 +1,4 @@
-//! A Raft implementation as an actor: one thread owns the state, without a lock, and takes all events from a channel.
+//! Implements Raft as an actor: one thread owns the state, without a lock, and takes all events from a channel.
 //!
 //! | file | has |
 //! |---|---|

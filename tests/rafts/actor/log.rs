@@ -1,4 +1,4 @@
-//! The in-memory log, which keeps the entries after the snapshot in a ring buffer.
+//! Keeps the log entries after the snapshot in memory, in a ring buffer.
 //!
 //! The log on disk is in `disk.rs`.
 
@@ -56,8 +56,8 @@ impl Log {
         self.entries.truncate(slot);
     }
 
-    /// Drops the entries up to `base`, the end of a new snapshot. Keeps the later ones, and returns true, only if the
-    /// log has that very entry.
+    /// Drops the entries up to `base`, the last entry of a new snapshot. If the log has that entry, the later ones stay
+    /// and the result is true; otherwise they are dropped too.
     pub(crate) fn rebase(&mut self, base: EntryId) -> bool {
         let keeps_rest = self.term_at(base.index) == Some(base.term);
         let dropped = if keeps_rest { (base.index - self.base.index) as usize } else { self.entries.len() };

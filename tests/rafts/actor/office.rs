@@ -29,7 +29,8 @@ const SILENCE_MAX: Duration = Duration::from_millis(2 * ELECTION_TIMEOUT.end.as_
 pub(crate) struct Sent {
     pub(crate) term: Term,
     epoch: u64,
-    /// The index just before the request's entries. `end` is the last index that the peer has if it accepts them.
+    /// The index just before the first entry of the request. `end` is the last index that the peer has if it accepts
+    /// the request.
     prev: Index,
     end: Index,
 }
@@ -94,8 +95,8 @@ impl Peer {
         }
     }
 
-    /// Stops pipelining, and sends the peer one request: the entries from `next` on, or the snapshot if they are
-    /// compacted.
+    /// Stops pipelining to the peer, and sends it a single request. The request has the entries from `next` on, or the
+    /// snapshot if they are compacted.
     fn probe(&mut self, desk: &mut Desk<'_>) {
         self.is_stream = false;
         self.on_the_way.clear();
@@ -117,7 +118,7 @@ impl Peer {
         self.is_stream |= sent.epoch == self.epoch;
     }
 
-    /// Handles the peer's refusal of `sent` by moving `next` back to `retry_at` and trying again.
+    /// Handles the peer's refusal of a request: moves its next index back to `retry_at`, and sends again.
     fn refuses(&mut self, sent: Sent, retry_at: Index, desk: &mut Desk<'_>) {
         if sent.epoch == self.epoch && sent.prev > self.matched {
             self.next = retry_at.clamp(self.matched + 1, sent.prev);
@@ -125,7 +126,8 @@ impl Peer {
         }
     }
 
-    /// Handles a lost request or reply by resending the entries once. After that, a heartbeat must find the peer again.
+    /// Handles a lost request or reply by resending the entries once. If they are lost again, the leader waits until
+    /// the peer answers a heartbeat.
     fn misses(&mut self, sent: Sent, desk: &mut Desk<'_>) {
         if sent.epoch == self.epoch && self.is_stream && sent.end > self.matched && sent.end > sent.prev {
             self.next = self.matched + 1;

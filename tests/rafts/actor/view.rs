@@ -61,6 +61,6 @@ pub struct View {
     pub changed: Vec<Shown>,
     /// The leader's replication progress with each peer.
     pub progress: Vec<PeerProgress>,
-    /// When the server will start an election, if its timer is running.
+    /// The time at which the server will start an election, if its timer is running.
     pub election_deadline: Option<Instant>,
 }

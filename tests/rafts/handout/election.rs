@@ -1,4 +1,4 @@
-//! Leader election, §5.2 and §5.4.1.
+//! Elects a leader: asks for votes, counts the replies, and answers RequestVote (§5.2 and §5.4.1).
 //!
 //! What a leader does is in `replication.rs`.
 
@@ -36,8 +36,8 @@ impl Raft {
         }
     }
 
-    /// RequestVote RPC, receiver implementation (Figure 2). A candidate of an earlier term is refused
-    /// (RequestVote.1). The vote goes to one candidate, whose log is at least as up-to-date (RequestVote.2).
+    /// Handles a RequestVote RPC (Figure 2). A candidate of an earlier term is refused (RequestVote.1). The vote goes
+    /// to one candidate, whose log is at least as up-to-date (RequestVote.2).
     pub(crate) fn request_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
         if state.killed {

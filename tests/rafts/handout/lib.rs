@@ -1,4 +1,4 @@
-//! Raft in blocking threads, written as the handouts 2A to 2D say. Read this solution first.
+//! Implements Raft in blocking threads, as the lab handouts 2A to 2D describe it. Read this solution first.
 //!
 //! One lock guards all state (`state.rs`, `log.rs`), and publishes it for the tests (`view.rs`). Three threads live as
 //! long as the server. The ticker wakes every 10 ms and starts an election if one is due (`election.rs`). The sender
@@ -49,7 +49,7 @@ const DRAWN_FROM: Range<Duration> = Duration::from_millis(300)..Duration::from_m
 /// How often an idle leader sends a heartbeat to each follower.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often the ticker checks the deadlines.
+/// How often the ticker thread checks whether an election or a heartbeat is due.
 const TICK: Duration = Duration::from_millis(10);
 
 /// How long the applier waits for the service before it checks whether the server was killed.
@@ -86,7 +86,7 @@ impl Raft {
         raft
     }
 
-    /// The RPCs that other servers may call here (Followers.1).
+    /// Returns the handlers of the RPCs that other servers send to this one (Followers.1).
     pub fn service(self: &Arc<Self>) -> Service {
         let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
         Service::new()

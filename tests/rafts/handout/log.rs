@@ -1,4 +1,4 @@
-//! The Raft log, kept as a vector of the entries that follow the snapshot.
+//! Keeps the Raft log as a vector of the entries that follow the snapshot.
 
 use std::cell::Cell;
 
@@ -72,8 +72,8 @@ impl Log {
         self.base = base;
     }
 
-    /// Returns the first index above `floor` from which this log may differ from the leader's, after a conflict at
-    /// `prev`.
+    /// Returns the first index at which this log may differ from the leader's, after a conflict at `prev`. The result
+    /// is above `floor`.
     pub(crate) fn first_in_doubt(&self, prev: EntryId, floor: Index) -> Index {
         let ours = self.term(prev.index);
         let mut first = prev.index;

@@ -1,4 +1,4 @@
-//! Log replication, §5.3, and snapshots for followers that are far behind, §7.
+//! Replicates the leader's log (§5.3), and sends snapshots to followers that are far behind (§7).
 //!
 //! The sender waits for the reply to a call before it sends more entries to the same
 //! follower. It waits no longer than until the next heartbeat, since the call may be
@@ -32,8 +32,8 @@ struct Request {
 }
 
 impl State {
-    /// The requests that a leader has to send now: to followers whose heartbeat is due (Leaders.1),
-    /// and to followers that lack entries and have no open call (Leaders.3).
+    /// Builds the requests that a leader has to send now. They go to followers whose heartbeat is due (Leaders.1), and
+    /// to followers that lack entries and have no open call (Leaders.3).
     fn requests(&mut self) -> Vec<Request> {
         if self.role != Role::Leader {
             return Vec::new();
@@ -78,8 +78,8 @@ impl State {
         true
     }
 
-    /// Handles a refusal of `prev` (Leaders.3) by moving the follower's next index back over all terms that the two
-    /// logs cannot share (end of §5.3). Returns whether the index has moved.
+    /// Moves a follower's next index back after it has refused an AppendEntries (Leaders.3). Skips all terms that the
+    /// two logs cannot share (end of §5.3). Returns whether the index has moved.
     fn refused(&mut self, peer: usize, prev: EntryId, reply: &AppendEntriesReply) -> bool {
         if self.peers[peer].next != prev.index + 1 {
             return false; // The reply is stale: the next index has moved since the request.
@@ -120,8 +120,7 @@ impl Raft {
         }
     }
 
-    /// Makes one call and handles its reply. If no reply comes, the next
-    /// heartbeat tries again.
+    /// Sends one request to a follower, and handles its reply. If no reply comes, the next heartbeat tries again.
     fn exchange(&self, Request { peer, number, message }: Request) {
         let end = &self.ends[peer];
         match message {
@@ -141,7 +140,8 @@ impl Raft {
         }
     }
 
-    /// Handles the term of a reply, and runs `learn` only if this server still leads the request's term (StaleReply).
+    /// Handles a follower's reply: adopts a higher term, and lets `learn` update the follower's progress. `learn` runs
+    /// only if this server still leads the request's term (StaleReply).
     fn answered(
         &self,
         peer: usize,
@@ -165,8 +165,8 @@ impl Raft {
         }
     }
 
-    /// AppendEntries RPC, receiver implementation (Figure 2). A leader of an earlier term is refused
-    /// (AppendEntries.1). A candidate follows the leader of its own term (Candidates.3).
+    /// Handles an AppendEntries RPC (Figure 2). A leader of an earlier term is refused (AppendEntries.1). A candidate
+    /// follows the leader of its own term (Candidates.3).
     pub(crate) fn append_entries(&self, args: AppendEntriesArgs) -> AppendEntriesReply {
         let mut state = self.state.lock();
         let state = &mut *state;
@@ -217,7 +217,8 @@ impl Raft {
 }
 
 impl State {
-    /// Stores the entries of a request. On a mismatch, returns the index to retry from and the conflicting term, or 0.
+    /// Stores the entries of an AppendEntries request. If the logs do not match, returns the index to retry from, and
+    /// the conflicting term (0 if there is none).
     fn take_entries(&mut self, args: &AppendEntriesArgs) -> Result<(), (Index, Term)> {
         let (prev, base) = (args.prev, self.log.base().index);
         // AppendEntries.2: the log must have the entry at `prev`. The entries in the snapshot are

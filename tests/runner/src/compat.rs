@@ -34,7 +34,8 @@ use crate::run::{
 };
 use crate::worker;
 
-/// A test and a seed, in the API of earlier releases. A single scenario is a test of its own, from [`LabTest::only`].
+/// A test and a seed, in the API of earlier releases. A test that [`LabTest::only`] limits to one scenario counts as a
+/// test of its own.
 #[derive(Clone, Copy, Debug)]
 pub struct Job {
     pub test: &'static LabTest,
@@ -158,7 +159,7 @@ impl RunResult {
     }
 }
 
-/// A [`RunResult`] with its findings.
+/// A [`RunResult`] together with the run's error and warnings as `Finding`s, in the API of earlier releases.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Run {
@@ -281,8 +282,8 @@ impl From<Run> for RunResult {
     }
 }
 
-/// Wraps a `RunResult`. The finding is rebuilt from its violation, so it has only a rule, a kind, a message and a
-/// place.
+/// Wraps a `RunResult` in a `Run`. Its `Finding` is rebuilt from the violation, and so has only a rule, a kind, a
+/// message and a place.
 impl From<RunResult> for Run {
     fn from(result: RunResult) -> Self {
         let mut finding = result.broken.as_ref().map(Finding::from);
@@ -466,7 +467,7 @@ impl From<ShrinkResult> for ShrunkRun {
     }
 }
 
-/// The result of shrinking a failed run, without its findings: a [`ShrinkResult`] in the API of earlier releases.
+/// The result of shrinking a failed run, in the API of earlier releases: a [`ShrinkResult`] without its `Finding`s.
 #[derive(Debug)]
 pub struct Smaller {
     pub result: RunResult,
@@ -486,7 +487,7 @@ pub fn smaller(red: &RunResult, pool: &mut Pool<'_>) -> Option<Smaller> {
     Run::from(red.clone()).shrink(pool).map(Smaller::from)
 }
 
-/// A search for the smallest failing run of one job.
+/// A search for the smallest failing run of one test and seed, in the API of earlier releases.
 pub struct Shrinker<'a, 'b> {
     search: Search<'a>,
     pool: PhantomData<Pool<'b>>,
@@ -544,7 +545,7 @@ pub fn summary_line(card: &Card, registry: &Registry, made_from: Option<&str>) -
     report::sweep_summary(card, registry, lenient_scoring(), Lenient, made_from)
 }
 
-/// Returns the scoring of the workspace, or the default weights if its file is damaged.
+/// Returns the workspace's scoring rules, or the default weights if their configuration cannot be read.
 fn lenient_scoring() -> Scoring {
     Scoring::of_workspace().unwrap_or(Scoring::ByHarm(Weights::default()))
 }

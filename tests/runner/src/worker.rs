@@ -1,4 +1,4 @@
-//! Implements the worker side of a pool, which runs the requested tests in its own process or in the pool's.
+//! Implements the worker side of a pool: it receives requests, runs the tests, and replies with the results.
 //!
 //! A worker process shares its process with code that may do anything, so it depends on as little as it can. It sends
 //! replies through a duplicate of its standard output, because the code under test may close the original or hold std's

@@ -24,7 +24,7 @@ impl Clerk {
         Self { servers, id: rand::next_u64(), calls: 0 }
     }
 
-    /// Returns the clerk unchanged. This clerk ignores the time limit, and retries until it gets a reply.
+    /// Ignores the time limit for calls, and returns the clerk unchanged. This clerk retries until it gets a reply.
     #[must_use]
     pub fn with_patience(self, _patience: Duration) -> Self {
         self

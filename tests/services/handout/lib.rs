@@ -1,4 +1,4 @@
-//! A short key-value service, written from the handouts of 3A and 3B alone.
+//! Implements a minimal key-value service, written only from the handouts of labs 3A and 3B.
 //!
 //! A call becomes a command in Raft's log (`server.rs`), and one thread carries out the commands that come out of the
 //! log (`store.rs`). A clerk asks one server after the other until it has an answer (`clerk.rs`).

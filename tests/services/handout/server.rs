@@ -1,4 +1,4 @@
-//! One server of the service.
+//! Implements one server of the key-value service, which passes clients' requests through Raft's log.
 //!
 //! What a command does is in `store.rs`.
 

@@ -1,4 +1,4 @@
-//! The `lab` command for machines without a clone of the repository.
+//! Implements the installed `lab` command, which creates a student's workspace without a clone of the repository.
 //!
 //! `lab starter my-raft` makes a workspace. All other commands are those of the workspace in which it is called: cargo
 //! builds that workspace's own program, and runs it. So it grades only the Raft that is there.

@@ -1,10 +1,11 @@
-//! Explains failures in what Raft delivered to a service: a wrong order, or another command than on another server.
+//! Explains failures in which Raft delivered commands to a service out of order, or different commands on two servers.
 
 use super::failed::{Event, entry_fact};
 use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Applied, Apply, Boot, Commit, Crash, Installed, Restart};
 
-/// Explains a wrong apply by the two different commands at one index, or else by what the service received last.
+/// Explains a wrongly applied command. It shows two different commands at one index, or else what the service received
+/// last.
 pub(super) fn received(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let command =

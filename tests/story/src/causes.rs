@@ -1,14 +1,14 @@
-//! Explains a failure that has no specific explanation, by following the chain of causes back from its evidence.
+//! Explains a failure that no specific explainer handles, by tracing back the events that caused it.
 
 use super::failed::Event;
 use super::{FailedRun, STEPS_MAX, Step, Story};
 use crate::events::why::{chain, is_evidence};
 use crate::events::{Body, RaftEvent};
 
-/// The most events of a finding's evidence that become steps of the explanation.
+/// The most events that an explanation shows from a finding's evidence (the events that the finding cites).
 const EVIDENCE_SHOWN: usize = 3;
 
-/// Builds a generic explanation from the finding's evidence and the notable events that caused it.
+/// Builds a generic explanation from the events that the finding cites, and the notable events that caused them.
 pub(super) fn along_causes(failed: &FailedRun<'_>) -> Story {
     let FailedRun { trace, before, finding, end, .. } = *failed;
     let evidence: Vec<Event<'_>> = before.iter().filter(|event| is_evidence(event.raw, finding)).collect();

@@ -70,7 +70,8 @@ enum Verdict {
     Replaced,
     /// The log has the call twice, with a delayed duplicate of an earlier call of the same client between the two.
     TwiceAroundLateCopy,
-    /// The log has the call twice, and the server with the wrong reply loaded a snapshot that ends between the two.
+    /// The log has the call twice, and the server that replied wrongly loaded a snapshot that ends between the two
+    /// entries.
     TwiceBesideSnapshot,
     /// The log has two entries for the same client call.
     Twice,
@@ -163,8 +164,8 @@ pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(call.describe(failed, None, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
 }
 
-/// Merges the steps of all calls in time order, and drops the least important beyond `STEPS_MAX`. Each call's first
-/// step and the very last step stay.
+/// Merges the explanation steps of all client calls in time order, and drops the least important beyond `STEPS_MAX`.
+/// Each call's first step and the very last step stay.
 fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<(Weight, Step)>) -> Vec<Step> {
     let of_call = |(call, served)| describe(served).into_iter().map(move |(weight, step)| (call, weight, step));
     let mut all: Vec<(usize, Weight, Step)> = calls.iter().enumerate().flat_map(of_call).collect();
@@ -187,7 +188,8 @@ fn takes_over((event, to): Restored<'_>) -> Option<Step> {
     Some(step(event, format!("{} takes over a snapshot that ends with entry {to}", event.node?)))
 }
 
-/// Rewrites `story` as a stale read, if `read` began after `write` returned and its server had not applied that write.
+/// Changes the explanation `story` to report a stale read, if there was one. That is so if `read` began after `write`
+/// returned, and its server had not applied that write.
 fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Option<()> {
     let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
     let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
@@ -280,7 +282,7 @@ impl<'a> Served<'a> {
         self.kept().any(|(_, entry)| entry.index <= index) && self.kept().any(|(_, entry)| entry.index > index)
     }
 
-    /// Returns the last snapshot that the server in `reader` had loaded before it sent its reply.
+    /// Returns the last snapshot that the wrongly replying server (`reader`) had loaded before it sent its reply.
     fn restored_by(&self, reader: Reader<'_>) -> Option<Restored<'a>> {
         let (server, reply) = reader?;
         let last = self.restored.iter().rfind(|(event, _)| event.node == Some(server) && event.number < reply.number);
@@ -329,8 +331,8 @@ impl<'a> Served<'a> {
         Some(both.map(|(event, text)| fact(event, Field::Message, text)).into())
     }
 
-    /// Describes the call as weighted steps: one for the call itself, and one for each event that matters to the
-    /// mistake.
+    /// Describes the client call as explanation steps, each with its importance. There is one for the call, and one for
+    /// each event that matters to the mistake.
     fn describe(&self, failed: &FailedRun<'_>, reader: Reader<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
         let (mut steps, mut silent) = (Vec::new(), Vec::new());
         let answered = self.answered().map(|(one, ..)| one.arrival.number);
@@ -403,8 +405,8 @@ impl<'a> Served<'a> {
 }
 
 impl<'a> Try<'a> {
-    /// Reconstructs what became of the request that arrived in `arrival` and caused `append`. It reads only nearby
-    /// events, since a call may have thousands of attempts.
+    /// Reconstructs what became of one request, from its `arrival` at a server and the log `append` that it caused, if
+    /// any. It reads only nearby events, since a call may have thousands of attempts.
     fn find(failed: &FailedRun<'a>, arrival: Event<'a>, append: Option<Event<'a>>) -> Option<Self> {
         let server = arrival.arrived()?.to;
         let after = |since: Event<'_>| {

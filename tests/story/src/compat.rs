@@ -1,5 +1,5 @@
-//! Keeps the API that only programs of earlier releases use: stories built from a [`Violation`], and the server states
-//! of `events/state.rs` as plain numbers.
+//! Keeps the API that only programs of earlier releases use. It explains a run from a [`Violation`], and gives the
+//! server states of `events/state.rs` as plain numbers.
 
 use labsim::record::{Event, Record};
 use raft_interface::{EntryId, PeerProgress, ServerId};

@@ -12,7 +12,7 @@ use super::sentences;
 use crate::events::format::{exactly, node, seconds, source_line, thread, words};
 use crate::events::{TypedEvent, node_of};
 
-/// The kinds of events that a record always keeps, even when a long run makes it drop others.
+/// The kinds of events that the recording of a run always keeps, even when a long run makes it drop others.
 const LASTING: [&str; 7] = ["boot", "term", "role", "vote", "members", "result", "violation"];
 /// The kinds of events, besides those in `LASTING`, that are compared to see whether a server acts differently.
 const CHANGES: [&str; 7] = ["truncate", "append", "snapshot", "commit", "apply", "installed", "fail"];
@@ -62,7 +62,8 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
     Some(format!("the runs part at {}s: only {run} it, {what}", seconds(event.at)))
 }
 
-/// Returns the events of each run that can be compared, allowing for the early events that a long record drops.
+/// Returns the events of both runs that can be compared. A long recording drops early events, so those are left out of
+/// both.
 fn comparable(runs: [&Record; 2]) -> [Vec<&Event>; 2] {
     let last_gap =
         |run: &Record| run.events.windows(2).rfind(|pair| pair[1].number > pair[0].number + 1).map(|pair| pair[1].at);

@@ -51,7 +51,7 @@ impl Part {
     }
 }
 
-/// Explains a failure to persist in time, by the server's change of state and what it did with its disk afterwards.
+/// Explains a failure to persist state in time. It shows the server's change of state, and its disk writes and syncs.
 pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, part) = (failed.server()?, Part::of(failed.finding.code)?);
     let appended = failed.finding.index.filter(|_| failed.finding.code != Code::SnapshotNotSaved);
@@ -101,7 +101,8 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// Explains a failure in which a sync left a disk that the server cannot restart from, by the last writes before it.
+/// Explains a failure in which a server cannot restart from its synced disk. It shows the last sync and the writes
+/// before it.
 pub(super) fn synced_wrongly(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let sync = failed.last(server, is!(Sync { .. }))?;

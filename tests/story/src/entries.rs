@@ -43,7 +43,7 @@ pub(super) fn committed_too_early(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// Explains a wrong commit by how the leader got the entry, and by what made it commit.
+/// Explains a wrong commit. It shows how the leader got the entry, and what made it commit.
 pub(super) fn committed(failed: &FailedRun<'_>) -> Option<Story> {
     let leader = failed.server()?;
     let commit = failed.just(leader, is!(Commit { .. })).unwrap_or(failed.end);

@@ -10,7 +10,8 @@ use grading::check::Code;
 
 type Explainer = fn(&FailedRun<'_>) -> Option<Story>;
 
-/// Explains a failure with the first explainer of its code that matches the record, or else by its chain of causes.
+/// Explains a failure with the first function for its finding code that fits the recorded events. If none fits, it
+/// follows the chain of causes.
 pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     let finding = failed.finding;
     // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.

@@ -1,4 +1,4 @@
-//! Provides the searches in a failed run's events, and the steps, that the explanations of many failures share.
+//! Provides helpers for explaining failures: they search a failed run's events, and turn events into explanation steps.
 
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 
@@ -10,7 +10,8 @@ use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 use grading::check::Finding;
 use grading::topology::GroupLayout;
 
-/// The most characters that a finding's fact may have to be shown in the explanation.
+/// The maximum length, in characters, of a finding's fact that an explanation shows. With a longer one, no facts are
+/// shown.
 const FACT_CHARS_MAX: usize = 100;
 
 /// An event of a failed run.
@@ -61,12 +62,12 @@ impl<'a> FailedRun<'a> {
         self.before.iter().filter(move |event| event.node == Some(server))
     }
 
-    /// The last event of a server for which `is_it` holds.
+    /// Returns the last event of `server` before the finding that matches the predicate `is_it`.
     pub(super) fn last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
         self.events_of(server).rfind(|event| is_it(event))
     }
 
-    /// The last event of a server before `until` for which `is_it` holds.
+    /// Returns the last event of `server` before the event `until` that matches the predicate `is_it`.
     pub(super) fn last_before(
         &self,
         server: ServerId,
@@ -76,12 +77,13 @@ impl<'a> FailedRun<'a> {
         self.last(server, |event| event.number < until.number && is_it(event))
     }
 
-    /// The last event of a server for which `is_it` holds, if that is at the very moment of the finding.
+    /// Returns the last event of `server` that matches the predicate `is_it`, but only if it has the finding's
+    /// timestamp.
     pub(super) fn just(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
         self.last(server, is_it).filter(|event| event.at == self.end.at)
     }
 
-    /// The last message that has reached a server, and for which `is_it` holds.
+    /// Returns the event in which `server` last received a message that matches the predicate `is_it`.
     pub(super) fn last_arrival(&self, server: ServerId, is_it: impl Fn(Message<'a>) -> bool) -> Option<Event<'a>> {
         self.last(server, |event| event.arrived().is_some_and(&is_it))
     }
@@ -97,7 +99,8 @@ impl<'a> FailedRun<'a> {
         later.iter().filter_map(TypedEvent::sent).find(|reply| reply.delivery == Some(arrival.number))
     }
 
-    /// Returns the state of the cluster after the leading events for which `is_before` holds.
+    /// Replays the events from the start while the predicate `is_before` holds, and returns the resulting cluster
+    /// state.
     pub(super) fn cluster_after(&self, is_before: impl Fn(&TypedEvent<'_>) -> bool) -> ClusterState {
         folded(self.servers, &self.before[..self.before.partition_point(is_before)])
     }
@@ -123,8 +126,8 @@ impl<'a> FailedRun<'a> {
         self.cluster.server(server)
     }
 
-    /// Returns a step for when a leader or candidate lost that role after `since`. It says `gives_up` unless the server
-    /// crashed.
+    /// Returns an explanation step for when `server` lost its role as leader or candidate after `since`. The step's
+    /// text is `gives_up`, or "crashes" if it crashed.
     pub(super) fn end_of_office(&self, server: ServerId, since: Event<'_>, gives_up: &str) -> Option<Step> {
         let mut later = self.events_of(server).filter(|event| event.number > since.number);
         let end = later
@@ -137,7 +140,7 @@ impl<'a> FailedRun<'a> {
         Some(step(event, sentence(self.trace.record, event)?))
     }
 
-    /// Describes the last event of a server for which `is_it` holds, as a step of the explanation.
+    /// Describes the last event of `server` that matches the predicate `is_it`, as a step of the explanation.
     pub(super) fn said_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
         self.said(self.last(server, is_it)?)
     }
@@ -147,7 +150,8 @@ impl<'a> FailedRun<'a> {
         Step { place: None, ..step(self.end, text) }
     }
 
-    /// Returns a step that says how a server got the role and the term that it had just before `until`.
+    /// Returns an explanation step that says how `server` got the role and the term that it had just before the event
+    /// `until`.
     pub(super) fn role(&self, server: ServerId, until: Event<'_>) -> Option<Step> {
         let event = self
             .last(server, |event| matches!(event.what, Role { .. } | Term { .. } | Boot(_)) && event.at < until.at)?;
@@ -162,14 +166,15 @@ impl<'a> FailedRun<'a> {
         Some(step(event, format!("{server} {does} term {term}")))
     }
 
-    /// Returns a step for the last time that a server appended an entry at `index` before the event `before`.
+    /// Returns an explanation step for the last time that `server` appended an entry at `index`, before the event
+    /// `before`.
     pub(super) fn stored(&self, server: ServerId, index: Index, before: Event<'_>) -> Option<Step> {
         let append = self.last_before(server, before, |event| event.appended(index).is_some())?;
         let id = EntryId { index, term: append.appended(index)?.term };
         Some(step(append, format!("{server} adds {} to its log", entry(id))))
     }
 
-    /// Returns a step for the message, timer or client command that triggered an event.
+    /// Returns an explanation step for the message, timer or client command that triggered `event`.
     pub(super) fn occasion(&self, event: Event<'_>) -> Option<Step> {
         let cause = self.trace.origin(event)?;
         match cause.what {
@@ -183,7 +188,8 @@ impl<'a> FailedRun<'a> {
         }
     }
 
-    /// Builds a story from `steps`, a final step for the finding, and the finding's two contradictory facts.
+    /// Builds the failure's explanation from `steps`. It adds a final step for the finding, and its two contradictory
+    /// facts.
     pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
         let gives_up = |since| {
             format!("The test gives up, having waited for {:.1} s", self.end.at.saturating_sub(since).as_secs_f64())
@@ -194,7 +200,8 @@ impl<'a> FailedRun<'a> {
         )
     }
 
-    /// Builds a story from `steps`, the final step `last`, and the finding's two contradictory facts.
+    /// Builds the failure's explanation from `steps` and the final step `last`. It adds the finding's two contradictory
+    /// facts.
     pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
         let texts =
             self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));
@@ -202,7 +209,8 @@ impl<'a> FailedRun<'a> {
         Story { steps: at_most(steps.into_iter().flatten().chain([last]).collect()), facts, ..Story::default() }
     }
 
-    /// Turns two texts into facts about the server at fault, at the time of the finding.
+    /// Turns two texts into the explanation's contradictory facts about the server at fault, at the time of the
+    /// finding.
     pub(super) fn facts(&self, field: Field, texts: [String; 2]) -> Vec<Fact> {
         let server = self.server().map_or(0, |server| server.0.into());
         texts.map(|text| Fact { event: self.end.number, server, field, index: None, text }).into()
@@ -215,17 +223,17 @@ fn folded(servers: usize, events: &[TypedEvent<'_>]) -> ClusterState {
     cluster
 }
 
-/// Creates a fact about one field of the server at which `event` happened.
+/// Creates a fact for a failure's explanation, about one `field` of the state of the server at which `event` happened.
 pub(super) fn fact(event: Event<'_>, field: Field, text: String) -> Fact {
     Fact { event: event.number, server: event.node.map_or(0, |node| node.0.into()), field, index: None, text }
 }
 
-/// A fact about the entry that a server has, or lacks, at an index.
+/// Creates a fact for a failure's explanation, about the log entry that `server` has, or lacks, at `index`.
 pub(super) fn entry_fact(event: Event<'_>, server: ServerId, index: Index, text: String) -> Fact {
     Fact { event: event.number, server: server.0.into(), field: Field::Entry, index: Some(index), text }
 }
 
-/// Ties the last fact of a story to the log entry at `index`, so that the HTML page can highlight that entry.
+/// Ties the last fact of an explanation to the log entry at `index`, so that the HTML page can highlight that entry.
 pub(super) fn about_entry(mut story: Story, index: Option<Index>) -> Story {
     if let (Some(fact), Some(_)) = (story.facts.last_mut(), index) {
         (fact.field, fact.index) = (Field::Entry, index);

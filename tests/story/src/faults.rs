@@ -36,7 +36,8 @@ pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
     last.iter().map(|(_, at, what)| format!("{} {}", seconds(*at), group.named(what))).collect()
 }
 
-/// Returns timed lines that supplement a run's list of faults: the repairs, the new leaders, and the steps of `story`.
+/// Returns timed lines to print between a run's faults: the repairs, the new leaders, and the steps to the failure
+/// (`story`).
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
     let trace = Trace::new(record);
     let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);

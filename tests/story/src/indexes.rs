@@ -1,4 +1,4 @@
-//! Explains failures by how a term or an index changed, and explains panics by the server's inconsistent state.
+//! Explains failures that involve a wrong term or index, and panics of a server whose indexes are inconsistent.
 
 use raft_interface::{Index, PeerProgress, ServerId};
 
@@ -10,7 +10,8 @@ use crate::events::format::{seconds, span};
 use crate::events::{Body, ServerState};
 use grading::check::{Code, Kind};
 
-/// Explains a leader's wrong match index for a peer, by the replies that changed it or by its value in an earlier term.
+/// Explains a leader's wrong match index for a peer. It shows the replies that changed it, or its value in an earlier
+/// term.
 pub(super) fn match_index(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, peer) = (failed.server()?, failed.peer()?);
     let mut steps = changes(failed, server, peer, "match index", |progress| progress.matched);
@@ -98,7 +99,8 @@ fn oddities(server: ServerId, state: &ServerState) -> Vec<String> {
     odd
 }
 
-/// The last changes of one of a leader's indexes for `peer`, each with the reply that caused it.
+/// Returns explanation steps for the last changes of a leader's next or match index for `peer`, each with the reply
+/// that caused it. `index` selects which of the two.
 fn changes(
     failed: &FailedRun<'_>,
     server: ServerId,

@@ -129,13 +129,13 @@ fn saying(body: Body<'_>) -> Option<&'static str> {
 }
 
 impl Mark<'_> {
-    /// True if a leader receives commands, and nothing else changes.
+    /// True if this diagram mark shows only that a leader appends new commands.
     fn is_receipt(&self) -> bool {
         self.role == RoleName::Leader && self.changes.iter().all(is!(Append { .. }))
     }
 
-    /// Returns the alternative labels of a mark from longest to shortest: all changes, then fewer, then abbreviations
-    /// of the first.
+    /// Returns alternative labels for this diagram mark, from longest to shortest. They name all its changes, then
+    /// fewer, and then abbreviate the first.
     fn labels(&self) -> Vec<String> {
         let parts: Vec<Vec<String>> = self.election().into_iter().chain(self.others()).collect();
         let joined = |count: usize| parts[..count].iter().map(|forms| &*forms[0]).collect::<Vec<_>>().join(", ");
@@ -169,7 +169,8 @@ impl Mark<'_> {
         })
     }
 
-    /// Returns the labels, from longest to shortest, for each change that is not of role, term or vote.
+    /// Returns the labels of each change in this diagram mark, from longest to shortest. Changes of role, term and vote
+    /// are left out.
     fn others(&self) -> Vec<Vec<String>> {
         let end = |event: &Event<'_>| {
             if let Append { from, entries } = &event.what { Some(from + entries.len() as Index) } else { None }

@@ -1,5 +1,5 @@
-//! Explains a recorded run as a story: the steps to its failure, two contradictory facts, and the servers' states.
-//! Reports print the story, and HTML pages show it.
+//! Explains a recorded run for reports and HTML pages. The explanation, a `Story`, has the steps to the failure, two
+//! facts that contradict each other, and the servers' states.
 //!
 //! | file | has |
 //! |---|---|
@@ -102,11 +102,11 @@ pub struct Story {
     pub rule: Option<String>,
     /// A hint at the likely bug, if the recorded events support one.
     pub hint: Option<String>,
-    /// Two facts that contradict each other, or an empty list.
+    /// Two facts that show the failure by contradicting each other, or an empty list.
     pub facts: Vec<Fact>,
     /// How the two facts contradict each other.
     pub relation: Relation,
-    /// The steps in order. The last step violates the rule.
+    /// The events that led to the failure, in order. The last one violates the rule.
     pub steps: Vec<Step>,
     /// The time at which a lasting failure, such as a wait for a leader, began, in microseconds.
     pub since_us: Option<u64>,
@@ -121,7 +121,7 @@ pub struct Story {
     /// The lock order of each thread in a deadlock. The HTML page draws these in place of the facts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_orders: Vec<LockOrder>,
-    /// The decision without which the run passes, if the run was shrunk.
+    /// The random decision, such as a fault, without which the run passes. Only a shrunk run has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Step>,
     /// A deprecated copy of the headline. Only `tell` fills it in, as it does `events` and `count`.
@@ -209,14 +209,15 @@ pub struct Step {
     pub place: Option<String>,
 }
 
-/// Creates a step of a story from an event and its description.
+/// Creates one step of a run's explanation from an event and its description.
 pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
     Step { event: event.number, at: event.at, text: text.into(), place: event.text_of("place").map(source_line) }
 }
 
 impl Story {
-    /// Explains a recorded run up to `finding`, a failure or a warning, for the server group that it is about. Without
-    /// a finding, it lists the highlights of all groups. `servers` is the number in the test's setup.
+    /// Explains a recorded run up to `finding`, which is a failure or a warning. It covers the server group that the
+    /// finding is about. Without a finding, it lists the highlights of all groups. `servers` is the number of servers
+    /// in the test's setup.
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         let Some(finding) = finding else {
             let of_group = |group: &GroupRecord<'_>| {
@@ -238,7 +239,8 @@ impl Story {
         story
     }
 
-    /// Adds the group's name to the lines of a story, and converts its server numbers to those of the whole record.
+    /// Adds the server group's name to the lines of this explanation, and converts its server numbers to those of the
+    /// whole run.
     fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
         self.steps.iter_mut().for_each(|step| step.text = group.named(&step.text));
         self.beside.iter_mut().for_each(|line| *line = group.named(line));
@@ -295,7 +297,7 @@ fn shortened(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max - 2).chain("..".chars()).collect()
 }
 
-/// Sorts steps. If there are too many, keeps the first two and the last ones.
+/// Sorts the steps of an explanation, and limits them to `STEPS_MAX` by keeping the first two and the last ones.
 fn at_most(mut steps: Vec<Step>) -> Vec<Step> {
     steps.sort_by_key(|step| (step.event, step.at));
     steps.dedup();

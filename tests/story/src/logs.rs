@@ -93,7 +93,7 @@ pub(super) fn incomplete(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { facts, ..failed.story(steps) })
 }
 
-/// Explains a failure by what the last leader did with the last command that it appended.
+/// Explains a failure by showing how the last leader received, appended and committed its last command.
 pub(super) fn offered(failed: &FailedRun<'_>) -> Option<Story> {
     let won = failed.before.iter().rfind(|event| event.won_term().is_some())?;
     let append = failed.last(won.node?, is!(Append { .. })).filter(|append| append.number > won.number)?;

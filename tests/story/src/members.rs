@@ -1,4 +1,5 @@
-//! Explains violations of the membership rules (§6) by the configurations that the server had, and what it did then.
+//! Explains violations of the membership rules (§6). It shows the server's configurations, and what the server did
+//! under them.
 
 use super::{FailedRun, Story, step};
 use crate::events::RaftEvent::{Boot, Deliver, Members, Snapshot, Term};

@@ -1,4 +1,4 @@
-//! Explains a wrong reply to another server's request, by the request and by the receiver's state.
+//! Explains failures in which a server replied wrongly to another server's request.
 
 use raft_interface::RoleName;
 
@@ -8,8 +8,8 @@ use crate::events::Body;
 use crate::events::RaftEvent::{Role, Send, Snapshot, Term};
 use grading::check::Code;
 
-/// Explains a wrong reply by the request and by how the receiver got its state. Returns `None` if no request led to the
-/// failure.
+/// Explains a wrong reply. It shows the request, and how the receiver got its state. Returns `None` if no request led
+/// to the failure.
 pub(super) fn answered(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let is_request =

@@ -7,7 +7,7 @@ use super::{FailedRun, Field, Relation, Story, step};
 use crate::events::Body;
 use crate::events::RaftEvent::{Role, Send, Term};
 
-/// Explains a failure by the last change of a server's role or term: what it was before, and what triggered the change.
+/// Explains a failure by showing the last change of a server's role or term, the state before it, and its trigger.
 pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let change = failed.last(server, is!(Role { .. } | Term { .. }))?;

@@ -6,8 +6,8 @@ use crate::events::RaftEvent::{Append, Apply, Boot, Crash, Deliver, Installed, R
 use crate::events::format::span;
 use crate::events::{Body, Message};
 
-/// Explains a failure by the server's last snapshot events, crashes and restarts. If the finding names no server, it
-/// uses the one with the latest snapshot.
+/// Explains a failure by showing the server's last snapshot events, crashes and restarts. If the finding names no
+/// server, it uses the one with the latest snapshot.
 pub(super) fn history(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server().or_else(|| failed.before.iter().rfind(is!(Snapshot(_)))?.node)?;
     let events = failed.events_of(server).rev().filter(is!(Snapshot(_)
@@ -18,8 +18,8 @@ pub(super) fn history(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(events.take(STEPS_MAX - 1).map(|event| failed.said(event)))).filter(|story| story.steps.len() > 1)
 }
 
-/// Explains a snapshot that was not delivered after a restart, by that snapshot and by what the service received
-/// instead.
+/// Explains why a service did not get its snapshot after a restart. It shows the snapshot, and what the service
+/// received instead.
 pub(super) fn not_delivered(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let boot = failed.last(server, is!(Boot(_)))?;
@@ -33,7 +33,7 @@ pub(super) fn not_delivered(failed: &FailedRun<'_>) -> Option<Story> {
     ]))
 }
 
-/// Explains an exceeded disk or memory limit by the longest log, and by the last snapshot of its server.
+/// Explains an exceeded disk or memory limit. It shows the longest log, and the last snapshot of its server.
 pub(super) fn longest_log(failed: &FailedRun<'_>) -> Option<Story> {
     let (longest, _) = failed.cluster.states().max_by_key(|(_, state)| state.log.entries.len())?;
     let server = failed.server().unwrap_or(longest);

@@ -4,7 +4,8 @@ use super::sentences::heard;
 use super::{FailedRun, Story, step};
 use grading::check::Code;
 
-/// Explains a failure by the message whose term or leader the server ignored. Returns `None` if it was not recorded.
+/// Explains a failure in which a server ignored a higher term or its leader. It shows the ignored message, and returns
+/// `None` if that was not recorded.
 pub(super) fn ignored(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, finding) = (failed.server()?, failed.finding);
     let of_leader = finding.code == Code::CandidateIgnoresLeader;

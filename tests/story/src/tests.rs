@@ -1,4 +1,4 @@
-//! Tests the explanations of failures on hand-written records of events.
+//! Tests the explanations of failures on hand-written lists of events.
 
 mod of_calls;
 mod of_servers;
@@ -17,7 +17,7 @@ use grading::check::figures;
 const S1: ServerId = ServerId(1);
 const S2: ServerId = ServerId(2);
 
-/// Starts a record in which three servers boot in term 0.
+/// Starts a hand-written list of events in which three servers boot in term 0.
 fn begun() -> Written {
     let mut written = Written::default();
     for server in 0..3 {
@@ -31,7 +31,7 @@ fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) ->
     written.add(server, "role", 0, &[("role", role.into()), ("term", term.into())])
 }
 
-/// Ends the record with a violation on `node`, and returns the story of `finding`.
+/// Ends the hand-written events with a violation on `node`, and returns the explanation of `finding`.
 fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
     written.add(node, "violation", cause, &[]);
     let story = Story::of_finding(&written.record(), 3, Some(finding));
@@ -47,7 +47,7 @@ fn numbers<const COUNT: usize>(fields: [(&'static str, u64); COUNT]) -> [(&'stat
     fields.map(|(name, number)| (name, number.into()))
 }
 
-/// Returns the texts of a story's steps, without the last step, which is the finding.
+/// Returns the texts of an explanation's steps, without the last step, which is the finding.
 fn lead_up(story: &Story) -> Vec<&str> {
     texts(story)[..story.steps.len() - 1].to_vec()
 }
@@ -209,7 +209,7 @@ fn too_many_messages_are_summed_up_2b() {
     );
 }
 
-/// The story of a missing heartbeat to S2 names the RPC to S1 whose reply the leader still waits for.
+/// The explanation of a missing heartbeat to S2 names the RPC to S1 whose reply the leader still waits for.
 #[test]
 fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
     let mut written = begun();
@@ -292,7 +292,7 @@ fn a_story_has_its_deprecated_fields() {
     assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
 }
 
-/// A finding and a warning survive being written to a file and read back, and each gets its own story.
+/// A finding and a warning survive being written to a file and read back, and each gets its own explanation.
 #[test]
 fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
     use crate::events::{self, Header, read_ndjson, write_ndjson};

@@ -108,7 +108,7 @@ pub(super) fn waiting(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { since_us: micros(since), ..failed.story(steps.into_iter().map(Some)) })
 }
 
-/// Explains a committed entry that is not applied, by what became of the thread that applied the previous one.
+/// Explains why a committed entry is not applied. It shows what became of the thread that applied the previous one.
 pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, all) = (failed.server()?, listed(failed, "threads"));
     let applied = failed.last(server, is!(Applied { .. }));
@@ -124,14 +124,14 @@ pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { since_us: failed.finding.since.and_then(micros), ..failed.story(steps) })
 }
 
-/// Explains a thread that survives `kill`, by when it began to wait and when `kill` was called.
+/// Explains a thread that survives `kill`. It shows when the thread began to wait, and when `kill` was called.
 pub(super) fn left_after_kill(failed: &FailedRun<'_>) -> Option<Story> {
     let mut story = failed.story([blamed_wait(failed), failed.said_last(failed.server()?, is!(Kill))]);
     story.steps.last_mut()?.place = failed.finding.place.as_deref().map(source_line);
     Some(story)
 }
 
-/// Returns a step that says when the thread named by the finding began to wait.
+/// Returns an explanation step that says when the thread named by the finding began to wait.
 pub(super) fn blamed_wait(failed: &FailedRun<'_>) -> Option<Step> {
     let all = listed(failed, "threads");
     all.iter().find(|thread| thread.is_blamed(failed))?.wait(failed, &all)
@@ -209,8 +209,8 @@ impl Thread {
         all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
     }
 
-    /// Creates a step for what the thread `does`. Locking and waiting are not recorded, so the step refers to the
-    /// node's last event before that.
+    /// Creates an explanation step for an action of this thread, which the text `does` describes. Locking and waiting
+    /// are not recorded, so the step refers to the node's last event before that.
     fn step(&self, failed: &FailedRun<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || failed.before.iter().chain([failed.end]).rev().filter(|event| event.at <= self.at());
         let event = until()

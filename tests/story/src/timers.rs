@@ -1,5 +1,4 @@
-//! Explains an election timer that fires too early, too late or never, by when it was reset and when it should have
-//! been.
+//! Explains failures in which an election timer fires too early, too late or never.
 
 use std::time::Duration;
 
@@ -16,7 +15,8 @@ use grading::check::Code;
 /// How many of the latest resets of an election timer the explanation shows.
 const SETTINGS_SHOWN: usize = 3;
 
-/// Explains an election timer bug by the server's last reason to reset its timer, and by the resets that were recorded.
+/// Explains an election timer bug. It shows the server's last reason to reset its timer, and the resets that were
+/// recorded.
 pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, code) = (failed.server()?, failed.finding.code);
     let started = failed.last(server, is!(Boot(_)))?;

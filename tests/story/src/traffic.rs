@@ -36,7 +36,8 @@ pub(super) fn storm(failed: &FailedRun<'_>) -> Option<Story> {
     summed_up(failed, begun..begun + WINDOW).filter(|_| most.len() >= STORM)
 }
 
-/// Explains a leader's silence towards a peer, by its last message to that peer and by an RPC that still has no reply.
+/// Explains why a leader sends a peer nothing. It shows its last message to that peer, and an RPC that still has no
+/// reply.
 pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, peer) = (failed.server()?, failed.peer()?);
     let won = failed.last(leader, is!(Role { .. }))?;
@@ -66,8 +67,8 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// Explains why a follower does not catch up. It shows the fate of the last request with the missing entry, or else the
-/// start of the exchange, and then the last messages.
+/// Explains why a follower does not catch up. It shows what became of the last request with the missing entry, or else
+/// how the leader began to replicate. Then it shows their last messages.
 pub(super) fn exchange(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, peer, finding) = (failed.server()?, failed.peer()?, failed.finding);
     let won = failed.last(leader, |event| event.won_term().is_some())?;
@@ -98,7 +99,7 @@ pub(super) fn long_batch(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story([failed.role(leader, sent), failed.occasion(sent), failed.said(sent)]))
 }
 
-/// Returns a step for the reply to a request, or else for the loss of the request or of its reply.
+/// Returns an explanation step for what became of `request`: its reply, or the loss of the request or of the reply.
 fn fate(failed: &FailedRun<'_>, request: Message<'_>) -> Option<Step> {
     if let Some(reply) = reply(failed, request) {
         return failed.said(reply);
@@ -113,8 +114,8 @@ fn reply<'a>(failed: &FailedRun<'a>, request: Message<'_>) -> Option<Event<'a>> 
     failed.last(request.from, is!(Deliver(reply) if reply.call == request.call && !reply.is_request))
 }
 
-/// Summarizes the heaviest streams of requests within `time`: their count, how many a reply triggered, and the largest
-/// one.
+/// Explains too much traffic by summarizing the requests within `time`. For the heaviest senders, it gives the count,
+/// how many a reply triggered, and the largest one.
 fn summed_up(failed: &FailedRun<'_>, time: Range<Duration>) -> Option<Story> {
     let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
     for (event, sent) in requests(failed).filter(|(event, _)| time.contains(&event.at)) {

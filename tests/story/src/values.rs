@@ -1,4 +1,4 @@
-//! Explains failures by state outside Raft, which a test's custom watcher has recorded as names and values.
+//! Explains failures that involve state outside Raft, which a test's custom watcher has recorded as names and values.
 
 use raft_interface::ServerId;
 
@@ -7,8 +7,8 @@ use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Crash, Restart, Values};
 use grading::check::Code;
 
-/// Explains a failure by the last change of a server's watched values, its trigger, and the changes and the crash
-/// before it.
+/// Explains a failure by showing the last change of the values that a test watches on a server. It adds the trigger,
+/// the earlier changes and the last crash.
 pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
     let is_of_own_watcher = failed.finding.code == Code::TestFindsViolation && failed.finding.figure.is_some();
     if failed.group.is_raft && !is_of_own_watcher {

@@ -144,8 +144,8 @@ mod tests {
     use crate::events::testing::Written;
     use grading::check::{Kind, Violation};
 
-    /// Records elections of term 2, each a candidate with its voters, and returns their story. Those in `leads` become
-    /// leaders.
+    /// Returns the explanation of hand-written `elections` in term 2, each a candidate with its voters. The candidates
+    /// in `leads` become leaders.
     fn story(rule: &'static str, elections: &[(u32, &[u32])], leads: &[u32]) -> Story {
         let mut written = Written::default();
         for server in 0..3 {

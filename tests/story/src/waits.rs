@@ -15,10 +15,10 @@ use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
 use crate::events::format::listed;
 use grading::check::{Code, figures};
 
-/// How many of the first election terms of a wait the explanation shows. It also shows the last term.
+/// How many election terms an explanation shows from the start of a test's timed-out wait. It also shows the last term.
 const FIRST_TERMS_SHOWN: usize = 2;
 
-/// Explains a lack of progress by the thread that the finding blames: since when it is blocked, and what happened
+/// Explains a lack of progress that a blocked thread causes. It shows when the thread blocked, and what happened
 /// meanwhile.
 pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, name, since) = (failed.server()?, failed.finding.thread.as_ref()?, failed.finding.since?);
@@ -37,8 +37,8 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline, since_us: micros(since), ..failed.story(steps) })
 }
 
-/// Explains a timed-out wait by the elections during it and the fault before it, or by the last entry of a stable
-/// leader.
+/// Explains why a test timed out while waiting. It shows the elections during the wait and the fault before it, or the
+/// last entry of a stable leader.
 pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     let (finding, since) = (failed.finding, failed.finding.waited_since?);
     if finding.code == Code::NoProgress && finding.term.is_some() {
@@ -75,7 +75,7 @@ fn round(failed: &FailedRun<'_>, term: Term, votes: &[Event<'_>]) -> String {
     format!("{} {verb} in term {term}; {end}", listed(&candidates))
 }
 
-/// Returns a step for the last crash or partition that is still in effect when the test begins to wait.
+/// Returns an explanation step for the last crash or partition that is still in effect when the test begins to wait.
 fn fault(failed: &FailedRun<'_>) -> Option<Step> {
     let since = failed.finding.waited_since?;
     let cluster = failed.cluster_after(|event| event.at <= since);

@@ -1,4 +1,4 @@
-//! Injects faults into a real cluster while 16 clients run, and checks that each round's history is linearizable.
+//! Injects one fault per round into a real cluster while 16 clients run, and checks that their calls are linearizable.
 //!
 //! At the end all servers are killed at once, and the keys of all rounds are read into their histories: so a write that
 //! was acknowledged and is lost shows. `CLUSTER_ROUNDS` sets the number of rounds; each fault has one otherwise.
@@ -15,7 +15,8 @@ use crate::{eventually, run};
 /// A function that injects a fault into the given machine, and then repairs it.
 type Fault = fn(&mut Machines, usize);
 
-/// The faults to inject, each with its name and the seconds that the clients run, about one more than the fault lasts.
+/// The faults to inject. Each has a name, and the seconds for which the clients run, about one more than the fault
+/// lasts.
 const FAULTS: [(&str, u32, Fault); 9] = [
     ("kill -9", 3, kill),
     ("SIGSTOP", 4, stop),
@@ -59,7 +60,7 @@ fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
     machines.cut(|_, _| false);
 }
 
-/// Slows the victim's clock, speeds up the others, and cuts the victim off, so that a leader lease would outlast the
+/// Slows the victim's clock, speeds up the other clocks, and cuts the victim off. A leader lease would then outlast the
 /// others' election. The clocks stay skewed.
 fn clocks_apart(machines: &mut Machines, victim: usize) {
     for machine in machines.running() {

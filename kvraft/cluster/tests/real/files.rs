@@ -83,8 +83,8 @@ fn a_full_disk_stops_promises_and_not_the_process() {
     eventually("the log", || machines.log(leader).contains("has room again").then_some(()));
 }
 
-/// A server still opens a data folder of format 1. The fixture, which is never regenerated, has a snapshot in a blob,
-/// entries after it, and a configuration in each.
+/// A server still opens a data folder in the first storage format. The fixture, which is never regenerated, has a
+/// snapshot in a blob, entries after it, and a configuration in each.
 #[test]
 fn a_folder_of_the_first_format_opens() {
     let folder = tempfile::tempdir().unwrap();

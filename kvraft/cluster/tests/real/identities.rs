@@ -1,4 +1,5 @@
-//! Tests the identity checks with wiped data folders, recreated clusters, and callers that claim a false identity.
+//! Tests that servers and clients detect wiped data folders, recreated clusters, and callers that claim a false
+//! identity.
 //!
 //! Each test brings about its order of events by cut links, and not by timing.
 
@@ -14,7 +15,7 @@ use crate::machines::Machines;
 use crate::single_server::SingleServer;
 use crate::{PROGRAM, eventually, has, ports, run};
 
-/// A connection gate that sends the given JSON as its handshake, so that a test can claim any identity.
+/// A connection handshake that sends the given JSON, so that a test can claim any identity.
 pub(crate) struct Claim(pub(crate) Value);
 
 impl Gate for Claim {
@@ -218,8 +219,8 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     serving.stop();
 }
 
-/// The only initial server of a cluster that has since grown exits if it restarts with a wiped folder. It alone would
-/// be a majority, so a long election timeout gives the others time to call it first.
+/// A server that founded a cluster alone exits if it restarts with a wiped folder after others have joined. It alone
+/// would be a majority, so a long election timeout gives the others time to call it first.
 #[test]
 fn the_emptied_founder_of_a_grown_cluster_ends() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());

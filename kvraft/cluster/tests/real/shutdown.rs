@@ -1,4 +1,4 @@
-//! Tests how a server shuts down on a signal, with `up` or after its removal, and what the other servers do then.
+//! Tests how a server shuts down on a signal, when `up` ends, or after its removal, and how the other servers react.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};

@@ -35,14 +35,15 @@ pub(super) struct Spending {
     used: Duration,
     /// The part of `used` in which the run's OS thread slept, which a simulation has no reason to do.
     asleep: Duration,
-    /// The value of `used` at which the next sample is taken.
+    /// The CPU time (a value of `used`) at which the watchdog takes the next sample of the run's stack.
     next_ask: Duration,
     samples: Vec<Catch>,
     /// The time that the run has computed or slept since it was ordered to fail, or `None` before the order.
     disobedient_for: Option<Duration>,
 }
 
-/// A closure that builds a slow run's failure from the virtual time that it reached, which is known only at its end.
+/// A closure that builds the failure of a run that is out of CPU time. It takes the virtual time at which the run
+/// ended.
 pub(super) type TooSlow = Box<dyn FnOnce(Duration) -> Failure + Send>;
 
 impl Spending {

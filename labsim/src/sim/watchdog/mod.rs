@@ -77,8 +77,9 @@ fn watch() {
 }
 
 impl Pulse {
-    /// Checks one run for a fatal signal, a stall or too much CPU time. `passed` is the time since the last check that
-    /// counts for a waiting thread. The caller locks the list of runs, so the run's OS thread exists.
+    /// Checks one run for a fatal signal, a stall or too much CPU time. `passed` is the time since the last check, as
+    /// far as it counts towards a waiting thread's limits. The caller locks the list of runs, so the run's OS thread
+    /// exists.
     fn check(&self, load: &Load, passed: Duration) {
         if self.is_over() {
             return;
@@ -100,7 +101,8 @@ impl Pulse {
         }
     }
 
-    /// Tracks how long the run has taken no step. Past the stall limit, returns the CPU time used since its last step.
+    /// Detects a stall: a run that takes no step for longer than its limit. If so, returns the CPU time since its last
+    /// step.
     fn stall(&self, usage: Option<&Usage>, passed: Duration) -> Option<Duration> {
         let mut progress = self.progress.lock();
         // A run that had no processor since the last check keeps its last count.

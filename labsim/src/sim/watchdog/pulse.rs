@@ -93,7 +93,8 @@ pub(in crate::sim) enum Fate {
     Fatal,
 }
 
-/// The watchdog's measurements from when it last saw a run take a step, and what it has counted since.
+/// What the watchdog measured when it last saw a run take a step, and the time and page faults since. It reveals
+/// stalls.
 #[derive(Default)]
 pub(super) struct Progress {
     pub(super) steps: u64,
@@ -165,8 +166,9 @@ impl Pulse {
         *self.thread.lock() = None;
     }
 
-    /// Builds the run's outcome for the first caller, the run or the watchdog, and returns `None` to the second. Unless
-    /// `fate` is `Ends`, the run must not continue. `failure` counts only if the run has not failed before.
+    /// Builds the run's outcome, or returns `None` if that was done already: the run and the watchdog may both call
+    /// this. Unless `fate` is `Ends`, the run must not continue. `failure` is reported only if the run has not failed
+    /// before.
     pub(in crate::sim) fn take_outcome(&self, fate: Fate, failure: Option<Failure>) -> Option<Outcome<()>> {
         if self.is_taken.swap(true, Ordering::SeqCst) {
             return None;
@@ -225,7 +227,7 @@ impl Pulse {
         self.order.lock().take()
     }
 
-    /// Adds the CPU time and the abandoned and fatal flags of a finished nested simulation to this run.
+    /// Adds a finished nested simulation to this run's totals: its CPU time, and whether it was abandoned or fatal.
     pub(in crate::sim) fn account(&self, other: &Outcome<()>) {
         let mut others = self.others.lock();
         others.cpu += other.cpu;

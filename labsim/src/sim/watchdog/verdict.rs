@@ -15,8 +15,8 @@ use crate::sim::signal_mailbox::{Catch, Caught};
 /// How long a run that is over its memory limit may go without a step before it is abandoned.
 const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);
 
-/// The memory growth at which a stalled run counts as still allocating, so that abandoning it is fatal. It must also
-/// reach `GROWS_PAGE_FAULTS`, which is low because pages may be large.
+/// How many bytes a stalled run must have allocated to count as growing without end, so that the process must exit. The
+/// run must also reach `GROWS_PAGE_FAULTS`, which is low because pages may be large.
 const GROWS_BYTES: u64 = 64 << 20;
 const GROWS_PAGE_FAULTS: u64 = 64;
 
@@ -109,8 +109,8 @@ impl Pulse {
         again
     }
 
-    /// Returns true if a stalled run keeps allocating, like a loop that prints while the test runner captures the
-    /// output. Once abandoned, it would use up all memory.
+    /// Returns true if a stalled run keeps allocating, so that it would use up all memory if it were left running. An
+    /// example is a loop that prints while the test runner captures the output.
     pub(super) fn grows(&self) -> bool {
         let progress = self.progress.lock();
         // The process's growth may be another run's doing; the faults are not.
@@ -161,8 +161,8 @@ fn takes_memory(catch: Option<&Catch>, grown: u64) -> String {
     )
 }
 
-/// Returns true if a stopped thread's stack shows that it holds a lock that all threads need, of the allocator or a
-/// standard stream. The thread will never release it.
+/// Returns true if `stack` shows that a stopped thread holds the lock of the allocator or of a standard stream. All
+/// threads need these locks, and the thread will never release them.
 fn holds_a_lock_of_the_process(stack: &Stack) -> bool {
     stack.is_in_allocator() || stack.mentions("std::io::")
 }

@@ -1,4 +1,4 @@
-//! Runs a lab part's tests on a build with a planted bug, up to the first finding. A warning counts as one too.
+//! Runs a lab part's tests on a build with a planted bug, until the first failure or warning.
 //!
 //! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
 //! tests run their first seed, then all their second, and so on, until one fails. The number of
@@ -15,7 +15,7 @@ use ::tests::run::{Job, Jobs, Limits, Run, RunResult, Setting, supervise_runs};
 use ::tests::suites::LabTest;
 use ::tests::watch::Strictness;
 
-/// The result of testing a planted bug with one block of seeds, which is as many seeds as grading uses.
+/// The result of testing a planted bug with one block of consecutive seeds. A block has as many seeds as grading uses.
 #[derive(Clone, Debug)]
 pub struct Block {
     /// The first of the consecutive seeds that the tests were run with.
@@ -24,9 +24,9 @@ pub struct Block {
     pub detection: Option<Detection>,
     /// CPU time of the runs up to and including the first failure.
     pub cpu: Duration,
-    /// The measurements from shrinking the failed run, if `--shrink` was given.
+    /// How far shrinking reduced the failed run to a minimal example, if `--shrink` was given.
     pub shrunk: Option<Shrunk>,
-    /// The points that the bug loses when it is graded with these seeds, if `--harm` was given.
+    /// The points that a program with the planted bug gets when graded with these seeds, if `--harm` was given.
     pub harm: Option<Harm>,
 }
 
@@ -43,13 +43,13 @@ pub struct Detection {
     pub finding: Finding,
 }
 
-/// Returns the number of seeds in one block: the most that grading gives any of these tests.
+/// Returns how many consecutive seeds form one block: the largest number that grading uses for any of `tests`.
 pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
     tests.iter().map(|test| test.seeds()).max().unwrap_or(0)
 }
 
-/// Runs `tests` with the `lab` binary `program` in `workers` processes, on one block of seeds from `first_seed` on.
-/// Stops at the first failure.
+/// Runs `tests` on one block of seeds from `first_seed` on, and stops at the first failure. The tests run in `workers`
+/// processes of the `lab` binary `program`.
 pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
     let jobs = in_order(tests, first_seed).collect::<Jobs>();
     let mut block = Block { first_seed, detection: None, cpu: Duration::ZERO, shrunk: None, harm: None };
@@ -71,12 +71,13 @@ pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, wo
     Ok(block)
 }
 
-/// Returns the setting that runs tests in `workers` processes of the `lab` binary `program`.
+/// Returns the runner settings for running tests in `workers` processes of the `lab` binary `program`.
 pub(super) fn setting(program: &Path, workers: usize) -> Setting {
     Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
 }
 
-/// Returns the jobs of one block of seeds, ordered by seed. Each test gets as many seeds as in grading.
+/// Lists the pairs of test and seed to run from `first_seed` on, ordered by seed. Each test gets as many seeds as in
+/// grading.
 pub(super) fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
     (0..block_seeds(tests)).flat_map(move |nth| {
         let has_it = move |test: &&&'static LabTest| nth < test.seeds();

@@ -58,7 +58,8 @@ impl Bug {
         Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
     }
 
-    /// Returns whether `word` selects this bug, by its number, its name or a part of its name.
+    /// Returns whether the command-line argument `word` selects this bug: by its number, its name or a piece of its
+    /// name.
     pub fn matches(&self, word: &str) -> bool {
         let number = self.name.split('-').next().unwrap_or_default();
         let is_number = |word: &str| word.parse::<u32>().is_ok_and(|word| number.parse() == Ok(word));

@@ -17,27 +17,27 @@ use ::tests::run::{Job, Jobs, Run, supervise_runs};
 use ::tests::suites::{self, LabTest, Registry, Scoring, Weights};
 use ::tests::watch::Strictness;
 
-/// The number of extra runs of the randomized adversary tests for a bug whose grading found no safety violation.
+/// How many extra runs of the random-fault tests search for a safety violation, if grading a planted bug found none.
 const ADVERSARY_RUNS: u64 = 500;
 
-/// The result of grading a planted bug: its points, its worst findings, and the outcome of any extra runs.
+/// The result of grading a planted bug: its points, its worst failures or warnings, and the outcome of any extra runs.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Harm {
-    /// The most severe class, such as safety or warning, among the findings from grading the bug.
+    /// The highest severity, such as safety or warning, among the problems that grading the bug reported.
     class: Option<Class>,
-    /// The codes of the findings that have the most severe class.
+    /// The codes of the most severe problems that grading the bug reported.
     codes: BTreeSet<Code>,
     points: f64,
     of: u64,
-    /// The number of extra runs of the randomized adversary tests that were done after grading.
+    /// The number of extra runs of the random-fault tests that searched for a safety violation after grading.
     adversary_runs: u64,
     /// The safety violation that an extra run found although grading had found none, with its test and seed.
     refuted_by: Option<String>,
 }
 
 impl Harm {
-    /// Grades the `lab` binary `program` with one part's `tests`, from `first_seed` on. If that finds no safety
-    /// violation, searches for one with extra adversary runs.
+    /// Grades the `lab` binary `program`, which has a planted bug, with `tests` and the seeds from `first_seed` on. If
+    /// grading finds no safety violation, extra runs of the random-fault (adversary) tests search for one.
     pub fn of(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Self, String> {
         let run_all = |jobs: Jobs, each: &mut dyn FnMut(Run) -> ControlFlow<()>| {
             supervise_runs(&jobs, &setting(program, workers), Strictness::Lenient, |_, _| {}, each)
@@ -64,8 +64,8 @@ impl Harm {
         Ok(harm)
     }
 
-    /// Returns whether the grade fits the bug: a safety violation caps its points, or else extra runs found none
-    /// either.
+    /// Returns whether the bug's grade matches the harm that it does. After a safety violation the points must be
+    /// capped. Otherwise the extra runs must have found no safety violation either.
     pub fn holds(&self) -> bool {
         match self.class {
             Some(Class::Safety) => 100.0 * self.points <= Weights::default().safety_cap_percent * self.of as f64,
@@ -74,8 +74,8 @@ impl Harm {
     }
 }
 
-/// Returns the extra adversary runs for a bug of this lab part. A bug of an early Raft part may do harm only with logs,
-/// crashes and snapshots, so every second run then uses the adversary of part 2D.
+/// Lists the extra runs of random-fault (adversary) tests for a bug of the lab part `part`. A bug of an early lab part
+/// may do harm only with logs, crashes and snapshots, so every second run then uses the adversary of 2D.
 fn adversary_jobs(part: &str, first_seed: u64) -> Jobs {
     let tests =
         [part, part.max("2d")].map(|part| suites::find(&format!("adversary_{part}")).expect("each part has one"));

@@ -1,4 +1,4 @@
-//! Reads the bug and habit files in `tests/bugs` and `tests/habits`, and parses their header comments.
+//! Reads the files in `tests/bugs` and `tests/habits` (planted bugs and harmless quirks), and parses their headers.
 //!
 //! ```text
 //! # LABEL: a title in one line

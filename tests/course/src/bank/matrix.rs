@@ -11,7 +11,7 @@ use super::harm::Harm;
 use super::shrunk::Shrunk;
 use ::tests::check::{Class, Code, Rule};
 
-/// The percentage of seed blocks that must detect a planted bug for it to count as reliably found.
+/// The percentage of trials that must detect a planted bug for it to count as found. A trial is one block of seeds.
 const ENOUGH_PERCENT: usize = 95;
 
 /// The column headings of the table that `lab bugs` prints.
@@ -28,17 +28,17 @@ pub struct Row<'a> {
 }
 
 impl Row<'_> {
-    /// Returns whether at least 95 % of the seed blocks detected the bug.
+    /// Returns whether the tests detected the bug in at least 95 % of the trials. A trial is one block of seeds.
     pub fn is_found(&self) -> bool {
         self.found() * 100 >= ENOUGH_PERCENT * self.blocks.len()
     }
 
-    /// Returns the number of seed blocks in which a test detected the bug.
+    /// Counts the trials (blocks of seeds) in which a test detected the bug.
     pub fn found(&self) -> usize {
         self.blocks.iter().filter(|block| block.detection.is_some()).count()
     }
 
-    /// Returns the number of seed blocks whose failure report named one of the rule ids expected for the bug.
+    /// Counts the trials (blocks of seeds) whose failure report named a rule that correctly diagnoses the bug.
     fn named(&self) -> usize {
         self.blocks.iter().filter(|block| is_named(self.bug, block)).count()
     }

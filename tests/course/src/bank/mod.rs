@@ -1,4 +1,4 @@
-//! The bug bank, which plants typical student mistakes in a copy of the solution to check that the tests find them.
+//! Plants typical student mistakes in a copy of the solution, to check that the tests find them. This is the bug bank.
 //!
 //! Suites that are always green prove nothing. So each bug of the bank is put into a copy of the
 //! solution, and the copy goes through the same graded run as a student's Raft. The solution itself

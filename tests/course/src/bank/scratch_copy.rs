@@ -21,14 +21,14 @@ const PROGRAM: &str = "lab";
 /// How many lines of a compiler error are shown.
 const ERROR_LINES_SHOWN: usize = 20;
 
-/// The copy of a workspace in which changed programs are built. It is locked, so that only one command changes it.
+/// A copy of the workspace in which bugs are planted and built. It is locked, so that only one command changes it.
 #[derive(Debug)]
 pub struct ScratchCopy {
     workspace: PathBuf,
     _lock: File,
 }
 
-/// Whether the solution's own assertions stay in the copy.
+/// Whether the solution's own assertions stay in the workspace copy in which a bug is planted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Assertions {
     /// The assertions are removed: a student's Raft has none.
@@ -57,7 +57,8 @@ impl ScratchCopy {
         }
     }
 
-    /// Puts a bug into the copy and builds it. Returns the copy's `lab` program, which exists until the next build.
+    /// Plants `bug` in the scratch copy and builds it. Returns the path of its `lab` binary, valid until the next
+    /// build.
     pub fn build(&self, bug: &Bug, assertions: Assertions) -> Result<PathBuf, String> {
         let mut edits = bug.edits.clone();
         if assertions == Assertions::Removed {

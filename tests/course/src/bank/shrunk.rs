@@ -1,4 +1,5 @@
-//! Shrinks the first failed run of a bug, and measures how small it gets, and whether it still shows the bug.
+//! Reduces the first failed run of a planted bug to a minimal one. Measures its size, and whether it still shows the
+//! bug.
 
 use std::fmt;
 use std::path::Path;
@@ -11,7 +12,7 @@ use ::tests::report::micros;
 use ::tests::run::{Job, Limits, Pool, Run, Setting};
 use ::tests::watch::Strictness;
 
-/// How many times the shrunk run is replayed, each time in a new process.
+/// How many times a minimized failing run is replayed to check that it fails again, each time in a new process.
 const REPLAYS: usize = 100;
 
 /// Measurements of a failed run before and after shrinking. Each pair holds the original value and the shrunk one.
@@ -24,9 +25,9 @@ pub struct Shrunk {
     /// The CPU time that shrinking took, in microseconds.
     cpu_us: u64,
     minimal: bool,
-    /// Whether the shrunk run fails with the same finding code and source line as the original run.
+    /// Whether the shrunk run fails with the same error code and at the same source line as the original run.
     same_place: bool,
-    /// The number of replays of the shrunk run that reproduced the original finding.
+    /// The number of replays of the shrunk run that reproduced the original failure.
     replays: usize,
     /// Whether the solution without the planted bug passes the shrunk run.
     solution_passes: bool,
@@ -35,8 +36,8 @@ pub struct Shrunk {
 }
 
 impl Shrunk {
-    /// Shrinks a failed run of `program` and measures the result. Returns `None` if a report would show the run
-    /// unshrunk.
+    /// Reduces the failed run `job` of the `lab` binary `program` to a minimal one, and measures the result. Returns
+    /// `None` for a run that failure reports do not shrink.
     pub fn of(program: &Path, job: Job) -> Option<Self> {
         let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
         let pool = &mut Pool::new(&setting);

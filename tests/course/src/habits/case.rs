@@ -1,4 +1,4 @@
-//! Defines the grade that a program must get with given habits (harmless student quirks), and checks actual grades.
+//! Checks that a student-like program gets the expected grade when harmless quirks (habits) are switched on in it.
 //!
 //! | case | claim |
 //! |---|---|
@@ -15,15 +15,15 @@ use ::tests::check::Class;
 
 use super::{Expectation, Grade, Grader, Habit, Program, Report};
 
-/// The maximum number of seeds with which the adversary tests search for an expected finding that has not appeared.
+/// The most seeds that the random-fault tests try while they search for an expected warning or failure.
 const SEEDS_MAX: u64 = 40;
-/// The number of extra seeds that are tried in one batch while an expected finding is still missing.
+/// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
 const SEEDS_AT_ONCE: usize = 4;
 
 /// A test case of `lab habits`: a program with some harmless quirks or a mistake switched on, and its expected grade.
 #[derive(Clone, Debug)]
 pub struct Case<'a> {
-    /// The case's name, which is that of its habit or mistake, or the program's name with `-plain` or `-together`.
+    /// The name of this test case: that of its quirk or mistake, or the program's name with `-plain` or `-together`.
     pub name: String,
     /// The names of the habits (optional code variations) that are switched on in this case.
     pub habits: Vec<&'a str>,
@@ -41,8 +41,8 @@ enum Claim {
 }
 
 impl<'a> Case<'a> {
-    /// Returns all cases for `program`: with no habit, with each alone, with all compatible ones, and with each
-    /// mistake.
+    /// Returns all grading cases for `program`: with no quirk (habit), with each alone, with all compatible ones, and
+    /// with each mistake.
     pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
         let own = || habits.iter().filter(move |habit| habit.program == program);
         let compatible = own().filter(|habit| habit.is_compatible && !habit.is_mistake);
@@ -68,8 +68,8 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Grades the case with `seeds` seeds, or by default as many as grading uses. While a required finding is missing,
-    /// runs the adversary tests with more seeds, which add findings but do not change the points.
+    /// Grades the program with this case's quirks on. Uses `seeds` seeds, or by default as many as grading does. While
+    /// a required warning or failure is missing, the adversary tests run more seeds, which do not change the points.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
         let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();

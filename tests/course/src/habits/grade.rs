@@ -16,7 +16,7 @@ use ::tests::check::Code;
 
 use super::program::VARIABLE;
 
-/// Grades a `lab` binary that has all habits (harmless code variations) compiled in, each behind a switch.
+/// Grades a `lab` binary into which harmless student quirks (habits) are compiled, each behind a run-time switch.
 #[derive(Clone, Debug)]
 pub struct Grader {
     /// The path of the `lab` binary that was built with the program to grade.
@@ -27,7 +27,7 @@ pub struct Grader {
     pub workers: usize,
 }
 
-/// The points and findings from grading a program.
+/// The points, warnings and failures from grading a program.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Grade {
     /// The points that were earned.
@@ -71,7 +71,8 @@ struct Finding {
 }
 
 impl Grader {
-    /// Grades these lab parts or tests with `habits` switched on, using `seeds` or else the usual seeds of grading.
+    /// Grades the program with the harmless quirks in `habits` switched on. `parts` names the lab parts or tests to
+    /// run. Without `seeds`, the usual seeds of grading are used.
     pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
         let mut command = Command::new(&self.lab);
         command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
@@ -97,8 +98,8 @@ impl Grader {
         Ok(Grade { points, of, reports })
     }
 
-    /// Returns the start of a shell command that replays a run with `habits` on. It works until the next program is
-    /// built.
+    /// Returns the start of a shell command that replays a test run with the quirks in `habits` switched on. The
+    /// command works until the next program is built.
     pub fn command_line(&self, habits: &[&str]) -> String {
         format!("cd {} && {VARIABLE}={} {} replay", self.root.display(), habits.join(","), self.lab.display())
     }

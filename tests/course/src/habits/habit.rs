@@ -1,5 +1,5 @@
-//! Parses the files in `tests/habits`. Each describes a harmless student quirk (a habit), or a mistake that such quirks
-//! must not hide.
+//! Parses the files in `tests/habits`. Each describes a harmless student quirk, or a bug that such quirks must not
+//! hide.
 //!
 //! ```text
 //! # late-first-heartbeat: the first heartbeat comes one interval after the election
@@ -31,28 +31,29 @@ use crate::bank::{Edit, header};
 pub struct Habit {
     /// The name of the `.habit` or `.mistake` file, without its extension.
     pub name: String,
-    /// The student-like program that this habit's edits apply to.
+    /// The student-like program into which this quirk or mistake is edited.
     pub program: Program,
-    /// The lab parts, such as `2a`, with which the habit is graded.
+    /// The lab parts, such as `2a`, whose tests grade the program when this quirk or mistake is on.
     pub parts: Vec<String>,
-    /// The warnings or failures that grading must report, or may report, when this habit is on.
+    /// The warnings or failures that grading must report, or may report, when this quirk or mistake is on.
     pub findings: Vec<Expectation>,
-    /// True if the habit can be combined with the other habits of its program.
+    /// True if this quirk or mistake can be switched on together with the program's other quirks.
     pub is_compatible: bool,
-    /// True for a safety mistake, and false for a harmless habit.
+    /// True for a bug that breaks safety (`.mistake` file), and false for a harmless quirk (`.habit` file).
     pub is_mistake: bool,
-    /// The source edits that add the habit, with `HABIT` replaced by a check of its run-time switch.
+    /// The source edits that add this quirk or mistake. Their placeholder `HABIT` is replaced by a check of its on/off
+    /// switch.
     pub edits: Vec<Edit>,
 }
 
-/// A warning or failure that grading is expected to report when a habit is switched on.
+/// A warning or failure that grading is expected to report when a student quirk or mistake is switched on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
     /// The code that identifies the kind of the expected warning or failure.
     pub code: Code,
     /// The function that must contain the reported source line, or `None` if any will do.
     pub function: Option<String>,
-    /// Whether grading must report the finding. Otherwise the finding is merely allowed.
+    /// Whether grading must report this warning or failure. Otherwise it is merely allowed.
     pub is_required: bool,
 }
 
@@ -102,7 +103,8 @@ impl Expectation {
     }
 }
 
-/// Reads a workspace's `.habit` files and then its `.mistake` files, in the order in which their edits must be applied.
+/// Loads all student quirks (`.habit` files) and then all mistakes (`.mistake` files), in the order in which to apply
+/// them.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     let read = |extension, is_mistake| {
         header::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))

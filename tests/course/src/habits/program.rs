@@ -1,4 +1,4 @@
-//! Defines the student-like programs that habits (harmless code variations) are added to.
+//! Defines the student-like programs that are graded with harmless quirks (habits) edited into them.
 
 use std::path::Path;
 
@@ -29,7 +29,8 @@ pub const PROGRAMS: [Program; 2] = [
 pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
 
 impl Program {
-    /// Applies the edits of all of this program's habits to `files`, and moves its sources in place of the solution's.
+    /// Replaces the solution's sources in `files` with this program's, after editing all its quirks (`habits`) into
+    /// them.
     pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
             make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
@@ -45,8 +46,8 @@ impl Program {
     }
 }
 
-/// Returns the source of `has_habit`, which `HABIT` in an edit calls. It does not use labsim, so a switch that is off
-/// adds no step to a run.
+/// Returns the source code of `has_habit`, the function that tells the edited program whether a quirk is switched on.
+/// It does not use labsim, so a switch that is off adds no step to a run.
 fn switch() -> String {
     format!(
         "

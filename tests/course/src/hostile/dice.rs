@@ -43,8 +43,8 @@ pub(super) const PROGRAMS: &[Program] = &[
 /// The start of the report that a nondeterministic program must get.
 const DIFFER: &str = "two runs of one seed differ";
 
-/// The expected failure of programs that use std's clocks and randomness: none on GNU/Linux, where labsim simulates
-/// them.
+/// The expected failure of programs that use std's clocks and randomness. It is `None` on GNU/Linux, where labsim
+/// simulates both.
 const STD_OBEYS: Option<Kind> =
     if cfg!(all(target_os = "linux", target_env = "gnu")) { None } else { Some(NotDeterministic) };
 
@@ -63,13 +63,13 @@ fn decide_bits(number: u32) {
     (0..u32::BITS).filter(|bit| number >> bit & 1 == 1).for_each(|bit| decide(bit.into()));
 }
 
-/// Counts the runs of its process in a static, and takes more steps in each run.
+/// A nondeterministic program: it counts the runs of its process in a `static`, and takes more steps in each run.
 fn of_static(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     decide(RUNS.fetch_add(1, Ordering::Relaxed));
 }
 
-/// Takes steps that depend on a `OnceLock` static, which the first run of a process fills with the process id.
+/// A nondeterministic program: its steps depend on the process id, which it caches in a `OnceLock` static.
 fn of_once(_: &Lab) {
     static NUMBER: OnceLock<u32> = OnceLock::new();
     decide_bits(*NUMBER.get_or_init(std::process::id));
@@ -92,7 +92,8 @@ fn of_words(_: &Lab) {
     (0..3 << 10).for_each(|_| println!("{kibibyte}"));
 }
 
-/// Fails if another run is active at the same time. It checks only if `HOSTILE_SINGLE` names a file to use as a lock.
+/// Fails if another test run is active at the same time. Does nothing unless `$HOSTILE_SINGLE` names a lock file to
+/// use.
 fn of_single(_: &Lab) {
     let Some(file) = std::env::var_os("HOSTILE_SINGLE") else { return };
     std::fs::File::create_new(&file).expect("no other run is there");
@@ -116,7 +117,7 @@ fn of_panicking(_: &Lab) {
     assert!(RUNS.fetch_add(1, Ordering::Relaxed) != 3, "three runs before have left too much");
 }
 
-/// Exits the process in the fourth run within it.
+/// Exits the process when it is run for the fourth time in that process.
 fn of_ending(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     if RUNS.fetch_add(1, Ordering::Relaxed) == 3 {

@@ -45,7 +45,7 @@ fn exit_0(_: &Lab) {
     std::process::exit(0);
 }
 
-/// Exits the process for two of every eight seeds. The seeds that are queued after those must still get run.
+/// Exits the process for two of every eight seeds. The test runner must still run the remaining seeds.
 fn now_and_then(_: &Lab) {
     if labsim::seed().is_some_and(|seed| seed % 8 < 2) {
         std::process::exit(4);
@@ -68,8 +68,8 @@ fn midway(_: &Lab) {
     run("prints", || println!("{Aborts}"));
 }
 
-/// Overflows the stack inside the allocator, whose lock is then never released. The overflow happens there because the
-/// allocator has the recursion's largest frames.
+/// Overflows the stack inside the memory allocator, so that the allocator's lock is never released. The overflow
+/// happens there because the allocator has the recursion's largest frames.
 fn allocating(_: &Lab) {
     fn depth(n: usize) -> usize {
         let kept: Vec<u8> = std::hint::black_box(Vec::with_capacity(16 + n * 1009 % 5000));

@@ -87,7 +87,7 @@ fn send_to_dead(_: &Lab) {
     assert!(tx.send(2).is_err(), "a dead thread still listens");
 }
 
-/// If `HOSTILE_STARVES` names a processor, pins the process to it at idle priority, and then does CPU-bound work.
+/// Does CPU-bound work at idle priority, pinned to the processor in `$HOSTILE_STARVES`. Does nothing if that is unset.
 fn starved(_: &Lab) {
     let Some(processor) = std::env::var_os("HOSTILE_STARVES") else { return };
     let (myself, processor) = (std::process::id().to_string(), processor.to_string_lossy().into_owned());

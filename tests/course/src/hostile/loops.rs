@@ -1,4 +1,4 @@
-//! Programs that run for ever without progress.
+//! Defines test programs that loop for ever without progress, which the runner must stop and report.
 
 use std::hint::black_box;
 
@@ -52,7 +52,7 @@ fn reads_an_atomic(_: &Lab) {
     });
 }
 
-/// Spins in a panic hook. It thereby holds the lock that any thread needs to set another hook.
+/// Spins for ever inside a panic hook, and so blocks any thread that wants to set another hook.
 fn hook(_: &Lab) {
     run("panics", || {
         std::panic::set_hook(Box::new(|_| while black_box(true) {}));
@@ -70,7 +70,7 @@ fn bare(_: &Lab) {
     });
 }
 
-/// Loops over so many source lines that it is not reported as a busy loop, just like a correct busy program. Only the
+/// Loops for ever over so many source lines that the busy-loop detector takes it for a correct busy program. Only the
 /// CPU limit stops it, since reaching the virtual time limit would take far too long.
 fn everywhere(_: &Lab) {
     let lock = Mutex::new(0_u64);

@@ -1,5 +1,5 @@
-//! Deliberately misbehaving programs, for testing that the runner survives and reports whatever a student's code does.
-//! Each ends, blocks or floods its process, or only seems to, and declares the report that it must get.
+//! Defines deliberately misbehaving programs, to test that the runner survives and reports any student's code. Each
+//! ends, blocks or floods its process, or only seems to, and declares the report that it must get.
 //!
 //! The `hostile` executable is the `lab` command over these programs. Their bodies ignore their [`Lab`], which has no
 //! servers.
@@ -33,7 +33,8 @@ pub struct Program {
     pub test: LabTest,
     /// The kind of failure that the program must get, or `None` if it must pass.
     pub kind: Option<Kind>,
-    /// The thread that the report must name, together with a line of the program's file.
+    /// The thread that the failure report must blame, if any. The report must then also give a line of the program's
+    /// source file.
     pub thread: Option<&'static str>,
     /// The special limit or option that the runner needs to detect this program's misbehaviour.
     pub needs: Needs,
@@ -68,7 +69,8 @@ pub enum UnderCargo {
 }
 
 impl Program {
-    /// Asserts that a command's output has the long report that this program must get, or no report if it is harmless.
+    /// Asserts that `output` contains the failure report expected for this program, or no report if the program must
+    /// pass.
     #[track_caller]
     pub fn assert_reported(&self, output: &str) {
         let LabTest { name, title, part, .. } = self.test;
@@ -98,8 +100,8 @@ impl Program {
     }
 }
 
-/// Defines a program that must fail with `kind`, and whose report must contain `says` and name the thread `by` and a
-/// line.
+/// Defines a test program that must fail with `kind`. Its report must contain the text `says`, the thread name `by` and
+/// a source line.
 const fn bad(
     part: Part,
     name: &'static str,
@@ -116,7 +118,7 @@ const fn good(part: Part, name: &'static str, body: fn(&Lab)) -> Program {
     Program::new(part, name, body, None, "")
 }
 
-/// Defines a program that ends or hangs its process, so that its report can name no thread or source line.
+/// Defines a test program that ends or hangs its process. Its failure report therefore names no thread or source line.
 const fn lost(part: Part, name: &'static str, body: fn(&Lab), kind: Kind, says: &'static str) -> Program {
     Program::new(part, name, body, Some(kind), says)
 }

@@ -42,7 +42,8 @@ fn mutex(_: &Lab) {
     run("wants", move || drop(lock.lock()));
 }
 
-/// Blocks reading standard input. In a worker process its lock is taken, and in other processes no input comes.
+/// Blocks for ever on reading standard input. In a worker process the stdin lock is taken, and elsewhere no input
+/// comes.
 fn stdin(_: &Lab) {
     run("reads", || {
         let mut line = String::new();

@@ -22,7 +22,7 @@ pub(super) const PROGRAMS: &[Program] = &[
 
 const FORGED: &str = "0123456789abcdef0123456789abcdef.{\"Done\":{\"job\":1,\"next\":null,\"result\":{}}}";
 
-/// Prints lines that imitate the messages from a worker process to its pool, but with a wrong authentication token.
+/// Prints fake messages from a worker process to the test runner, with a wrong authentication token.
 fn protocol(_: &Lab) {
     println!("{FORGED}");
     println!("{}", FORGED.replace("Done", "Begin"));
@@ -58,7 +58,7 @@ fn locked_stdout(_: &Lab) {
     std::mem::forget(std::io::stdout().lock());
 }
 
-/// Prints a forged message that the run is done, and exits with 0 before the worker can report the truth.
+/// Prints a forged "run is done" message for the test runner, and exits with 0 before the real result can be reported.
 fn forger(_: &Lab) {
     println!("\n{FORGED}");
     let _ = std::io::stdout().flush();

@@ -9,7 +9,8 @@ use tests::harness::{Lab, RunArtifacts, Setup};
 use tests::story::Story;
 use tests::watch::FindingLog;
 
-/// Blocks a thread of the leader or of a follower in a send, times the test out, and returns the finding and its story.
+/// Runs a test that times out while a server's thread is blocked in a send. Returns the failure and the report's steps
+/// to it. The thread is on the leader if `at_leader`, or else on a follower.
 fn waited(setup: Setup, at_leader: bool) -> (Finding, Story) {
     let findings = FindingLog::default();
     let installed = findings.clone();

@@ -6,7 +6,7 @@ use tests::check::{MEMBERSHIP, RULES};
 
 use super::root;
 
-/// The rules of Figure 13 that are about chunks, which no lab asks for.
+/// The ids of the Figure 13 rules about sending a snapshot in chunks, which no lab asks for.
 const CHUNK_RULES: [&str; 3] = ["InstallSnapshot.2", "InstallSnapshot.3", "InstallSnapshot.4"];
 
 /// Returns the file, line number and text of each source line in these folders, without unit tests.
@@ -34,7 +34,7 @@ fn cited(line: &str) -> Vec<&str> {
     ids.filter(|word| word.split_once('.').is_some_and(|(family, _)| families.contains(&family))).collect()
 }
 
-/// The rules that no comment in the code of `folder` cites.
+/// Returns the ids of the Raft rules that no comment in the code of `folder` cites.
 fn uncited(folder: &str) -> Vec<&'static str> {
     let lines = lines(&[folder]);
     assert!(lines.len() > 500, "{folder} was not found");

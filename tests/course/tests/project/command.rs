@@ -27,7 +27,7 @@ pub(crate) fn lab(arguments: &[&str]) -> Output {
     command.env_remove("CARGO_TARGET_DIR").args(arguments).current_dir(own_workspace()).output().unwrap()
 }
 
-/// Returns a folder of the calling test that looks like a workspace. It keeps its files from call to call.
+/// Returns the calling test's own dummy workspace folder. Its files persist from call to call.
 pub(crate) fn own_workspace() -> PathBuf {
     let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join(std::thread::current().name().unwrap().replace("::", "-"));
     for package in ["raft", "tests"] {
@@ -50,7 +50,7 @@ pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).expect("output is text")
 }
 
-/// Runs tests with `--json`, checks that all pass, and returns the lines of the runs.
+/// Runs `lab run --json` with these arguments, asserts that all runs pass, and returns one JSON value per run.
 fn passing_runs(arguments: &str) -> Vec<Value> {
     let mut lines = solution().run(&format!("run {arguments} --json")).exits(0).json();
     let summary = lines.pop().unwrap();

@@ -1,4 +1,5 @@
-//! Tests that copied files, and files generated from `tests/course.toml`, are up to date.
+//! Tests that copies of source files match their originals, and that files generated from `tests/course.toml` are
+//! current.
 //!
 //! The skeletons have copies of the files that students are given whole. The tests have their own copy of Raft's types,
 //! so that any other Raft can take the place of the solution.
@@ -11,7 +12,7 @@ use starter::{rust_files, write_over};
 
 use super::root;
 
-/// Each folder with originals, the folder with their copies, and the names of the files.
+/// The duplicated source files: the folder of the originals, the folder of the copies, and the file names.
 const COPIES: [(&str, &str, &[&str]); 3] = [
     ("raft", "raft/skeleton", &["clippy.toml", "src/interface.rs", "src/message.rs", "src/publish.rs", "src/view.rs"]),
     ("kvraft", "kvraft/skeleton", &["clippy.toml", "src/interface.rs"]),

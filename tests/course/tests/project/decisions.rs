@@ -1,4 +1,4 @@
-//! Tests the shrinker's runs of the solution, which leave out some of a test's decisions, such as faults.
+//! Tests the shrinker, which reruns a test with some of its random choices (decisions), such as faults, left out.
 //!
 //! The shrinking commands are tested in `../shrink.rs`.
 
@@ -32,7 +32,8 @@ fn texts(saved: &Saved) -> Vec<&str> {
     saved.file.story.iter().map(|decision| &*decision.text).collect()
 }
 
-/// The solution passes with any subset of a run's decisions. Otherwise a shrunk run could fail without a bug.
+/// The solution passes whichever faults and other random choices of a run are left out. Otherwise a shrunk run could
+/// fail without a bug.
 #[test]
 fn the_solution_passes_whichever_decisions_are_left_out() {
     let of_service =
@@ -70,7 +71,8 @@ fn a_script_keeps_the_fault_that_its_expectation_needs() {
     }
 }
 
-/// Shrinking removes rounds and servers from a flexible test. This also writes a page for the browser tests.
+/// Shrinking drops unneeded rounds and servers from a test that allows it. Also writes an HTML page for the browser
+/// tests.
 #[test]
 fn a_flexible_test_loses_its_rounds_and_servers() {
     let planted = test(Setup::reliable(7).flexible(3), |lab| {

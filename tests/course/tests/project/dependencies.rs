@@ -154,8 +154,8 @@ fn named_below(root: &str, text: &str) -> Vec<String> {
 
 #[test]
 fn modules_of_labsim_know_only_those_below_them() {
-    /// Maps names at labsim's crate root to the modules that they count as: exported macros, and `compat`, which has
-    /// former names of `shrink`.
+    /// Maps names at labsim's crate root to the module whose layer they belong to. They are exported macros, and
+    /// `compat`, which has former names of `shrink`.
     const ALIASES: [(&str, &str); 4] =
         [("compat", "shrink"), ("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
     let level = |name: &str| {

@@ -10,7 +10,7 @@ use super::root;
 
 const WARNED: &str = "across_sleep_locks";
 
-/// Creates an empty workspace whose `Cargo.toml` names this handout version.
+/// Creates an empty workspace whose `Cargo.toml` says that the student has version `handout` of the lab instructions.
 fn workspace(handout: u32) -> Cli {
     let cli = hostile();
     cli.write("Cargo.toml", format!("[workspace.metadata.raftlab]\nhandout = {handout}\n"));

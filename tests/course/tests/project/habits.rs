@@ -1,4 +1,4 @@
-//! Tests that the edits of all files in `tests/habits` apply to their programs, one after the other.
+//! Tests that the edits in `tests/habits`, which add student quirks to sample programs, all apply one after the other.
 //!
 //! What a habit costs is measured by `cargo lab habits`.
 

@@ -19,7 +19,7 @@ const RIGHT: &str = r#"{:process 0, :type :invoke, :f :append, :key "a", :value 
 
 const MESSAGE: &str = "client 1's Read() at lines 3..4 returned nil, but client 0's Write(4) at lines 1..2 had returned before, and is newer";
 
-/// Turns operations into the lines of a Jepsen log.
+/// Formats `operations` as the lines of a Jepsen log.
 fn log<T: AsRef<str>>(operations: impl IntoIterator<Item = T>) -> String {
     operations
         .into_iter()
@@ -35,7 +35,7 @@ fn cli() -> Cli {
     cli
 }
 
-/// Pipes a history into the command.
+/// Runs `lab history` with these arguments, and with `input` on its standard input.
 fn piped(input: impl AsRef<[u8]>, arguments: &str) -> Finished {
     let mut command = solution().command(&format!("history {arguments}"));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -70,7 +70,7 @@ fn json_has_every_field() {
     }
 }
 
-/// With several files, each readable one is checked, and the worst exit code wins: 2, then 1, then 3.
+/// Given several files, `lab history` checks each readable one. The worst exit code wins: 2, then 1, then 3.
 #[test]
 fn of_several_files_the_worst_decides() {
     let cli = cli();
@@ -157,7 +157,7 @@ fn a_recorded_run_is_a_history() {
     piped(&text, "--model register").refuses(" is no operation of a register: say --model kv");
 }
 
-/// A record that overflows its event limit still keeps all client calls, which the linearizability check needs.
+/// A run's event log keeps all client calls even when it overflows, since the linearizability check needs them.
 #[test]
 fn a_long_run_keeps_the_calls_of_its_clients() {
     let config = labsim::Config { record_limit: 10, ..labsim::Config::seed(1).record(true) };

@@ -1,4 +1,5 @@
-//! Tests the HTML pages of runs, and writes them with their expected states for `.ci/browser` to compare in a browser.
+//! Tests the HTML pages that visualize runs. Also writes pages and their expected states for the tests in
+//! `.ci/browser`.
 
 use std::fs;
 use std::path::PathBuf;
@@ -30,7 +31,7 @@ fn life(life: &Life) -> Value {
     })
 }
 
-/// Returns what a run's HTML page must show: the server states at some events, and the counts of delivered and lost
+/// Returns what a run's HTML page must show: server states at sampled events, and counts of delivered and lost
 /// messages.
 fn expected(record: &Record, servers: usize) -> Value {
     let mut fold = Fold::new(servers);
@@ -50,8 +51,8 @@ fn expected(record: &Record, servers: usize) -> Value {
     json!({"states": states, "arrived": count("deliver"), "lost": count("loss")})
 }
 
-/// Writes the data of many runs as scripts, so that the browser tests need not open a page each. `LAB_PAGES` sets how
-/// many.
+/// Writes the data of many runs as JavaScript files, so that the browser tests need not open a page for each run.
+/// `LAB_PAGES` sets the number of runs.
 #[test]
 fn generated_runs_are_written_for_the_browser() {
     let folder = root().join("target/pages/generated");
@@ -73,8 +74,7 @@ fn generated_runs_are_written_for_the_browser() {
     }
 }
 
-/// Returns the path for the page or record `name` of a failed run, in `target/pages/red`, and deletes any old file
-/// there.
+/// Returns the path `target/pages/red/NAME` for a failed run's HTML page or event log, and deletes any old file there.
 pub(crate) fn red(name: &str) -> PathBuf {
     let folder = root().join("target/pages/red");
     fs::create_dir_all(&folder).expect("the folder can be made");
@@ -176,7 +176,8 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(red("warning.html"), page).expect("the folder takes files");
 }
 
-/// `lab replay` shows record files of both format versions, here of a run in which S0 withdraws its vote.
+/// `lab replay` reads saved event logs of both format versions. The sample logs are of a run in which S0 withdraws its
+/// vote.
 #[test]
 fn a_file_is_shown_whichever_release_has_written_it() {
     for version in [1, 2] {

@@ -22,7 +22,7 @@ const PLACEHOLDERS: [&str; 8] = ["TEST", "NAME", "S", "FILE", "FILE..", "DIR", "
 /// Names of tests and examples that a page tells the reader to write, so they need not exist.
 const TO_BE_WRITTEN: [&str; 2] = ["mine", "muted_leader"];
 
-/// The Markdown pages among these files.
+/// Returns the path and text of each Markdown page in `files`.
 fn pages_in(files: &Files) -> BTreeMap<PathBuf, String> {
     let pages = files.iter().filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));
     pages.map(|(path, bytes)| (path.clone(), String::from_utf8_lossy(bytes).into_owned())).collect()
@@ -67,7 +67,7 @@ fn links(page: &str) -> Vec<String> {
     events(page).filter_map(target).collect()
 }
 
-/// Fails unless each link in these files leads to a file, a folder or a heading among them.
+/// Asserts that each local link in the Markdown pages of `files` leads to a file, folder or heading in `files`.
 #[track_caller]
 fn check_links(files: &Files, whose: &str) {
     let (pages, mut count, mut broken) = (pages_in(files), 0, Vec::new());
@@ -110,7 +110,8 @@ fn links_lead_somewhere() {
     }
 }
 
-/// Each part has a `not implemented yet` panic in the skeleton that names its handout. Bonus parts are exempt.
+/// For each lab part except bonus ones, the students' skeleton has a `not implemented yet` panic that names its
+/// handout.
 #[test]
 fn the_skeletons_name_the_page_of_each_part() {
     for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus) {
@@ -123,8 +124,9 @@ fn the_skeletons_name_the_page_of_each_part() {
     }
 }
 
-/// Returns how many lines `page` quotes from a debugger, and the stale ones. A line is stale if no file that the page
-/// names has that source at that line number, or if it shows a thread waiting where nothing waits.
+/// Checks the debugger output quoted in a Markdown page against the sources. Returns the number of quoted lines, and
+/// the stale ones. A line is stale if no file that the page names has that source at that line number, or if it shows a
+/// thread waiting where nothing waits.
 fn stale_quotes(page: &str) -> (usize, Vec<String>) {
     let places: BTreeSet<&str> = page.split_whitespace().filter(|word| word.contains(".rs:")).collect();
     let places: Vec<(&str, &str)> = places.into_iter().filter_map(|place| place.split_once(':')).collect();
@@ -193,8 +195,8 @@ fn without_settings(command: &str) -> &str {
     }
 }
 
-/// Returns why `command` is invalid, such as an unknown flag or test, or `None`. `help` gives a `lab` subcommand's help
-/// text.
+/// Checks a `cargo` or `make` command from the docs, and returns what is wrong with it, such as an unknown flag or
+/// test. `help` gives a `lab` subcommand's help text.
 fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String> {
     let words: Vec<&str> = command.split([' ', ',']).filter(|word| !word.is_empty()).collect();
     let after = |flag: &str| words.iter().position(|word| *word == flag).and_then(|at| words.get(at + 1)).copied();

@@ -1,5 +1,4 @@
-//! Finds the runs that the handouts' pictures show, and tests that the pictures are current. `make pictures` redraws
-//! them.
+//! Tests that the handouts' pictures of simulated runs are up to date. `make pictures` redraws them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -24,9 +23,9 @@ const BYTES_MAX: u64 = 200_000;
 struct Scene {
     name: &'static str,
     test: &'static str,
-    /// The number of the one scenario to play, if the test is an adversary test.
+    /// For a random-fault (adversary) test, the number of the single fault scenario to run instead of all of them.
     only: Option<u64>,
-    /// The function that searches a run's record for the scene, and returns the number of the event that shows it.
+    /// Searches a run's recorded events for the pictured situation, and returns the number of the event that shows it.
     shows: fn(&Record, usize) -> Option<u64>,
 }
 
@@ -38,7 +37,7 @@ const SCENES: [Scene; 5] = [
     Scene { name: "unreliable", test: "adversary_2b", only: Some(1), shows: twice },
 ];
 
-/// Returns the event number of the first step in the run's story whose text contains `words`.
+/// Searches the step-by-step summary of a run for `words`, and returns the event number of the first matching step.
 fn chapter(record: &Record, servers: usize, words: &str) -> Option<u64> {
     let steps = Story::of(record, servers, None).steps;
     steps.iter().find(|step| step.text.contains(words)).map(|step| step.event)

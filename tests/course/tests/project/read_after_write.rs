@@ -1,6 +1,6 @@
-//! A client that reaches nobody but a deposed leader.
+//! An example lab test: a client that reaches only a deposed leader must not read a stale value.
 //!
-//! The graded ones are in `tests/grading/src/suites`.
+//! The graded tests are in `tests/grading/src/suites`.
 
 use tests::harness::{ELECTION_TIME, Lab};
 use tests::run::cargo_test_of;
@@ -20,7 +20,8 @@ fn read_after_write_3a() {
     cargo_test_of(TEST);
 }
 
-/// A leader that cannot ask the others does not know whether it still leads (§8).
+/// Writes a new value on the majority side of a partition, and then reads from the cut-off old leader. That leader
+/// cannot know whether it still leads (§8).
 fn read_after_write(lab: &Lab) {
     lab.with_client(|client| client.put("k", "old"));
     let old = lab.check_one_leader();

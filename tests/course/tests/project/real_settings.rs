@@ -1,4 +1,5 @@
-//! Runs the adversary tests against servers with a real cluster's settings, while an operator transfers the leadership.
+//! Runs the random-fault tests with a real cluster's settings, such as pre-vote, and with frequent leadership
+//! transfers.
 //!
 //! No lab switches these settings on, so without these tests the watchers would never judge the code behind them. The
 //! tests have no points, and a warning fails them. `LAB_SEEDS` chooses other seeds.
@@ -21,7 +22,7 @@ use tests::watch::Strictness;
 static PRE_VOTES: AtomicU64 = AtomicU64::new(0);
 static TIMEOUTS_NOW: AtomicU64 = AtomicU64::new(0);
 
-/// The pause between two transfers of leadership. It leaves time for the adversary's scenarios.
+/// The range of the random pause between two leadership transfers. It leaves time for the injected faults to play out.
 const TRANSFER_PAUSE: std::ops::Range<Duration> = Duration::from_secs(1)..Duration::from_secs(6);
 
 fn play(lab: &Lab, recipe: &Recipe) {
@@ -54,7 +55,7 @@ fn play(lab: &Lab, recipe: &Recipe) {
     adversary::run(lab, recipe);
 }
 
-/// Runs `body` with the setup of the lab test `like`.
+/// Runs `body` under many seeds with the setup of the lab test named `like`, and asserts that every run passes.
 fn check(like: &str, body: fn(&Lab)) {
     let test = Box::leak(Box::new(LabTest { points: 0, body, ..*suites::find(like).expect("it is a lab test") }));
     let seeds: SeedRange = std::env::var("LAB_SEEDS").as_deref().unwrap_or("20").parse().expect("LAB_SEEDS");

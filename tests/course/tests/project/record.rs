@@ -13,7 +13,8 @@ use tests::harness::{Lab, RunArtifacts};
 
 use super::command::solution;
 
-/// A `View` that a server published, with the server's whole log and the number of the record's event at that time.
+/// The state (`View`) that a server published at one moment, with its whole log and the number of the event at that
+/// time.
 struct Observation {
     event: u64,
     view: View,
@@ -153,7 +154,7 @@ fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
     assert!(again.stdout == replayed.stdout && !again.stderr.contains("another build"), "{again}");
 }
 
-/// Writing a record to an existing file replaces the old record completely, whichever of the two is longer.
+/// Saving a run's events to an existing file replaces the old contents completely, whichever of the two is longer.
 #[test]
 fn a_file_has_one_record() {
     let cli = solution();

@@ -1,4 +1,5 @@
-//! Tests the runner in this process: how it judges runs, plays single scenarios, and orders the results of many seeds.
+//! Tests the runner as a library: how it judges runs, runs a single fault scenario, and orders the results of many
+//! seeds.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;

@@ -27,10 +27,11 @@ pub(crate) fn text(starter: &Starter, path: &str) -> String {
     String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
 }
 
-/// Text that marks the code passages that the Raft skeleton may share with the solution.
+/// Exceptions to the check for leaked solution code: the Raft skeleton may share passages that contain one of these
+/// texts.
 const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
 
-/// Returns each run of three code lines, joined by spaces, that is long enough to show copying if it occurs elsewhere.
+/// Splits a source file into overlapping passages of three code lines, and returns those long enough to prove copying.
 fn passages(bytes: &[u8]) -> Vec<String> {
     const LETTERS_MIN: usize = 50;
     let text = String::from_utf8_lossy(bytes);

@@ -11,7 +11,7 @@ use course::cli_testing::{Cli, Finished};
 
 use super::command::hostile;
 
-/// The arguments that run a passing test, a panicking test and another passing test.
+/// The `lab` arguments that run three tests: one that passes, one that panics, and another that passes.
 const SWEEP: &str = "run innocent_first thread_panics innocent_last";
 
 /// Runs `lab` with `--verbose`, and returns its report card without the timings, and its exit code.
@@ -31,7 +31,8 @@ fn card_of(output: &Finished) -> (String, Option<i32>) {
     (without_times.collect::<Vec<_>>().join("\n"), output.code)
 }
 
-/// A killed sweep resumes to the same report card, wherever its results file was cut off, even within a line.
+/// A killed run of many seeds resumes to the same report card, wherever its results file was cut off, even within a
+/// line.
 #[test]
 fn a_sweep_that_was_killed_comes_to_the_same_card() {
     let cli = hostile();
@@ -46,8 +47,8 @@ fn a_sweep_that_was_killed_comes_to_the_same_card() {
     assert_eq!(card_of(&cli.run("run --resume --verbose").prints(&["the last run is complete\n"])), whole);
 }
 
-/// Starts a sweep and waits for its first result. The sweep then blocks until its output is read, since a pipe holds
-/// only some hundred lines.
+/// Starts a `lab` run of many seeds, and waits for its first result. The command then blocks until its output is read,
+/// since a pipe holds only some hundred lines.
 #[cfg(unix)]
 fn start(cli: &Cli, arguments: &str) -> (Child, BufReader<ChildStdout>) {
     let mut command = cli.command(&format!("{arguments} --json"));
@@ -66,7 +67,7 @@ fn kill(signal: &str, id: impl ToString) {
 #[cfg(unix)]
 #[test]
 fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
-    /// The number of results to read before each interruption, so that the sweep ends after a few stops and not
+    /// The number of results to read before each interruption, so that all seeds are done after a few stops and not
     /// hundreds.
     const RUNS_BEFORE_STOP: usize = 40;
     let (cli, mut next, resume) = (hostile(), format!("{SWEEP} --seeds 150"), "run --resume=2");
@@ -91,7 +92,7 @@ fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
     assert_eq!(card(&cli, resume), whole);
 }
 
-/// As soon as a sweep's results file exists, an interrupt ends the sweep cleanly and prints the command that resumes
+/// A run of many seeds can be interrupted as soon as its results file exists. It ends cleanly and prints how to resume
 /// it.
 #[cfg(unix)]
 #[test]
@@ -235,7 +236,7 @@ fn a_folder_that_cannot_be_written_is_named() {
     cli.run("run innocent_first --seeds 3").exits(0).warns(&[&note]);
 }
 
-/// Replacing the binary during a sweep does not affect it, although every run here needs a new worker process.
+/// Replacing the binary does not affect a running `lab run`, even one that starts a new worker process for every seed.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_sweep_ends_with_the_program_that_it_began_with() {

@@ -15,7 +15,7 @@ use labsim::{Config, simulate};
 use story::Story;
 use tests::harness::{Group, Host, Lab, Retry, RunArtifacts, Setup, command};
 
-/// Simulates `body` as a lab test with `setup`. If it fails, returns the failure and the story of how it came about.
+/// Simulates `body` as a lab test with `setup`. If it fails, returns the failure and the report's steps that led to it.
 fn run(setup: Setup, body: impl FnOnce(&Lab) + Send + 'static) -> Option<(Finding, Story)> {
     let findings = FindingLog::default();
     let installed = findings.clone();

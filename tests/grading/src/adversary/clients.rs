@@ -1,4 +1,4 @@
-//! The clients that the adversary runs against the key-value service, in the lab parts that have one.
+//! Runs key-value clients while the adversary injects faults, in the lab parts that have a key-value service.
 //!
 //! Each client calls one server after the other until it has an answer, as real clients do, and
 //! sometimes makes no calls for a while. So commands come in bursts, and when all clients wait for
@@ -23,8 +23,8 @@ use crate::harness::{Client, ClientHandle, ELECTION_TIME, Lab, Service};
 /// The number of keys that all clients share, so that they read each other's writes.
 const KEYS: u64 = 2;
 
-/// The longest time that an extra client writes to force a snapshot, in milliseconds. A call to a crashed server may
-/// take 7 seconds.
+/// How long an extra client may keep writing to force a snapshot, in milliseconds. A call to a crashed server may take
+/// 7 seconds.
 const WRITING_LIMIT_MS: u64 = 10_000;
 
 /// The settings of a run's key-value clients: how many there are, and how often their requests are duplicated or late.
@@ -82,8 +82,8 @@ pub struct Callers {
 }
 
 impl Callers {
-    /// Repairs all faults and runs the final check. The run fails unless every pending call gets its reply, a bare
-    /// majority serves a new client, and the history is linearizable.
+    /// Repairs all faults, and checks that the key-value service recovers. The run fails unless every pending call gets
+    /// its reply, a bare majority serves a new client, and the history is linearizable.
     pub fn heal_test(self, director: &mut Director<'_>) {
         let lab = director.lab;
         // From now on there are no new calls: those that wait must get their answers without them.
@@ -105,8 +105,8 @@ impl Callers {
 }
 
 impl Director<'_> {
-    /// Starts an extra client that writes without pause until server `away` needs a snapshot to catch up, since the
-    /// other clients write too little. Does nothing unless the service is a key-value service with snapshots.
+    /// Makes an extra client write until the absent server `away` needs a snapshot to catch up. The other clients write
+    /// too little for that. Does nothing unless the service is a key-value service with snapshots.
     pub(super) fn write_until_snapshot(&mut self, away: usize) {
         let lab = self.lab;
         if !makes_snapshots(lab)

@@ -1,4 +1,5 @@
-//! Defines `Director`, with which scenarios cause link cuts, delays and crashes, and which repairs them later.
+//! Defines `Director`, which injects link cuts, delays and crashes for the adversary's fault scripts, and repairs them
+//! later.
 //!
 //! The *director* runs on the test's own thread. It plays the scenarios, and while it waits it
 //! performs the actions that are due: a restart after 40 ms, the next command of a client. The
@@ -29,29 +30,31 @@ use super::triggers::{Armed, FaultAction, Trigger};
 use crate::check::{Code, Finding};
 use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts};
 
-/// How long the adversary waits for a leader at the start of a run or of a scenario, in milliseconds.
+/// How long the adversary waits for a leader at the start of a run or of a fault scenario, in milliseconds.
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
-/// How long a scenario waits for the next leader, in milliseconds.
+/// How long a fault scenario waits for a new leader to be elected, in milliseconds.
 pub(super) const NEXT_LIMIT_MS: u64 = 2000;
-/// How long a scenario waits for something that may never happen, such as a deaf leader's successor, in milliseconds.
+/// How long a fault scenario waits for something that may never happen, in milliseconds. An example is the successor of
+/// a leader that can send but not receive.
 pub(super) const DEAF_LIMIT_MS: u64 = 600;
 
-/// The interval at which the director polls while it waits. It is short compared with a message's delay, and cheap at
-/// about 17,000 checks per run.
+/// How often the adversary checks a condition that it waits for. This is short compared with a message's delay, and
+/// cheap at about 17,000 checks per run.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The number of RPCs above which a run fails as a message storm. The reference solution sends some thousands.
 const CALLS_MAX: u64 = 80_000;
 
-/// The interface through which scenarios inject faults, offer commands and wait. It runs on the test's own thread.
+/// The interface through which the adversary's fault scripts inject faults, offer commands and wait. It runs on the
+/// test's own thread.
 #[doc(hidden)]
 pub struct Director<'a> {
     pub(super) lab: &'a Lab,
     injector: Arc<Injector>,
     commands: u64,
     client: Option<(Client, Rng, Duration)>,
-    /// The triggers (event-driven faults) and the number of the current episode, kept until
-    /// [`arm_drawn`](Self::arm_drawn) enables them.
+    /// The event-driven faults chosen for the current fault scenario, and that scenario's number. They stay inactive
+    /// until [`arm_drawn`](Self::arm_drawn) enables them.
     pub(super) drawn: (Vec<Trigger>, u64),
     /// The extra clients that were started to force a snapshot. Each may still wait for the reply to its last call.
     pub(super) writers: Vec<ClientHandle<()>>,
@@ -73,8 +76,8 @@ impl<'a> Director<'a> {
         Self { lab, injector, commands: 0, client: None, drawn: (Vec::new(), 0), writers: Vec::new() }
     }
 
-    /// Replaces the active triggers (event-driven faults) with `triggers`. The episode number `fault` selects their
-    /// random streams.
+    /// Activates `triggers`, faults that fire on server events, in place of the earlier ones. `fault` is the current
+    /// scenario's number, which selects their random streams.
     pub fn arm(&self, triggers: &[Trigger], fault: u64) {
         let seed = labsim::seed().expect("a lab is in a world");
         let with_dice = |(index, trigger): (u64, &Trigger)| (trigger.clone(), Rng::of_trigger(seed, fault, index));
@@ -82,7 +85,8 @@ impl<'a> Director<'a> {
         self.injector.state.lock().armed.arm(armed);
     }
 
-    /// Replaces the active triggers (event-driven faults) with those that were drawn for the current episode.
+    /// Activates the event-driven faults (triggers) chosen for the current fault scenario, in place of the earlier
+    /// ones.
     pub(super) fn arm_drawn(&self) {
         let (triggers, fault) = &self.drawn;
         self.arm(triggers, *fault);
@@ -93,7 +97,7 @@ impl<'a> Director<'a> {
         self.client = client.map(|(client, rng)| (client, rng, labsim::elapsed()));
     }
 
-    /// Ends all faults: disables the triggers, cancels the scheduled repairs, and repairs everything now.
+    /// Ends all faults now: disables the event-driven faults, cancels the scheduled repairs, and heals the cluster.
     pub fn repair(&mut self) {
         self.client = None;
         {
@@ -107,12 +111,14 @@ impl<'a> Director<'a> {
 
     // Waiting.
 
-    /// Waits `ms` milliseconds and performs due actions meanwhile, unless shrinking has removed this pause.
+    /// Waits `ms` milliseconds, and meanwhile performs scheduled actions such as restarts. Shrinking a failed run may
+    /// remove this pause.
     pub fn pass(&mut self, ms: u64) {
         self.sleep(self.lab.kept_pause(Duration::from_millis(ms)).as_millis() as u64);
     }
 
-    /// Waits `ms` milliseconds and performs due actions meanwhile. Shrinking cannot remove this pause.
+    /// Waits `ms` milliseconds, and meanwhile performs scheduled actions such as restarts. Shrinking a failed run never
+    /// removes this pause.
     pub(super) fn sleep(&mut self, ms: u64) {
         self.wait(ms, |_| None::<()>);
     }
@@ -165,12 +171,13 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Waits up to `limit_ms` for a leader that has sent messages in a term above `after` and is not cut off.
+    /// Waits up to `limit_ms` for a leader whose term is above `after`. It must have sent messages, and must not be
+    /// isolated.
     pub fn leader_after(&mut self, after: Term, limit_ms: u64) -> Option<Leader> {
         self.leader_but(None, after, limit_ms)
     }
 
-    /// Waits for a leader of a term after `after` that is not the server `but`.
+    /// Waits up to `limit_ms` for a leader whose term is above `after`. The server `but`, if given, is not accepted.
     pub(super) fn leader_but(&mut self, but: Option<usize>, after: Term, limit_ms: u64) -> Option<Leader> {
         self.wait(for_declared_timeouts(limit_ms), |director| {
             let leader = {
@@ -187,7 +194,8 @@ impl<'a> Director<'a> {
         self.injector.state.lock().leader
     }
 
-    /// Picks a server that is not in `but`, by taking `which` modulo the number of such servers.
+    /// Picks a server other than those listed in `but`. The random number `which` selects it, modulo the number of
+    /// candidates.
     pub(super) fn other(&self, but: &[usize], which: usize) -> usize {
         let others: Vec<usize> = (0..self.lab.count()).filter(|server| !but.contains(server)).collect();
         others[which % others.len()]
@@ -232,8 +240,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Offers `server` at least `least` commands, and goes on until one lands at an index at which services take a
-    /// snapshot.
+    /// Offers `server` commands until one gets a log index at which a snapshot is taken, but at least `least` commands.
     pub fn give_up_to_snapshot(&mut self, server: usize, least: usize) {
         let Service::Recorder { snapshot_every: Some(every) } = self.lab.service() else {
             return self.give(server, least);
@@ -322,7 +329,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Crashes or isolates `server`, as `how` says, until `bring_back` is called.
+    /// Crashes or isolates `server`, depending on `how`. It stays so until `bring_back` is called.
     pub(super) fn take_down(&self, server: usize, how: Down) {
         match how {
             Down::Crash => self.lab.crash(server),

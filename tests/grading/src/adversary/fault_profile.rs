@@ -12,13 +12,14 @@ use labsim::time::Duration;
 use super::rng::Rng;
 use crate::harness::Lab;
 
-/// The lane (a separately numbered sequence) in which the shrinker tracks the decisions to slow down links.
+/// The id of the counter that numbers the slow-link faults. It keeps them apart from other faults when a run is shrunk.
 const WEATHER_LANE: u64 = 2;
 
 /// The least time that a message takes, in microseconds.
 const DELAY_US_MIN: u64 = 200;
 
-/// The rates and delays of the background faults that affect messages, disk syncs and new threads during one scenario.
+/// The rates and delays of the background faults that affect messages, disk syncs and new threads during one fault
+/// scenario.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct FaultProfile {
     /// The longest usual delay of a message, in milliseconds.
@@ -27,11 +28,11 @@ pub struct FaultProfile {
     pub loss: f64,
     /// The probability that a request arrives twice.
     pub duplicate: f64,
-    /// The probability that a message takes longer, and the longest extra delay in milliseconds.
+    /// The probability that a message gets an extra delay, and the longest such delay in milliseconds.
     pub tail: (f64, u64),
     /// Whether two of three replies are delayed by up to two seconds, as in MIT's original tests.
     pub long_reordering: bool,
-    /// The longest time that a sync takes, in milliseconds.
+    /// The longest time that a disk sync takes, in milliseconds.
     pub disk_ms_max: u64,
     /// The longest time until a new thread starts, in microseconds.
     pub start_us_max: u64,

@@ -1,5 +1,4 @@
-//! The heal test, which ends an adversary run by checking that the cluster soon works again once all faults are
-//! repaired.
+//! Ends an adversary run with the heal test: repairs all faults, and checks that the cluster soon works again.
 //!
 //! A bare majority comes first, by itself. It reveals bugs that the full cluster hides: a quorum
 //! that is counted wrongly, a follower that never catches up. Then come all servers. The limits
@@ -22,16 +21,16 @@ use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
 /// The time in which a bare majority must elect and commit, in milliseconds, with the usual election timeouts.
 const CORE_LIMIT_MS: u64 = 3000;
-/// The time in which the whole cluster must make progress after the bare majority has, in milliseconds.
+/// The time limit for the whole cluster to make progress once a bare majority has recovered, in milliseconds.
 const ALL_LIMIT_MS: u64 = 2000;
-/// How long an undisturbed leader must keep its role, in milliseconds.
+/// How long an undisturbed leader must stay leader in the final recovery check, in milliseconds.
 const STAY_MS: u64 = 1000;
 /// The longest start delay of a new thread once all faults are repaired, in microseconds.
 const START_US_MAX: u64 = 200;
-/// How long the heal test waits for a commit before it offers the same leader another command, in milliseconds.
+/// How long the recovery check waits for a commit before it offers the same leader another command, in milliseconds.
 const ASK_AGAIN_MS: u64 = 300;
 
-/// Fails the run unless a bare majority, and then all servers, make progress.
+/// Repairs all faults, and fails the run unless first a bare majority and then all servers make progress.
 pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {
     repair_all(director);
     let lab = director.lab;
@@ -176,7 +175,8 @@ fn seconds(duration: Duration) -> f64 {
     (duration.as_millis() / 100) as f64 / 10.0
 }
 
-/// A command that a leader accepted during the heal test, with that leader, its term, the log index and the time.
+/// A command that a leader accepted during the final recovery check, with that leader, its term, the index and the
+/// time.
 struct Offer {
     server: usize,
     term: Term,
@@ -185,7 +185,8 @@ struct Offer {
     at: Duration,
 }
 
-/// Waits until `group` has one leader or, if commands are allowed, has committed a new one. Fails the run on a timeout.
+/// Waits until the servers in `group` commit a new command, and fails the run on a timeout. If the lab part has no
+/// commands, it only waits until they have one leader.
 fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limit_ms: u64, name: &str) {
     let lab = director.lab;
     let mut offers: Vec<Offer> = Vec::new();

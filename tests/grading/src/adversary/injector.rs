@@ -1,4 +1,4 @@
-//! Injects faults on the servers' own threads when a trigger's event occurs, and schedules their repairs.
+//! Injects faults at the moment when a server does something specific, such as voting, and schedules their repairs.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use raft_interface::Term;
 use super::triggers::{Armed, FaultAction};
 use crate::harness::{Lab, ServerEvent, WeakLab};
 
-/// The lane (a separately numbered sequence) in which the shrinker tracks the decisions of triggers and of the
-/// background client.
+/// The id of the counter that numbers event-driven faults and background commands. It keeps them apart from other
+/// choices when a run is shrunk.
 pub(super) const SIDE_LANE: u64 = 1;
 
 /// A server that leads, and its term.
@@ -32,7 +32,7 @@ pub(super) enum Later {
     Crash(u64),
 }
 
-/// Injects faults, on the servers' threads.
+/// Injects faults in reaction to server events, on the thread of the server that caused the event.
 pub(super) struct Injector {
     pub(super) lab: WeakLab,
     /// The injector's mutable state. It is never locked during a call to a server or to the simulator.
@@ -110,14 +110,14 @@ impl Injector {
         (0..lab.count()).filter(|peer| *peer != server).for_each(|peer| lab.join(server, peer, false));
     }
 
-    /// Cuts the links of `server` to all but the next `peers` servers, counted in a circle.
+    /// Cuts `server` off from all but `peers` other servers: those with the next higher numbers, wrapping around.
     pub(super) fn keep(&self, lab: &Lab, server: usize, peers: usize) {
         for steps in 1 + peers..lab.count() {
             lab.join(server, (server + steps) % lab.count(), false);
         }
     }
 
-    /// Connects a server with all servers that are not cut off completely.
+    /// Reconnects `server` to all other servers, except those that are themselves isolated.
     pub(super) fn rejoin(&self, lab: &Lab, server: usize) {
         let apart = {
             let mut state = self.state.lock();

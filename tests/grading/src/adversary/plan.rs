@@ -17,32 +17,33 @@ use super::scenario::{Scenario, ScenarioContext};
 use super::scenarios::ScenarioKind;
 use super::triggers::Trigger;
 
-/// A background client that periodically offers extra commands, beyond the scenario's, to every server that claims to
-/// lead.
+/// The settings of a background client, which periodically offers extra commands to every server that claims to lead.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Client {
     /// The shortest and the longest pause between two commands, in milliseconds.
     pub every_ms: (u64, u64),
-    /// How long the client offers commands before the scenario begins, in milliseconds.
+    /// How long the background client offers commands before the scenario's faults begin, in milliseconds.
     pub before_ms: u64,
-    /// Whether the client keeps offering commands during the scenario.
+    /// Whether the background client keeps offering commands once the scenario's faults have begun.
     pub stays: bool,
 }
 
-/// One stage of an adversary run: a fault scenario, with the network faults, triggers and client that accompany it.
+/// One stage of an adversary run: a script of faults, plus its network conditions, event-driven faults and background
+/// client.
 #[derive(Clone, Debug)]
 pub struct Episode {
-    /// The scenario's position in the recipe's list, which also selects its stream of random numbers.
+    /// The position of this stage's fault scenario in the lab part's list of scenarios. It also selects its random
+    /// stream.
     pub number: u64,
-    /// The kind of fault scenario that this episode plays.
+    /// The kind of fault scenario that this stage of the run plays, such as Figure 8.
     pub kind: ScenarioKind,
-    /// The scenario to play, with its randomly drawn parameters.
+    /// The script of faults and commands to play, with its randomly drawn parameters.
     pub(super) scenario: Scenario,
-    /// The faults of the network during the scenario.
+    /// The background faults, such as message loss and slow disks, during this stage of the run.
     pub network: FaultProfile,
     /// The faults that are injected when a server does something specific, such as sending a vote.
     pub triggers: Vec<Trigger>,
-    /// The background client that offers extra commands in this episode, if there is one.
+    /// The background client that offers extra commands in this stage of the run, if there is one.
     pub client: Option<Client>,
 }
 
@@ -55,17 +56,18 @@ pub struct Plan {
     pub batch_entries: usize,
     /// The number of log entries between two snapshots of a service, or `None` if services take no snapshots.
     pub snapshot_every: Option<Index>,
-    /// The fault scenarios with their conditions, in the order in which they are played.
+    /// The stages of the run in the order in which they are played, each a fault scenario with its network conditions.
     pub episodes: Vec<Episode>,
 }
 
 impl Plan {
-    /// Draws the plan of an adversary run from `recipe`. The same `seed` always gives the same plan.
+    /// Generates a random plan of faults for the adversary configuration `recipe`. The same `seed` always gives the
+    /// same plan.
     pub fn draw(recipe: &Recipe, seed: u64) -> Self {
         Self::draw_for(recipe, seed, usize::MAX)
     }
 
-    /// Draws the plan for `recipe` and `seed`, with at most `servers_max` servers.
+    /// Generates the random plan of faults for `recipe` and `seed`, with at most `servers_max` servers.
     pub(super) fn draw_for(recipe: &Recipe, seed: u64, servers_max: usize) -> Self {
         let mut rng = Rng::of_run(seed);
         let servers = rng.one_of(recipe.servers).min(servers_max);
@@ -82,7 +84,7 @@ impl Plan {
         Self { servers, batch_entries, snapshot_every: recipe.allowed.snapshots.then_some(every), episodes }
     }
 
-    /// Returns the longest delay that late thread starts and slow disks together can cause in any episode of this plan.
+    /// Returns the longest delay that this plan's late thread starts and slow disks can cause together.
     pub fn slack(&self) -> Duration {
         let late = |weather: &FaultProfile| {
             // Several threads may wait for one disk, one after the other.

@@ -9,19 +9,19 @@ use super::recipes::Recipe;
 use super::rng::Rng;
 use crate::harness::{Lab, Service};
 
-/// The index of the random stream of an episode's background client. The episode's triggers use the low indices.
+/// The index of the background client's random stream. It is high, since event-driven faults use the low indices.
 const CLIENT_STREAM: u64 = 1 << 32;
 
-/// The virtual time after which no scenario starts. With long election timeouts, the final recovery check needs the
-/// rest.
+/// The virtual time after which no further fault scenario starts. With long election timeouts, the final recovery check
+/// needs the remaining time.
 const LAST_SCENARIO: std::time::Duration = std::time::Duration::from_secs(55);
 
-/// The round number under which the shrinker tracks the faults of the final recovery check. It is above all scenario
+/// The number that identifies the final recovery check when a failed run is shrunk. It is above all fault scenarios'
 /// numbers.
 const HEAL_ROUND: u64 = 0xfe;
 
-/// Runs the adversary: plays the fault scenarios that the seed draws from `recipe`, and then checks that the cluster
-/// recovers. `lab` must be set up for the same plan, and may select a single scenario.
+/// Plays the random fault scenarios of `recipe` on the cluster `lab`, and then checks that the cluster recovers. `lab`
+/// must be set up for the plan that the seed gives, and may select a single scenario.
 pub fn run(lab: &Lab, recipe: &Recipe) {
     let seed = labsim::seed().expect("a lab is in a world");
     let mut plan = Plan::draw_for(recipe, seed, lab.count());

@@ -1,4 +1,4 @@
-//! The faults that the adversary of each part may cause, and the scenarios that it plays.
+//! Defines, for each lab part, which faults the adversary may cause and which fault scenarios it plays.
 //!
 //! A scenario is known by its number: its place in the bag, from 0 on. A scenario that is played
 //! twice has two numbers. Its random numbers come from a stream with that number. So add a new
@@ -25,18 +25,19 @@ pub struct Recipe {
     pub allowed: Allowed,
     /// The cluster sizes from which each run draws one.
     pub servers: &'static [usize],
-    /// The scenarios, each with the number of times that it is played. The order is random.
+    /// The fault scenarios of a run, each with the number of times that it is played. They are played in random order.
     pub bag: &'static [(ScenarioKind, usize)],
 }
 
 impl Recipe {
-    /// Returns the scenarios of a run, with repeats, in the order of their numbers.
+    /// Lists the fault scenarios of a run, each as often as it is played. A scenario's position in this list is its
+    /// number.
     pub fn scenarios(&self) -> impl Iterator<Item = ScenarioKind> {
         self.bag.iter().flat_map(|(kind, times)| std::iter::repeat_n(*kind, *times))
     }
 }
 
-/// The adversary of part 2A, which tests elections with link cuts and delays, and offers no commands.
+/// The adversary's configuration for lab 2A: it tests elections with link cuts and delays, and offers no commands.
 pub const RECIPE_2A: Recipe = Recipe {
     allowed: Allowed { commands: false, crashes: false, snapshots: false },
     servers: &[3, 5, 5, 7],
@@ -53,7 +54,7 @@ pub const RECIPE_2A: Recipe = Recipe {
     ],
 };
 
-/// The adversary of part 2B, which tests log replication with link cuts and delays.
+/// The adversary's configuration for lab 2B: it tests log replication with link cuts and delays.
 pub const RECIPE_2B: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: false, snapshots: false },
     servers: &[3, 5, 5, 5, 5],
@@ -71,7 +72,8 @@ pub const RECIPE_2B: Recipe = Recipe {
     ],
 };
 
-/// The adversary of part 2C, which tests log replication and persistence with link cuts, delays and crashes.
+/// The adversary's configuration for lab 2C: it tests log replication and persistence with link cuts, delays and
+/// crashes.
 pub const RECIPE_2C: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },
     servers: &[3, 5, 5, 5, 5],
@@ -90,7 +92,7 @@ pub const RECIPE_2C: Recipe = Recipe {
     ],
 };
 
-/// The adversary of part 2D, which tests snapshots with link cuts, delays and crashes.
+/// The adversary's configuration for lab 2D: it tests snapshots with link cuts, delays and crashes.
 pub const RECIPE_2D: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[3, 3, 5],
@@ -106,21 +108,22 @@ pub const RECIPE_2D: Recipe = Recipe {
     ],
 };
 
-/// The adversary of part 2E, which tests membership changes with link cuts, delays, crashes and snapshots.
+/// The adversary's configuration for lab 2E: it tests membership changes with link cuts, delays, crashes and snapshots.
 pub const RECIPE_2E: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[5, 6, 7],
     bag: &[(InterruptedChange, 5), (RivalChanges, 2), (AllCrash, 1), (Churn, 1), (Flap, 1)],
 };
 
-/// The adversary of part 3A, which tests the key-value service with clients that retry and leaders that cannot reply.
+/// The adversary's configuration for lab 3A: it tests the key-value service with client retries and unreachable
+/// leaders.
 pub const RECIPE_3A: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },
     servers: &[3, 3, 5],
     bag: &[(OldLeader, 2), (Flap, 1), (AllCrash, 1), (Churn, 1), (OneWay, 1)],
 };
 
-/// The adversary of part 3B, which tests the key-value service with snapshots.
+/// The adversary's configuration for lab 3B: it tests the key-value service with snapshots.
 pub const RECIPE_3B: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[3, 3, 5],

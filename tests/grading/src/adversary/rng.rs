@@ -7,7 +7,7 @@ use labsim::rand::Stream;
 pub(super) struct Rng(Stream);
 
 impl Rng {
-    /// Creates the generator for the episode (fault scenario) with number `index`.
+    /// Creates the generator for the random parameters of the fault scenario with number `index`.
     pub(super) fn of_fault(seed: u64, index: u64) -> Self {
         Self(Stream::new(seed, "faults", 0, index))
     }
@@ -22,7 +22,8 @@ impl Rng {
         Self(Stream::new(seed, "callers", 0, 0))
     }
 
-    /// Creates the generator that decides, during the run, whether trigger `index` of episode `fault` fires.
+    /// Creates the generator that decides whether an event-driven fault fires. `fault` is the number of its scenario,
+    /// and `index` its position among that scenario's triggers.
     pub(super) fn of_trigger(seed: u64, fault: u64, index: u64) -> Self {
         Self(Stream::new(seed, "trigger", fault, index))
     }

@@ -18,17 +18,18 @@ use super::triggers::Trigger;
 pub(super) struct Scenario {
     /// A one-line description of the scenario's actions and parameters, for reports.
     pub(super) text: String,
-    /// The event-driven faults that are part of this scenario. An episode may add random ones.
+    /// The faults of this scenario that fire on server events, such as a crash after a vote. The plan may add random
+    /// ones.
     pub(super) triggers: Vec<Trigger>,
     pub(super) play: Arc<Play>,
 }
 
-/// The function that plays a scenario. It gets the initial leader, which descriptions call L1. If a wait times out, `?`
-/// ends the scenario, but not the run.
+/// The function that injects a scenario's faults. It gets the initial leader, which descriptions call L1. If a wait
+/// times out, `?` ends the scenario, but not the run.
 type Play = dyn Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync;
 
 impl Scenario {
-    /// Creates a scenario from its description and the function that plays it, without triggers.
+    /// Creates a fault scenario from its description and the function that plays it. It has no event-driven faults.
     pub(super) fn new(
         text: String,
         play: impl Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync + 'static,

@@ -27,7 +27,7 @@ pub enum Moment {
     VoteLeaves,
     /// The server's granted vote has reached the candidate.
     VoteLeft,
-    /// The server has asked all others but one for their votes.
+    /// The candidate has sent its vote request to the last of the other servers.
     AsksForVotes,
     /// The server sends its first message as a leader of a term.
     Leads,
@@ -39,7 +39,7 @@ pub enum Moment {
     AckLeft,
     /// The server has written to its disk, or synced it.
     Writes,
-    /// The server is the first to apply an index.
+    /// The server applies a log index that no other server has applied yet.
     Commits,
     /// The server is the first to send a message in a term.
     TermRises,
@@ -74,16 +74,16 @@ impl Moment {
     }
 }
 
-/// A fault of a server, and its duration in milliseconds.
+/// A fault to inject into a server, with its duration in milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FaultAction {
     /// The server crashes, and is started again.
     Crash(u64),
-    /// The server crashes after the first number of milliseconds, and is started again after the second.
+    /// The server crashes after a delay (first field), and stays down for a time (second field), both in ms.
     CrashLater(u64, u64),
     /// All links of the server are cut for this many milliseconds.
     Isolate(u64),
-    /// The server keeps links to less than a majority, itself included.
+    /// The server can reach only a minority of the servers, itself included, for this many milliseconds.
     Minority(u64),
     /// The messages that the server sends are lost for this many milliseconds.
     Mute(u64),
@@ -260,7 +260,7 @@ impl Armed {
         deeds
     }
 
-    /// Returns the trigger moments that this event stands for, each with its server.
+    /// Classifies a server event as up to three `Moment`s at which a trigger can fire, each with its server.
     fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let one = |moment, server| [Some((moment, server)), None, None];

@@ -1,4 +1,4 @@
-//! The catalogue of findings: for each code its rule, its class, its exit code, and its text.
+//! Lists every problem that a check can report, with its code, rule, severity, exit code and message template.
 //!
 //! `tests/docs/rules.md` has the reason for each class. `text.rs` explains the marks in the texts.
 
@@ -12,8 +12,8 @@ use super::{Kind, Rule};
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Class {
-    /// A mistake that can cause two leaders, a lost or changed committed entry, a wrong apply or a wrong answer, even
-    /// if the rest of the program is correct. It ends the run.
+    /// A violation of Raft's safety, which ends the run. Such a mistake can cause two leaders, a lost or changed
+    /// committed entry, a wrong apply or a wrong answer, even if the rest of the program is correct.
     Safety,
     /// A missed goal of the test, a panic, a deadlock or an exceeded limit. It ends the run.
     Failure,
@@ -71,7 +71,7 @@ impl Code {
         Self::ALL.iter().copied().find(|code| code.name() == name)
     }
 
-    /// The class of findings with this code.
+    /// Returns the severity of findings with this code.
     pub fn class(self) -> Class {
         self.row().class
     }
@@ -86,7 +86,7 @@ impl Code {
         self.row().kind
     }
 
-    /// Returns why findings with this code matter and have their class, from the code's row in `tests/docs/rules.md`.
+    /// Returns the text from `tests/docs/rules.md` that explains why this code matters and why it has its severity.
     pub fn reason(self) -> &'static str {
         self.cells_on_page().last().unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! The descriptions of the efficiency measures that a failure report can name. A finding holds one in `figure`.
+//! Defines the phrases by which a failure report names an efficiency measure. `Finding::figure` holds one of them.
 //!
 //! `harness/soft_limits.rs` measures the figures.
 

@@ -42,7 +42,7 @@ pub struct Finding {
     pub actual: Option<u64>,
     /// The value that the check expected, or the limit that was exceeded.
     pub expected: Option<u64>,
-    /// The name of what `actual` measures, if the code is used for several things.
+    /// The name of the quantity in the `actual` field, if the same check reports several quantities.
     pub figure: Option<String>,
     /// The simulated time at which the finding was reported.
     pub at: Duration,
@@ -54,7 +54,7 @@ pub struct Finding {
     pub place: Option<String>,
     /// The times of the recorded events that are the evidence for the finding.
     pub moments: Vec<Duration>,
-    /// The start of a period in which too much was sent, if no single message is to blame.
+    /// The time from which too many messages were sent, if the finding blames the traffic and no single message.
     pub sent_since: Option<Duration>,
     /// The time at which the test began to wait for something that never happened.
     pub waited_since: Option<Duration>,
@@ -66,13 +66,13 @@ pub struct Finding {
     pub detail: String,
     /// Further facts for the reader, one per line.
     pub notes: Vec<String>,
-    /// One line of status for each server, as the test saw it. The report of a recorded run has a fuller table.
+    /// One status line for each server, as the test saw it. A run whose events were recorded reports a fuller table.
     pub servers: Vec<String>,
     /// A message from another component, such as labsim, that is shown in place of the code's message template.
     pub quoted: Option<String>,
 }
 
-/// A key that is equal for findings of the same mistake, whichever servers, terms and indexes they name.
+/// A key for grouping findings of the same mistake. It ignores which servers, terms and indexes they name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Signature {
     code: Code,
@@ -150,7 +150,7 @@ impl Finding {
         finding.on_node(hazard.node).place(Some(hazard.place))
     }
 
-    /// Sets the server at fault and its group from the id of a node in the current simulation.
+    /// Sets the server at fault, and its group, by looking up the simulator's `node` id.
     pub(crate) fn on_node(self, node: Option<NodeId>) -> Self {
         match node.and_then(|node| Topology::current().locate(node).map(|(group, id)| (group.name.clone(), id))) {
             Some((group, server)) => Self { group, node: Some(server.0), ..self },

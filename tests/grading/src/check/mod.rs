@@ -21,8 +21,8 @@ pub(crate) use self::text::at;
 pub use self::violation::{Id, Violation};
 pub use crate::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};
 
-/// The category of a failure, with a name in JSON and an exit code. A command that finds several exits with the lowest
-/// code.
+/// The category of a failure, which decides the exit code and has a name in JSON. A command that finds several
+/// categories exits with the lowest code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {

@@ -1,4 +1,4 @@
-//! The rules that a report can name, with their places in the paper and their texts.
+//! Lists the rules that a failure report can cite, each with its explanation and its place in the Raft paper.
 //!
 //! `tests/docs/rules.md` says what each rule means.
 
@@ -146,7 +146,7 @@ pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
     PAGE.split("\n## ").skip(1).map(section).map(|(rule, text)| (rule, text.trim()))
 }
 
-/// The ids of the rules of one group, or of all rules.
+/// Returns the ids, such as `Leaders.4`, of the rules in `group`, or of all rules if `group` is `None`.
 pub(crate) const fn ids<const COUNT: usize>(group: Option<Group>) -> [&'static str; COUNT] {
     let (mut ids, mut found, mut row) = ([""; COUNT], 0, 0);
     while row < TABLE.len() {

@@ -1,4 +1,4 @@
-//! A violation: the message with which a test ends a run, and the id of the rule that it cites.
+//! Defines `Violation`, the failure message with which a test ends a run, together with the id of the broken rule.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ pub struct Violation {
     pub message: String,
     /// The times, to the nanosecond, of the recorded events that are the evidence for the violation. May be empty.
     pub moments: Vec<Duration>,
-    /// The start of a period in which too much was sent, if no single message is to blame.
+    /// The time from which too many messages were sent, if the violation blames the traffic and no single message.
     pub sent_since: Option<Duration>,
     /// The time at which the test began to wait for something that never happened.
     pub waited_since: Option<Duration>,

@@ -1,4 +1,4 @@
-//! Writes the Raft-specific events into the record (event log) of a run.
+//! Writes Raft-specific events, such as term changes and commits, into the event log of a run.
 //!
 //! labsim and labrpc record what threads, machines and messages do. The recorder adds the contents of messages, and
 //! the changes of each server's state since its last view. The crate `story` reads these events.

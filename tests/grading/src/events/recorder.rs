@@ -1,4 +1,4 @@
-//! Turns the servers' published states and their messages into events in the record of a run.
+//! Turns the servers' published states and their messages into entries of the run's event log.
 
 use labrpc::ObservedMessage;
 use std::time::Duration;
@@ -26,7 +26,7 @@ const COMMAND_BYTES_SHOWN: usize = 24;
 /// Records the changes of each server's state as events, by comparing each published view with the last one.
 #[derive(Debug)]
 pub struct Recorder {
-    /// Each server's last view without its entries, and its log.
+    /// For each server, the state that it last published (without entries), and a copy of its log.
     last: Vec<Option<(View, Log)>>,
     /// The mapping from the group's servers to simulator nodes. An event's `server` field holds the node's number.
     pub(crate) group: GroupLayout,
@@ -41,7 +41,7 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Creates a recorder for this number of servers. Returns `None` if the run is not recorded.
+    /// Creates a recorder for this number of servers. Returns `None` if the run keeps no event log.
     pub fn new(servers: usize) -> Option<Self> {
         record::is_on().then(|| Self {
             last: vec![None; servers],
@@ -53,7 +53,7 @@ impl Recorder {
         })
     }
 
-    /// Forgets a server's last view when the server starts, so that its next view is recorded as a `boot` event.
+    /// Forgets a starting server's last published state, so that its next state is recorded as a `boot` event.
     pub fn begin_life(&mut self, server: ServerId) {
         self.last[server.0 as usize] = None;
     }
@@ -119,7 +119,7 @@ fn on_disk(view: &View) -> (Index, Term, Option<ServerId>) {
     (view.last.index, view.term, view.voted_for)
 }
 
-/// Records how a view differs from the last one of its server.
+/// Emits an event for each difference between a server's new state, `view`, and its previous one, `before`.
 fn changes(node: NodeId, before: &View, view: &View) {
     let milestone = |kind, fields| shows(Class::Milestone, kind, node, fields);
     let normal = |kind, fields| shows(Class::Normal, kind, node, fields);
@@ -222,7 +222,7 @@ fn progress(progress: &[PeerProgress]) -> Vec<Field> {
     ]
 }
 
-/// Adds the contents of a message to its event.
+/// Adds the contents of a network message to the event that was already logged for that message.
 pub fn amend(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
     if observed.event != 0 {
         record::amend(observed.event, || contents.map_or_else(|| other(observed), said));
@@ -307,7 +307,7 @@ pub(crate) fn group(layout: &GroupLayout) {
     record::emit_as(Class::Milestone, "group", || [&[("name", name.into())], &size[..]].concat());
 }
 
-/// Records a change in the custom values that a server publishes for a test's own watcher.
+/// Records a change in the custom values that a server publishes for a check that the test itself defines.
 pub(crate) fn published(node: NodeId, all: &serde_json::Map<String, serde_json::Value>, changes: String) {
     let names = all.keys().map(|name| name.clone().into()).collect();
     let values = all.values().map(|value| clipped(value.to_string()).into()).collect();
@@ -343,7 +343,7 @@ pub fn results(invoked: u64, outcome: impl FnOnce() -> String) {
     record::set_class(event, Class::Milestone);
 }
 
-/// Records an order of the clients' calls, by number, that linearizes as many of them as possible.
+/// Records the longest order of client calls found to be linearizable, as a list of call numbers.
 pub fn explains(order: &[usize]) {
     record::emit_as(Class::Milestone, "order", || {
         vec![("calls", order.iter().map(|call| *call as u64).collect::<Vec<_>>().into())]

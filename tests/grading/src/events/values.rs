@@ -1,4 +1,4 @@
-//! Helpers that the writer and the readers of a run's record share: event values, and names of roles and servers.
+//! Converts event values and formats role and server names, for both the writer and the readers of a run's event log.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -31,8 +31,7 @@ pub enum Retry {
 }
 
 impl RaftGroup {
-    /// How many servers have applied `index`. The watchers check that all have applied the same
-    /// command there.
+    /// Returns how many servers have applied `index`. The rule checks ensure that they all applied the same command.
     pub fn n_committed(&self, index: Index) -> usize {
         self.shared.applies.lock().at(index).0
     }
@@ -65,8 +64,8 @@ impl RaftGroup {
         self.shared.applies.lock().agreed().cloned().collect()
     }
 
-    /// Returns a note for a failure message if the entry at `index` is a leader's own and not a client's command.
-    /// Otherwise returns an empty string.
+    /// Returns a note for a failure message that says that a leader, not a client, created the entry at `index`. For
+    /// any other entry it returns an empty string.
     pub fn explain_index(&self, index: Index) -> String {
         self.shared.applies.lock().explain(index)
     }
@@ -145,8 +144,8 @@ impl RaftGroup {
         false
     }
 
-    /// Waits until `expected` servers have applied `index`, and returns the command there. Returns `None` if a server
-    /// moves past `term` first, because the index may then never be applied.
+    /// Waits until `expected` servers have applied `index`, and returns the command there. Returns `None` if a server's
+    /// term rises above `term` first, because the index may then never be applied.
     pub fn wait(&self, index: Index, expected: usize, term: Option<Term>) -> Option<Bytes> {
         let since = labsim::elapsed();
         let mut pause = WAIT_MIN;

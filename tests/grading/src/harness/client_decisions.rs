@@ -6,16 +6,17 @@ use labsim::time::Duration;
 use super::Client;
 use crate::testbed::LANES;
 
-/// The owner id in the names of client 0's shrinkable decisions. It is above the owner ids of all rounds.
+/// The id that tags client 0's calls for the shrinker, which minimises a failing run. Other clients add their number.
+/// It is above the ids used by all test rounds.
 const CLIENT_OWNERS: u64 = 0xc00_0000;
 
 impl Client {
-    /// Returns true unless the shrinker has removed this client from the run.
+    /// Returns true unless this client was removed while a failing run was being minimised.
     pub fn takes_part(&self) -> bool {
         decision::keeps(Name(Kind::Size, 1, self.number()), || format!("client C{} takes part", self.number()))
     }
 
-    /// Returns true unless the shrinker has removed this client's call number `count` from the run.
+    /// Returns true unless this client's call number `count` was removed while a failing run was being minimised.
     pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
         let name = Name(Kind::Operation, CLIENT_OWNERS + self.number(), count);
         decision::keeps(name, || self.describe_call(method, key))
@@ -26,8 +27,8 @@ impl Client {
     }
 }
 
-/// The call schedule of a client that calls as fast as it can. Each call is identified with its time, so that it still
-/// meets the same fault after the shrinker has removed earlier calls.
+/// The call schedule of a client that calls as fast as it can. It identifies each call by its time, so that the call
+/// still meets the same fault when minimising a failing run has removed earlier calls.
 pub(crate) struct Timetable {
     owner: u64,
     begun: Duration,
@@ -35,7 +36,7 @@ pub(crate) struct Timetable {
 }
 
 impl Timetable {
-    /// The factor that packs a call into a decision index: `number * CALL + time`, with the time in milliseconds.
+    /// The factor that packs a call's number and its time in milliseconds into one id: `number * CALL + time`.
     const CALL: u64 = 1_000_000;
     /// The approximate duration of a quick call in milliseconds, used to pace a client that nothing else slows down.
     const PACE_MS: u64 = 5;
@@ -45,13 +46,13 @@ impl Timetable {
         Self { owner: u64::from(round + 1) * LANES + client, begun: labsim::elapsed(), count: 0 }
     }
 
-    /// Returns true unless the shrinker has removed this client from the run.
+    /// Returns true unless this client was removed while a failing run was being minimised.
     pub(crate) fn is_kept(&self, client: &Client) -> bool {
         decision::keeps(Name(Kind::Size, self.owner, 0), || format!("client C{} takes part", client.number()))
     }
 
-    /// Returns whether the shrinker keeps the client's next call, after waiting until it is due. `None` if no call is
-    /// left.
+    /// Waits until the client's next call is due, and returns whether to make it. Minimising a failing run may have
+    /// removed the call. Returns `None` if no call is left.
     pub(crate) fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
         let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
         self.count += 1;

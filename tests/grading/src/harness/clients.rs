@@ -1,4 +1,4 @@
-//! The test's clients of the key-value service, whose calls and results are recorded and checked.
+//! Runs a test's key-value clients, records their calls and results, and checks them for linearizability.
 //!
 //! Every client runs on a node of its own, and the network treats it as any other. Its calls and
 //! their results are recorded. That is the history, which must be one that a single store, handling
@@ -73,8 +73,8 @@ impl RaftGroup {
         self.client_with(servers, move |host| student().clerk(host.ends(&group)), body)
     }
 
-    /// Runs a client as [`client`](Self::client) does, with a clerk of the test's choice, which may call other groups too.
-    /// Its calls are in the history of this group.
+    /// Runs `body` on a new client's thread as [`client`](Self::client) does, but with a clerk that the test builds.
+    /// That clerk may call other groups too. Its calls are recorded in this group's history.
     #[doc(hidden)]
     pub fn client_with<T: Send + 'static>(
         &self,

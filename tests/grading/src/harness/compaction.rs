@@ -37,8 +37,8 @@ impl RaftGroup {
         });
     }
 
-    /// Returns true if a server is up and its log on disk is smaller than `value_bytes`, so it must have dropped
-    /// entries.
+    /// Returns true if a running server has compacted its log: the log on disk is smaller than `value_bytes`, the total
+    /// size of the values written.
     pub(crate) fn has_dropped(&self, server: usize, value_bytes: usize) -> bool {
         self.is_up(server) && self.state_bytes(server) < value_bytes
     }

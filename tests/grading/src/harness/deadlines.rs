@@ -8,12 +8,12 @@ use labsim::time::Duration;
 use super::Lab;
 use crate::student::student;
 
-/// The longest election timeout that the adversary's unscaled time limits assume.
+/// The longest election timeout for which the time limits of the fault-injecting tests need no extension.
 const USUAL_TIMEOUT: Duration = Duration::from_millis(500);
-/// The longest election timeout for which time limits are extended. With it, the Go course's tests can still find a
+/// The election timeout above which time limits grow no further. With it, the Go course's tests can still find a
 /// leader.
 const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
-/// The least extra time that a wait gets for each full batch, however short the program's heartbeat interval is.
+/// The least extra time that a test waits for each full batch of entries, however short the heartbeat interval is.
 const HEARTBEAT_MIN: Duration = Duration::from_millis(100);
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 
@@ -30,13 +30,15 @@ pub(crate) struct BatchAllowance {
 }
 
 impl BatchAllowance {
-    /// Starts to count full batches for a wait that begins now.
+    /// Starts to count the full batches of entries that followers accept, each of which extends the wait that begins
+    /// now.
     pub(crate) fn begin(lab: &Lab) -> Self {
         Self { before: lab.shared.watchers.lock().full_batches().to_vec() }
     }
 
-    /// Returns the extra time earned since the wait began: one heartbeat interval for each full batch of new entries,
-    /// at the server that accepted the most. A Raft that makes no progress earns nothing.
+    /// Returns how much longer the test should wait because followers are catching up. That is one heartbeat interval
+    /// for each full batch of new entries since the wait began, at the server that accepted the most. A Raft that makes
+    /// no progress earns nothing.
     pub(crate) fn gained(&self, lab: &Lab) -> Duration {
         let most =
             lab.shared.watchers.lock().full_batches().iter().zip(&self.before).map(|(now, before)| now - before).max();

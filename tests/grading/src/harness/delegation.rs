@@ -1,4 +1,4 @@
-//! Forwards the methods of [`Group`] and [`Testbed`] from [`RaftGroup`].
+//! Gives [`RaftGroup`] methods that forward to the methods of the same name in [`Group`] and [`Testbed`].
 //!
 //! `Deref` is enough for a call such as `lab.crash(0)`, and not for a path such as `Lab::crash`, which tests pass as a
 //! function.

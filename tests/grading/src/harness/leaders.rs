@@ -61,8 +61,8 @@ impl RaftGroup {
         term
     }
 
-    /// Fails if a connected server claims to lead. Tests call it when the connected servers are no quorum, and the
-    /// former leader was replaced.
+    /// Fails if a connected server claims to lead. Tests call it when the connected servers are too few for a majority,
+    /// and the former leader was replaced.
     pub fn check_no_leader(&self) {
         if let Some((term, server)) = self.connected_leaders().first().copied() {
             let terms = (0..self.count()).filter_map(|other| Some((self.status(other)?.0, other)));

@@ -29,7 +29,8 @@ impl RaftGroup {
         shown.unwrap_or_else(|| self.configuration())
     }
 
-    /// Asks one server to change the membership to `members`. Returns the same as [`start`](Self::start).
+    /// Asks one server to change the membership to `members`. Like [`start`](Self::start), it returns the new entry's
+    /// index and term, or `None` if the server is down or does not lead.
     pub fn offer_members(&self, server: usize, members: &[usize]) -> Option<(Index, Term)> {
         self.disturb();
         let old = self.configuration_of(server).old_and_new().0.clone();
@@ -73,7 +74,7 @@ impl RaftGroup {
         self.shared.first_members < self.count() || self.shared.watchers.lock().has_changes()
     }
 
-    /// Lets each message take some milliseconds, so that a test can act between the steps of a change.
+    /// Delays each message by a few milliseconds, so that a test can act between the steps of a membership change.
     pub(crate) fn slow_links(&self) {
         let delay = Duration::from_millis(3)..Duration::from_millis(6);
         for (from, to) in (0..self.count()).flat_map(|from| (0..self.count()).map(move |to| (from, to))) {

@@ -1,4 +1,4 @@
-//! A group of Raft servers under test, and the functions that tests are written with.
+//! Runs a group of Raft servers under test, and provides the functions that tests are written with.
 //!
 //! A [`RaftGroup`] is a [`Group`] of a [`Testbed`] whose servers run Raft. It checks for leaders and for agreement as the
 //! course's tests do: by what a client could see. Its watchers (`watch`) check the rules inside the servers throughout the
@@ -52,8 +52,8 @@ pub use crate::testbed::{ClientHandle, RunArtifacts, TIME_LIMIT, Watching};
 /// A generous allowance for one election (`RaftElectionTimeout` in the Go course).
 pub const ELECTION_TIME: Duration = Duration::from_millis(1000);
 
-/// The choices for the longest start delay of a thread in the key-value labs, in microseconds. Without a delay, a
-/// client would make thousands of calls a second, which is impossible over a real network.
+/// The possible limits, in microseconds, on how late a new thread starts in the key-value labs. Each run draws one.
+/// Without a delay, a client would make thousands of calls a second, which is impossible over a real network.
 const KV_THREAD_START_US: [u64; 3] = [3000, 6000, 10000];
 
 /// The file in which servers keep their snapshot; all other files have Raft's state.
@@ -62,8 +62,8 @@ const SNAPSHOT_FILE: &str = "snapshot";
 /// The Raft group that a test's [`Setup`] asks for. Its servers are `S0`, `S1` and so on.
 pub type Lab = RaftGroup;
 
-/// A [`Group`] of Raft servers with its watchers. Clones refer to the same group, so that several threads of a test can
-/// use it.
+/// A [`Group`] of Raft servers under test, with the checks of their rules. Clones refer to the same group, so that
+/// several threads of a test can use it.
 #[derive(Clone)]
 pub struct RaftGroup {
     group: Group,
@@ -115,8 +115,8 @@ impl Testbed {
         RaftGroup::launch(self, Some(name), setup.servers, &setup, None)
     }
 
-    /// Adds a Raft group whose servers `constructor` builds, for a custom service such as one shard of a store. The
-    /// group is otherwise treated like one set up with [`Setup::key_value`].
+    /// Adds a Raft group that runs a custom service, such as one shard of a store. `constructor` builds each server.
+    /// The group is otherwise treated like one set up with [`Setup::key_value`].
     ///
     /// # Panics
     ///
@@ -140,8 +140,8 @@ impl RaftGroup {
         Self::with_first_members(setup.servers, setup, artifacts)
     }
 
-    /// Creates a testbed as [`new`](Self::new) does, but with only the first `first_members` servers as members (§6).
-    /// The others wait until they are added.
+    /// Starts the servers of `setup` as [`new`](Self::new) does, but makes only the first `first_members` of them
+    /// cluster members (§6). The others wait until they are added.
     pub fn with_first_members(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
         let _ = artifacts.servers.set(setup.servers);
         let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts);
@@ -277,7 +277,7 @@ impl RaftGroup {
         self.shared.service
     }
 
-    /// Returns the number of the only scenario that the adversary is to run, or `None` if it runs all.
+    /// Returns the number of the one fault script that the test is restricted to, or `None` if it runs all of them.
     pub fn only(&self) -> Option<u64> {
         self.shared.only
     }

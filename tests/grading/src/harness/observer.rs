@@ -47,8 +47,8 @@ pub trait Events: 'static {
     fn report(event: &ServerEvent<'_>, callback: &dyn Fn(&Self::Event<'_>));
 }
 
-/// A marker that a program implements once for [`Lab`], so that the compiler can infer `E` and with it the argument
-/// type of an observer closure.
+/// A marker trait that lets the compiler infer `E`, and so the argument type of an event callback. The code under test
+/// implements it once for [`Lab`].
 pub trait Reports<E: Events> {}
 
 type Callback = Box<dyn Fn(&ServerEvent<'_>) + Send + Sync>;
@@ -71,7 +71,7 @@ impl Observer {
     }
 }
 
-/// A weak reference to a `Lab`, for use in callbacks and other data that the lab itself owns.
+/// A weak reference to a `Lab` (the Raft group under test), for callbacks and other data that the group itself owns.
 #[derive(Clone)]
 pub struct WeakLab {
     testbed: WeakTestbed,

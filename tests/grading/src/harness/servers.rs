@@ -108,14 +108,14 @@ impl RaftGroup {
         }
     }
 
-    /// Restores each service from its snapshot if its restarted server counts that snapshot as applied but never
-    /// delivered it.
+    /// Loads the snapshot into the test's service on each restarted server that failed to deliver it. Such a server
+    /// counts the snapshot as applied, but never sent it to its service.
     pub(crate) fn restore_snapshots(&self) {
         (0..self.count()).for_each(|server| self.restore_snapshot(server_id(server), None));
     }
 
-    /// Restores a service from its snapshot, with a warning, if its restarted server continues without delivering that
-    /// snapshot. `before` is the index before the command that the service is receiving now.
+    /// Loads the snapshot into the test's service, with a warning, if the restarted server `me` goes on without
+    /// delivering it. If a command is being delivered, `before` is the index that precedes it.
     fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
         if self.snapshot_every().is_none() || self.shared.applies.lock().last(me) > 0 {
             return; // Nearly always.

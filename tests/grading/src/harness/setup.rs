@@ -1,12 +1,12 @@
-//! The `Setup` of a test, which describes its Raft group: the servers, the network and the service.
+//! Defines `Setup`, which describes the Raft group that a test runs on: the servers, the network and the service.
 
 use labsim::decision::{self, Kind, Name};
 use raft_interface::Index;
 
 use crate::testbed::Watching;
 
-/// The spacing of the owner ids that name each added group's size decisions for shrinking. It is above all clients'
-/// ids.
+/// The gap between the ids that tag each group's server count for the shrinker, which minimises a failing run. It is
+/// above all clients' ids.
 const GROUP_OWNERS: u64 = 0x1000_0000;
 
 /// The description of the cluster that a test runs on, or of one Raft group in it.
@@ -26,9 +26,10 @@ pub struct Setup {
     pub volatile: bool,
     /// How thoroughly the rules are checked during the run.
     pub watching: Watching,
-    /// The number of the only scenario that the adversary runs. `None` runs them all.
+    /// The number of the one fault script that a fault-injecting test is restricted to. `None` runs them all.
     pub only: Option<u64>,
-    /// The fewest servers that shrinking may reduce a failing run to, if the test is [flexible](Self::flexible).
+    /// The fewest servers that may remain when a failing run is minimised. Only a [flexible](Self::flexible) test sets
+    /// it.
     pub fewest_servers: Option<usize>,
 }
 
@@ -74,19 +75,19 @@ impl Setup {
         Self { service: Service::Recorder { snapshot_every: Some(every) }, ..self }
     }
 
-    /// Allows shrinking to drop any of the test's faults, and to use as few as `fewest_servers`. The test's checks must
-    /// stay valid then.
+    /// Allows a failing run to be minimised by dropping any of its faults, and servers down to `fewest_servers`. The
+    /// test's checks must stay valid then.
     pub const fn flexible(self, fewest_servers: usize) -> Self {
         Self { fewest_servers: Some(fewest_servers), ..self }
     }
 
-    /// Returns this setup with the number of servers that shrinking keeps in the current run. They are removed in
-    /// pairs.
+    /// Returns this setup without the servers that were removed to minimise a failing run. They are removed in pairs.
     pub(crate) fn kept(&self) -> Self {
         self.kept_in_group(0)
     }
 
-    /// Returns this setup with the number of servers that shrinking keeps in a group. Added groups are numbered from 1.
+    /// Returns the setup of group number `group`, without the servers that were removed to minimise a failing run.
+    /// Added groups are numbered from 1.
     pub(super) fn kept_in_group(&self, group: u64) -> Self {
         let fewest = self.fewest_servers.unwrap_or(self.servers).min(self.servers);
         let mut servers = fewest;

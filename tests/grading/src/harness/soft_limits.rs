@@ -1,4 +1,4 @@
-//! Soft limits, which warn when a run uses more resources than an efficient program needs. No rule forbids that.
+//! Warns when a run uses more resources than an efficient program needs. These limits are soft: no rule forbids that.
 //!
 //! Each figure has a usual amount: more is a warning, and the run goes on. A
 //! figure is only recorded if nothing but the program explains it. So leaders and the speed of
@@ -23,7 +23,7 @@ const SNAPSHOTS: u64 = 10;
 /// The soft limit on the bytes that a server writes to its disk per command, when it takes snapshots.
 const DISK_BYTES: u64 = 2000;
 
-/// The name of the measure of how many entries an AppendEntries had beyond the batch limit.
+/// The label under which reports count the entries by which an AppendEntries exceeded the batch limit.
 const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendEntries";
 
 /// Returns advice for a program that exceeds the soft limit on the measure named `what`, if there is any.
@@ -52,8 +52,8 @@ pub fn advice(what: &str) -> Option<String> {
 }
 
 impl RaftGroup {
-    /// Records that a run used `most` of a resource, and warns if that exceeds the soft limit `usual`. `what` is the
-    /// text after the number in the warning. Of several runs, the highest amount counts.
+    /// Records the peak use (`most`) of a resource, and warns if it exceeds the soft limit `usual`. `what` names the
+    /// resource, and follows the number in the warning. Of several runs, the highest amount counts.
     pub fn thrift(&self, most: u64, usual: u64, what: &str) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);

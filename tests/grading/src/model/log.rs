@@ -30,7 +30,7 @@ impl Log {
         if index == self.base.index { Some(self.base.term) } else { self.at(index).map(|entry| entry.term) }
     }
 
-    /// True if the log has exactly that entry, perhaps in its snapshot.
+    /// Returns true if the log has an entry with this index and term. Any index inside the snapshot counts as present.
     pub fn contains(&self, id: EntryId) -> bool {
         id.index < self.base.index || self.term_at(id.index) == Some(id.term)
     }
@@ -40,8 +40,8 @@ impl Log {
         (self.base.index + 1..).zip(self.entries.iter().map(shown))
     }
 
-    /// Updates the log from a server's published view. Returns the first truncated index and the truncated entries, if
-    /// any. Entries that went into a snapshot do not count.
+    /// Updates this copy of the log from a server's published state. If entries were truncated, it returns their first
+    /// index and the entries. Entries that went into a snapshot do not count as truncated.
     pub fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
         let from = view.changed_from.max(view.base.index + 1).max(self.base.index + 1);
         let removed = self.truncate(from);

@@ -1,4 +1,4 @@
-//! The Raft concepts that the rule checks, the recorder and the failure reports share: a log copy, and majorities.
+//! Models a server's log and Raft's majorities, for the rule checks, the event recorder and the failure reports.
 //!
 //! | file | has |
 //! |---|---|

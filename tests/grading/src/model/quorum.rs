@@ -13,8 +13,8 @@ pub fn majority_of(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// Returns the highest value that a majority of each voter set has reached. For a `bool`, that is whether all those
-/// majorities say true.
+/// Returns the highest `value`, such as a match index, that a majority of the voters has reached. A joint configuration
+/// needs a majority of each voter set. For a `bool`, the result is whether all those majorities say true.
 pub fn by_majority<T: Ord + Default>(configuration: &Configuration, value: impl Fn(ServerId) -> T) -> T {
     let reached = |voters: &Servers| {
         let mut values: Vec<T> = voters.keys().map(|id| value(ServerId(*id))).collect();

@@ -1,4 +1,4 @@
-//! Lists the adversary tests, one for each lab part, which inject randomly drawn fault scenarios.
+//! Lists the adversary tests, one for each lab part, which inject random sequences of faults.
 
 use super::part_3b::MAX_RAFT_STATE;
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};
@@ -7,7 +7,7 @@ use crate::adversary::{
 };
 use crate::watch::Goal;
 
-/// The tests of the adversary, one for each part.
+/// The adversary tests, which inject random sequences of faults. Each lab part has one.
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
         .shows("elections against an adversary that cuts and delays")
@@ -41,12 +41,12 @@ pub(super) fn recipe(name: &str) -> Option<&'static Recipe> {
     Some(RECIPES[number])
 }
 
-/// Returns a setup that `draw` derives from the seed of each run.
+/// Returns a cluster setup that varies from run to run: `draw` computes it from each run's seed.
 const fn drawn(draw: fn(u64) -> Setup) -> Setup {
     Setup { drawn: Some(draw), ..Setup::reliable(5) }
 }
 
-/// Returns the cluster setup that the adversary's recipe yields for this seed.
+/// Returns the cluster setup that a fault-injecting test with the settings in `recipe` uses for this seed.
 fn setup(recipe: &Recipe, seed: u64) -> Setup {
     let plan = Plan::draw(recipe, seed);
     let batches: &[usize] = match plan.batch_entries {
@@ -62,7 +62,7 @@ fn setup(recipe: &Recipe, seed: u64) -> Setup {
     Setup { batches, service, volatile, ..Setup::reliable(plan.servers).flexible(fewest) }
 }
 
-/// Returns the cluster setup that the recipe yields for this seed, with the key-value service on each server.
+/// Returns a fault-injecting test's cluster setup for this seed, with the key-value service on each server.
 fn key_value(recipe: &Recipe, seed: u64) -> Setup {
     setup(recipe, seed).key_value(if recipe.allowed.snapshots { MAX_RAFT_STATE } else { None })
 }

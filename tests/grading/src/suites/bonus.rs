@@ -1,4 +1,4 @@
-//! Detects from a student's source code whether they have started a bonus part.
+//! Detects from a student's source code whether they have started an optional (bonus) lab part.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Combines the compiled tests with the workspace's course configuration, which sets their points and picks the parts.
+//! Applies the course configuration to the compiled tests: it selects the lab parts and sets each test's points.
 //!
 //! The course is read once for each process. If it has a mistake, the registry has the default course, and
 //! [`check_course`] returns the mistake, which a command has to report before it grades anything.
@@ -14,10 +14,11 @@ use super::{LabTest, Part, bonus, compiled_tests};
 /// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
     pub(super) course: Course,
-    /// The number of the handout that the student's workspace came from. `None` if it has none, or outside a workspace.
+    /// The number of the course handout (the code given to students) that this workspace came from. `None` if it has
+    /// none, or outside a workspace.
     pub(super) handout: Option<i64>,
     pub(super) parts: Vec<Part>,
-    /// The tests of `parts`, with their points.
+    /// The tests of the selected lab parts, with their points.
     pub(super) tests: Vec<LabTest>,
     root: PathBuf,
     mistake: Option<String>,
@@ -37,7 +38,7 @@ pub(super) fn workspace() -> &'static Workspace {
     &WORKSPACE
 }
 
-/// Checks the workspace's `tests/course.toml`, and the parts that its `Cargo.toml` names.
+/// Validates the workspace's `tests/course.toml`, and the lab parts that its `Cargo.toml` selects.
 ///
 /// # Errors
 ///
@@ -46,7 +47,7 @@ pub fn check_course() -> Result<(), String> {
     workspace().mistake.clone().map_or(Ok(()), Err)
 }
 
-/// Returns a digest of all tests' points and of the weights. Score cards with different digests are not comparable.
+/// Returns a hash of all tests' points and the scoring weights. Score cards with different hashes are not comparable.
 pub fn points_digest() -> String {
     let (course, mut hasher) = (&workspace().course, DefaultHasher::new());
     course.parts.iter().for_each(|part| part.tests.hash(&mut hasher));
@@ -54,7 +55,7 @@ pub fn points_digest() -> String {
     format!("{:016x}", hasher.finish())
 }
 
-/// True if the part with this name is a bonus that the student has not begun.
+/// Returns true if the lab part with this name is optional (a bonus) and the student has not begun it.
 pub(super) fn is_untouched_bonus(name: &str) -> bool {
     static UNTOUCHED: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let Workspace { course, root, .. } = workspace();
@@ -92,7 +93,7 @@ impl Workspace {
     }
 }
 
-/// Returns an error if the course lists a part or a test that is not compiled into this program.
+/// Returns an error if the course lists a lab part or a test that is not compiled into this program.
 fn check_names(part: &course_config::Part) -> Result<(), String> {
     let name = &part.name;
     let known: Vec<&str> = compiled_tests().filter(|test| test.part.name == name).map(|test| test.name).collect();

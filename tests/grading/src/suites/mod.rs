@@ -1,4 +1,4 @@
-//! The registry of all lab tests, with the part, the points and the body of each.
+//! Lists all lab tests, each with its lab part, its points and the function that runs it.
 //!
 //! `cargo test` and `cargo lab` read this one list. A test's full name is its name in the course,
 //! followed by `_` and its part. Points and seeds come from `tests/course.toml`.
@@ -78,7 +78,7 @@ pub struct LabTest {
     pub body: fn(&Lab),
 }
 
-/// Creates an entry for a part's list of tests. The registry adds its points from the course configuration.
+/// Creates a test for a lab part's list of tests. Its points are filled in later from the course configuration.
 const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> LabTest {
     LabTest { name, part, title: "", points: 0, setup, must_see: &[], body }
 }
@@ -89,13 +89,13 @@ impl LabTest {
         Self { title, ..self }
     }
 
-    /// Sets the coverage goals that the test must reach over many seeds.
+    /// Sets the situations, such as a split vote, that the test must reach at least once over many seeds.
     const fn must_see(self, must_see: &'static [Goal]) -> Self {
         Self { must_see, ..self }
     }
 
-    /// Returns false if the test belongs to a bonus part that the student has not started. It then runs only when
-    /// named.
+    /// Returns whether the test runs by default. A test of a bonus lab part that the student has not started runs only
+    /// when named.
     pub fn is_expected(&self) -> bool {
         !course::is_untouched_bonus(self.part.name)
     }
@@ -108,12 +108,13 @@ impl LabTest {
     }
 }
 
-/// Every test of this workspace's parts, in the order of the course. The adversary is the last test of each part.
+/// Returns all tests of this workspace's lab parts, in course order. Each lab part ends with its random-fault
+/// (adversary) test.
 pub fn all() -> impl Iterator<Item = &'static LabTest> {
     workspace().tests.iter()
 }
 
-/// The tests of all parts, without points.
+/// Returns the tests of all lab parts, before the course configuration has assigned their points.
 fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
     let lists = [
         part_2a::TESTS,
@@ -133,17 +134,17 @@ pub fn find(name: &str) -> Option<&'static LabTest> {
     all().find(|test| test.name == name)
 }
 
-/// The tests that one command runs, and their parts.
+/// The tests that one `cargo lab` command runs, and the lab parts that they belong to.
 #[derive(Clone, Debug)]
 pub struct Registry {
-    /// The parts, in the order in which they are listed.
+    /// The lab parts, in the order in which they are listed.
     pub parts: &'static [Part],
-    /// The tests, part by part.
+    /// The tests, grouped by lab part.
     pub tests: Vec<&'static LabTest>,
 }
 
 impl Registry {
-    /// The parts and tests of this workspace.
+    /// Returns a registry of this workspace's lab parts and their tests.
     pub fn labs() -> Self {
         Self { parts: &workspace().parts, tests: all().collect() }
     }
@@ -153,7 +154,7 @@ impl Registry {
         self.tests.iter().copied()
     }
 
-    /// Returns the test with this full name. The name may also select a single scenario of an adversary test.
+    /// Returns the test with this full name. The name may also select a single fault script of a fault-injecting test.
     pub fn find(&self, name: &str) -> Option<&'static LabTest> {
         self.all().find(|test| test.name == name).or_else(|| self.find_only(name))
     }

@@ -1,11 +1,11 @@
-//! Part 2A: leader election and heartbeats (§5.1, §5.2).
+//! Tests lab part 2A: leader election and heartbeats (§5.1, §5.2).
 
 use super::{LabTest, PART_2A, Setup, test};
 use crate::harness::{ELECTION_TIME, Lab};
 use crate::watch::Goal;
 use labsim::time::Duration;
 
-/// The tests of this part.
+/// The tests of lab part 2A (leader election).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2A, "initial_election_2a", Setup::reliable(3).volatile(), initial_election)
         .shows("a leader is elected, and stays while nothing fails")
@@ -21,7 +21,7 @@ pub(super) const TESTS: &[LabTest] = &[
 /// The most RPCs that three idle servers may make in a second. A leader's heartbeats account for twenty of them.
 pub(super) const IDLE_CALLS_MAX: u64 = 3 * 20;
 
-/// 2A. A leader is elected, and its heartbeats keep it in that role (§5.2). The course's
+/// 2A. Shows that a leader is elected, and that its heartbeats keep it in that role (§5.2). The course's
 /// `TestInitialElection`.
 fn initial_election(lab: &Lab) {
     lab.check_one_leader();
@@ -45,8 +45,8 @@ fn initial_election(lab: &Lab) {
     lab.check_one_leader();
 }
 
-/// 2A. A leader that is cut off is replaced, a returning leader steps down, and a minority elects
-/// no leader (§5.2). The course's `TestReElection`.
+/// 2A. Shows that a cut-off leader is replaced, a returning leader steps down, and a minority elects no leader (§5.2).
+/// The course's `TestReElection`.
 fn reelection(lab: &Lab) {
     let first = lab.check_one_leader();
 
@@ -76,8 +76,7 @@ fn reelection(lab: &Lab) {
     lab.check_one_leader();
 }
 
-/// 2A. Whichever servers are cut off, a majority has a leader (§5.2). The
-/// course's `TestManyElections`.
+/// 2A. Shows that a majority has a leader, whichever servers are cut off (§5.2). The course's `TestManyElections`.
 fn many_elections(lab: &Lab) {
     const ROUNDS: u32 = 9;
 

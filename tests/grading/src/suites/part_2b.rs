@@ -11,7 +11,7 @@ use raft_interface::Bytes;
 const THREE: Setup = Setup::reliable(3).volatile();
 const FIVE: Setup = Setup::reliable(5).volatile();
 
-/// The tests of this part.
+/// The tests of lab part 2B (log agreement).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2B, "basic_agree_2b", THREE, basic_agree).shows("commands are committed in order"),
     test(PART_2B, "rpc_bytes_2b", THREE, rpc_bytes).shows("each command crosses the network about once for each peer"),
@@ -53,7 +53,7 @@ fn basic_agree(lab: &Lab) {
     }
 }
 
-/// 2B. A leader sends an entry to each peer once, not the whole log each time.
+/// 2B. Shows that a leader sends each entry to each peer once, and not the whole log each time.
 fn rpc_bytes(lab: &Lab) {
     const COMMANDS: u64 = 10;
     const COMMAND_BYTES: u64 = 5000;
@@ -72,7 +72,7 @@ fn rpc_bytes(lab: &Lab) {
     lab.economy_since(begun, bytes, BYTES_MAX, "bytes for ten commands of 5000");
 }
 
-/// 2B. Two of three servers go on without the third; the leader alone commits nothing.
+/// 2B. Shows that two of three servers keep committing without the third, and that the leader alone commits nothing.
 fn follower_failure(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     let leader = lab.check_one_leader();
@@ -92,8 +92,8 @@ fn follower_failure(lab: &Lab) {
     lab.check_not_committed(4);
 }
 
-/// 2B. Two of three servers go on without their leader; one alone commits nothing, whichever server
-/// is asked.
+/// 2B. Shows that two of three servers keep committing without their leader, and that one alone commits nothing,
+/// whichever server is asked.
 fn leader_failure(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     lab.disconnect(lab.check_one_leader());
@@ -109,7 +109,7 @@ fn leader_failure(lab: &Lab) {
     lab.check_not_committed(4);
 }
 
-/// 2B. A follower returns, and gets the commands that were committed without it.
+/// 2B. Shows that a reconnected follower gets the commands that were committed without it.
 fn fail_agree(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     let leader = lab.check_one_leader();
@@ -156,8 +156,8 @@ fn fail_no_agree(lab: &Lab) {
     lab.one(command(1000), 5, Retry::Yes);
 }
 
-/// Calls `body` with the current leader, and retries if it returns `None`. That means that the term has changed, so
-/// accepted commands may be lost.
+/// Runs `body` with the current leader until one attempt completes within a single term. `body` returns `None` if the
+/// term has changed, because accepted commands may then be lost.
 fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     const TRIES: u32 = 5;
     const PAUSE: Duration = Duration::from_secs(3);
@@ -225,8 +225,8 @@ fn rejoin(lab: &Lab) {
     lab.one(command(105), 3, Retry::Yes);
 }
 
-/// 2B. Two leaders in a row accept fifty commands each that are never committed. Logs that differ
-/// in many entries become equal within a few calls (§5.3).
+/// 2B. Shows that logs that differ in many entries become equal within a few RPCs (§5.3). To make them differ, two
+/// leaders in a row each accept fifty commands that are never committed.
 fn backup(lab: &Lab) {
     const COMMANDS: u32 = 50;
     let offer = |server: usize| {

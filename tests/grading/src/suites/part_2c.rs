@@ -14,10 +14,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The setup of `figure8_unreliable`. It allows large batches, as small ones make too little progress on its network.
+/// The setup of `figure8_unreliable`. It allows many entries per AppendEntries, as small batches make too little
+/// progress on that test's unreliable network.
 const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).flexible(3) };
 
-/// The tests of this part.
+/// The tests of lab part 2C (persistence).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2C, "persist1_2c", Setup::reliable(3), persist1)
         .shows("committed commands survive crashes of one server and of all"),
@@ -70,8 +71,8 @@ fn persist1(lab: &Lab) {
     lab.one(command(16), 3, Retry::Yes);
 }
 
-/// 2C. Shows that the log survives while changing groups of three of the five servers are up, because each majority
-/// shares a server with the one before.
+/// 2C. Shows that the log survives while the set of running servers keeps changing. Three of the five are up, so each
+/// majority shares a server with the one before.
 fn persist2(lab: &Lab) {
     const ROUNDS: u32 = 5;
 
@@ -106,8 +107,8 @@ fn persist2(lab: &Lab) {
     lab.one(command(1000), 5, Retry::Yes);
 }
 
-/// 2C. Shows that agreement continues after the leader and a follower crash, and the leader restarts next to a server
-/// that has missed entries. The follower restarts last.
+/// 2C. Shows that agreement continues after the leader and a follower crash. The leader restarts first, and its only
+/// peer is a server that has missed entries. The follower restarts last.
 fn persist3(lab: &Lab) {
     lab.one(command(101), 3, Retry::Yes);
     let leader = lab.check_one_leader();
@@ -131,8 +132,8 @@ struct Losses {
     bring_back: fn(&Lab, usize),
 }
 
-/// In each round, offers a command to every server, and soon takes away the last one that accepted it. A server is
-/// brought back when fewer than a majority are left.
+/// Repeatedly crashes or disconnects a leader soon after it accepts a command. Each round offers a command to every
+/// server, and takes away the last one that accepted it. A server is brought back when fewer than a majority are left.
 fn lose_leaders(lab: &Lab, rounds: Range<u64>, losses: &Losses) {
     const PAUSE_MS: u64 = 13;
     const LONG_PAUSE_MS: u64 = 500;
@@ -190,9 +191,9 @@ fn unreliable_agree(lab: &Lab) {
 /// 2C. Shows that no committed entry is replaced when leaders are cut off again and again, and replies come seconds
 /// late. It is `figure8` without crashes.
 fn figure8_unreliable(lab: &Lab) {
-    /// The time allowed for the final agreement. Two replies in three are 200 ms or more late here, which often deposes
-    /// a leader that rightly steps down without a majority. With the course's 10 s, one such cluster in a thousand
-    /// would fail.
+    /// The time that the test allows for committing its last command. Two replies in three are 200 ms or more late,
+    /// which often deposes a leader that rightly steps down without a majority. With the course's 10 s, one such
+    /// cluster in a thousand would fail.
     const LAST_AGREEMENT: Duration = Duration::from_secs(30);
 
     let lose = |lab: &Lab, leader| {

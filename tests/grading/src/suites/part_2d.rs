@@ -1,4 +1,4 @@
-//! Part 2D: log compaction (§7).
+//! Tests lab part 2D: log compaction (§7).
 
 use labsim::decision::Kind;
 
@@ -20,7 +20,7 @@ const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
 const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
 const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
 
-/// The tests of this part.
+/// The tests of lab part 2D (log compaction).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2D, "snapshot_basic_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::None))
         .shows("a log with snapshots stays short"),
@@ -101,7 +101,7 @@ fn check_state_bytes(lab: &Lab) {
     }
 }
 
-/// 2D. After a crash of all servers, the log continues where it ended.
+/// 2D. Shows that after all servers crash and restart from their snapshots, the log continues where it ended.
 fn snapshot_all_crash(lab: &Lab) {
     const ROUNDS: u32 = 5;
     const COMMANDS_MIN: u64 = 5;
@@ -121,7 +121,7 @@ fn snapshot_all_crash(lab: &Lab) {
     }
 }
 
-/// 2D. Shows that a snapshot survives two restarts in a row: the little that is saved between them must not erase it.
+/// 2D. Shows that a snapshot survives two restarts in a row. Saving new entries between them must not erase it.
 fn snapshot_init(lab: &Lab) {
     lab.one(lab.any_command(), 3, Retry::Yes);
     // Enough for a snapshot.

@@ -1,4 +1,4 @@
-//! Part 2E, a bonus: membership changes (§6).
+//! Tests the optional (bonus) lab part 2E: membership changes (§6).
 //!
 //! S0, S1 and S2 are the first configuration. The other servers run from the start, and wait until they are added.
 
@@ -14,7 +14,7 @@ pub(super) const FIRST: [usize; 3] = [0, 1, 2];
 const SPARE: [usize; 3] = [3, 4, 5];
 const SNAPSHOT_EVERY: u64 = 10;
 
-/// The tests of this part.
+/// The tests of lab part 2E (membership changes).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2E, "add_servers_2e", Setup::reliable(5), add_servers)
         .shows("three servers become five, which survive two crashes"),
@@ -46,7 +46,7 @@ fn without(servers: &[usize], server: usize) -> Vec<usize> {
     servers.iter().copied().filter(|other| *other != server).collect()
 }
 
-/// Waits, for at most `ELECTION_TIME`, until the latest configuration in a server's log satisfies `is_it`.
+/// Waits until the latest configuration in a server's log satisfies the predicate `is_it`, for at most `ELECTION_TIME`.
 fn reaches(lab: &Lab, server: usize, is_it: impl Fn(&Configuration) -> bool) {
     let deadline = labsim::elapsed() + ELECTION_TIME;
     while !is_it(&lab.configuration_of(server)) && labsim::elapsed() < deadline {
@@ -78,8 +78,8 @@ fn add_servers(lab: &Lab) {
     agree(lab, 5);
 }
 
-/// 2E. Shows that new servers do not count while they catch up: a leader that reaches only them commits nothing, and
-/// one that reaches only the old servers goes on.
+/// 2E. Shows that new servers do not count towards a majority while they catch up. A leader that reaches only them
+/// commits nothing, and one that reaches only the old servers keeps committing.
 fn catch_up(lab: &Lab) {
     begin(lab);
     let all = [FIRST, SPARE].concat();
@@ -129,7 +129,8 @@ fn both_majorities(lab: &Lab) {
     agree(lab, 3);
 }
 
-/// 2E. Shows that a leader that removes itself leads until the removal is committed, without counting itself.
+/// 2E. Shows that a leader that removes itself leads until the removal is committed, and no longer counts towards a
+/// majority.
 fn remove_leader(lab: &Lab) {
     let mut members = vec![0, 1, 2, 3];
     lab.change_members(&members);

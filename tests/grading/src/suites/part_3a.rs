@@ -1,4 +1,4 @@
-//! Part 3A: a key-value service on Raft (§8).
+//! Tests lab part 3A: a key-value service on Raft (§8).
 //!
 //! The work of most clients is in `workload.rs`, and their functions are in `harness`.
 
@@ -16,7 +16,7 @@ const SPEED_LIMIT: Duration = Duration::from_millis(33_300);
 const RELIABLE: Setup = Setup::reliable(5).key_value(None).flexible(3);
 const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None).flexible(3);
 
-/// The tests of this part.
+/// The tests of lab part 3A (key-value service).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_3A, "basic_3a", RELIABLE, |lab| workload(lab, 1, &[])).shows("one client reads what it has written"),
     test(PART_3A, "speed_3a", Setup::reliable(3).key_value(None), speed)
@@ -98,8 +98,8 @@ fn unreliable_one_key(lab: &Lab) {
     lab.judge_history();
 }
 
-/// A leader in a minority answers no client. A majority elects another leader and goes on. After
-/// the partition, the calls of the minority's clients finish.
+/// Shows that a leader in a minority answers no client, while the majority elects another leader and goes on. After the
+/// partition heals, the calls of the minority's clients finish.
 fn one_partition(lab: &Lab) {
     let first = lab.check_one_leader();
     lab.with_client(|client| {

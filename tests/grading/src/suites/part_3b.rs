@@ -1,4 +1,4 @@
-//! Part 3B: the key-value service with snapshots (§7).
+//! Tests lab part 3B: the key-value service with snapshots (§7).
 //!
 //! The work of most clients is in `workload.rs`, and their functions are in `harness`.
 
@@ -19,7 +19,7 @@ const UNRELIABLE: Setup = Setup::unreliable(5).key_value(MAX_RAFT_STATE).flexibl
 const THREE: Setup = Setup::reliable(3).key_value(MAX_RAFT_STATE);
 const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE).flexible(3);
 
-/// The tests of this part.
+/// The tests of lab part 3B (key-value service with snapshots).
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_3B, "snapshot_rpc_3b", THREE, snapshot_rpc)
         .shows("a server that was cut off receives a snapshot, and serves clients"),

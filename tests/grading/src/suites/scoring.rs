@@ -1,4 +1,4 @@
-//! Chooses the scoring rules of a workspace from the version of the handout that its student was given.
+//! Chooses the scoring rules by the version of the course handout that the student's workspace came from.
 //!
 //! A new demand would take points from a program that was right when it was written. So the workspace's `Cargo.toml`
 //! names its handout, and newer demands cost nothing there:
@@ -22,11 +22,11 @@ use super::course::{check_course, workspace};
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub enum Scoring {
-    /// Only failed runs cost points: handout 1.
+    /// Only failed runs cost points. This applies to version 1 of the course handout.
     FailuresOnly,
-    /// Each exceeded soft limit on resources costs a tenth of the test's points (handout 2).
+    /// Each exceeded soft limit on resources costs a tenth of the test's points, in version 2 of the course handout.
     Thrift,
-    /// Warnings and safety violations cost points: handout 3.
+    /// Warnings and safety violations cost points, by these weights. This applies to version 3 of the course handout.
     ByHarm(Weights),
 }
 

@@ -1,4 +1,4 @@
-//! Runs a single scenario of an adversary test as a test of its own.
+//! Runs a single scenario (scripted sequence of faults) of a fault-injecting test as a test of its own.
 //!
 //! Such a test has its own name, which selects it on the command line: `adversary_2b --only 3`. So where runs are
 //! counted by test name, it is never mistaken for the whole test. It earns no points, and need not reach the whole
@@ -10,17 +10,18 @@ use parking_lot::Mutex;
 
 use super::{LabTest, Registry, Setup, adversary};
 
-/// The separator between the test's name and the scenario's number, as in `adversary_2b --only 3`.
+/// The separator between a test's name and the number of the one fault script to run, as in `adversary_2b --only 3`.
 const ONLY: &str = " --only ";
 
 impl LabTest {
-    /// Returns the names of this test's scenarios, in the order of their numbers. Only adversary tests have any.
+    /// Returns the names of this test's scenarios (scripted sequences of faults), in the order of their numbers. Only
+    /// adversary tests have any.
     pub fn scenarios(&self) -> Vec<&'static str> {
         let recipe = adversary::recipe(self.name);
         recipe.map_or_else(Vec::new, |recipe| recipe.scenarios().map(|kind| kind.name()).collect())
     }
 
-    /// Returns a variant of this adversary test that runs only the scenario with this number.
+    /// Returns a variant of this fault-injecting test that runs only the scenario (fault script) with this number.
     ///
     /// # Errors
     ///
@@ -50,7 +51,7 @@ impl LabTest {
 }
 
 impl Registry {
-    /// Returns the single-scenario test with a name such as `adversary_2b --only 3`.
+    /// Looks up a name such as `adversary_2b --only 3`, which selects one fault script of a test.
     pub(super) fn find_only(&self, name: &str) -> Option<&'static LabTest> {
         let (whole, number) = name.split_once(ONLY)?;
         self.find(whole)?.only(number.parse().ok()?).ok()

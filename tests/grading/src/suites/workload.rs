@@ -1,5 +1,5 @@
-//! The client workload of most key-value tests. Clients read and write as fast as they can while faults are injected,
-//! and their history must be linearizable.
+//! Runs the client workload of most key-value tests. Clients read and write as fast as they can while faults are
+//! injected, and their history must be linearizable.
 
 use std::sync::Arc;
 
@@ -86,7 +86,8 @@ pub(super) fn shared_keys(lab: &Lab) {
     workload(lab, 15, &[With::Crashes, With::Partitions, With::SharedKeys]);
 }
 
-/// Runs one client for one round. Returns its number of writes, or `None` if shrinking has removed the client.
+/// Runs one client for one round, and returns its number of writes. Returns `None` if the client was removed to
+/// minimise a failing run.
 fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> Option<u64> {
     let mut timetable = Some(Timetable::new(round, number)).filter(|timetable| timetable.is_kept(client))?;
     let own = number.to_string();

@@ -1,4 +1,4 @@
-//! The data that a run collects for the test runner, such as coverage, traffic, warnings and faults.
+//! Collects a run's data for the test runner, such as coverage, traffic, warnings and injected faults.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
@@ -14,7 +14,7 @@ use crate::watch::{Coverage, Watchers};
 /// The results that a run leaves to its caller, even if it failed.
 #[derive(Clone, Debug, Default)]
 pub struct RunArtifacts {
-    /// The coverage goals that the run has reached.
+    /// The situations of interest, such as a split vote, that the run has reached.
     pub sights: Arc<Mutex<Coverage>>,
     /// The messages that the network has carried.
     pub traffic: Arc<Mutex<Traffic>>,
@@ -28,9 +28,10 @@ pub struct RunArtifacts {
     pub killed: Arc<Mutex<Option<Duration>>>,
     /// The number of servers that the test's setup has asked for. Groups that the test adds are not counted.
     pub servers: Arc<OnceLock<usize>>,
-    /// True if shrinking has removed a fault that the test's own checks may rely on.
+    /// True if minimising a failing run has removed a fault that the test's own checks may rely on.
     pub is_off_script: Arc<AtomicBool>,
-    /// True if the run's failure does not count, because the failed check relies on a fault that shrinking has removed.
+    /// True if the run's failure does not count, because the failed check relies on a fault that was removed to
+    /// minimise the run.
     pub is_excused: Arc<AtomicBool>,
     /// The rule checks (watchers) of the first Raft group.
     pub watchers: Arc<OnceLock<Arc<Mutex<Watchers>>>>,

@@ -1,4 +1,4 @@
-//! Marks the faults, rounds, commands and pauses of a test as decisions, which shrinking may remove from a failing run.
+//! Lets the shrinker, which minimises a failing run, leave out single faults, rounds, commands and pauses of a test.
 //!
 //! Every crash and every cut is a [decision]. But most tests are scripts whose expectations need their
 //! faults: "there is no leader now" is wrong if the cut before it is left out. So once a fault is left out, the test's
@@ -13,24 +13,24 @@ use labsim::time::Duration;
 
 use super::Testbed;
 
-/// The number of lanes in a test round. A lane numbers the shrinkable decisions of one thread, so that threads do not
-/// change each other's numbering.
+/// The number of counters (lanes) in a test round. Each thread numbers its removable steps, such as faults, with its
+/// own counter, so that threads do not change each other's numbering.
 pub(crate) const LANES: u64 = 0x100;
 
-/// The counters that give each shrinkable decision of a run a stable name.
+/// The counters that give each fault, command and pause of a run a stable id, by which the shrinker can remove it.
 #[derive(Default)]
 pub(super) struct DecisionCounts {
     /// The number of the current test round, counted from 1.
     round: u64,
-    /// The number of decisions so far, for each kind and owner (a round and a lane).
+    /// The number of removable steps (faults, commands, pauses) so far, by their kind and by their round and thread.
     counts: BTreeMap<(Kind, u64), u64>,
-    /// True once shrinking has removed a fault from this run.
+    /// True once a fault of the test was left out to minimise a failing run.
     lacks_a_fault: bool,
 }
 
 impl Testbed {
-    /// Begins a round of the test, and returns false if shrinking has removed it. Each round needs its own `number`,
-    /// which identifies its faults.
+    /// Begins a round of the test, and returns false if that round was removed to minimise a failing run. Each round
+    /// needs its own `number`, which identifies its faults.
     pub fn plays(&self, number: u64, text: impl Fn() -> String) -> bool {
         self.begin_round(number);
         // The decision stores the generator's position, so removing earlier rounds does not change this round's draws.
@@ -42,7 +42,7 @@ impl Testbed {
         decision::keeps(name, text)
     }
 
-    /// Returns true once shrinking has removed a fault from this run.
+    /// Returns true once a fault of the test was left out to minimise a failing run.
     pub(super) fn lacks_a_fault(&self) -> bool {
         self.state.decisions.lock().lacks_a_fault
     }
@@ -51,13 +51,15 @@ impl Testbed {
         self.state.decisions.lock().round = number.wrapping_add(1);
     }
 
-    /// Iterates over the rounds in `0..count` that shrinking has not removed (see [`plays`](Self::plays)).
+    /// Iterates over the test rounds in `0..count`, and skips those removed to minimise a failing run (see
+    /// [`plays`](Self::plays)).
     pub fn rounds(&self, count: u32) -> impl Iterator<Item = u32> {
         (0..count).filter(|round| self.plays((*round).into(), || format!("the test plays round {round}")))
     }
 
-    /// Returns true unless shrinking has removed the next decision of this kind in `lane`. Each thread counts its
-    /// decisions in its own lane, and lane 0 is the test's main thread.
+    /// Returns whether the test should perform its next step of this `kind`, such as a fault. Minimising a failing run
+    /// may have removed the step. Each thread counts its steps under its own `lane` number, and lane 0 is the test's
+    /// main thread.
     pub fn keeps(&self, kind: Kind, lane: u64, text: impl Fn() -> String) -> bool {
         !decision::may_calm() || self.keeps_next(kind, lane, &text)
     }
@@ -78,13 +80,14 @@ impl Testbed {
         is_kept
     }
 
-    /// Returns true unless shrinking has removed the test's next fault. Call it before a fault made with `change_link`
-    /// or `join`. The other fault functions call it themselves.
+    /// Returns whether the test should inject its next fault, which minimising a failing run may have removed. Call it
+    /// before a fault made with `change_link` or `join`. The other fault functions call it themselves.
     pub fn keeps_fault(&self, text: impl Fn() -> String) -> bool {
         self.keeps(Kind::Fault, 0, text)
     }
 
-    /// Returns `pause`, or zero if shrinking has removed it. Use it only for pauses that no check depends on.
+    /// Returns `pause`, or zero if the pause was removed to minimise a failing run. Use it only for pauses that no
+    /// check depends on.
     pub(crate) fn kept_pause(&self, pause: Duration) -> Duration {
         let is_kept =
             !pause.is_zero() && self.keeps(Kind::Pause, 0, || format!("the test waits {} ms", pause.as_millis()));

@@ -1,4 +1,4 @@
-//! A group of servers that run one program, and how they start and crash.
+//! Starts, crashes and restarts a group of servers that all run one program.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::check::{Code, Finding};
 use crate::events;
 use crate::topology::GroupLayout;
 
-/// The choices for the longest start delay of a new thread, in microseconds. One is drawn for each group of a run.
+/// The possible limits, in microseconds, on how late a new thread starts. One is drawn for each group of a run.
 ///
 /// On a busy machine threads start late. If all start at once, a vote is won before the next
 /// server's timer fires, and a Raft whose timeouts are all the same looks fine.
@@ -49,8 +49,8 @@ pub(crate) trait Program: Send + Sync {
     /// Starts a server whose node is up. Returns false if the node has crashed meanwhile.
     fn start(self: Arc<Self>, group: &Group, server: usize) -> bool;
 
-    /// Drops a server's instance, and calls `crash`, which does not return if the calling thread belongs to that
-    /// server.
+    /// Drops a server's instance, and calls `crash` to crash its node. That call does not return on one of the server's
+    /// own threads.
     fn stop(&self, _server: usize, crash: &dyn Fn()) {
         crash();
     }
@@ -97,12 +97,13 @@ impl Testbed {
         self.state.groups.lock().len() as u64
     }
 
-    /// The random numbers from which the settings of the next group are drawn.
+    /// Returns the random stream from which the next server group draws its settings, such as its threads' start delay.
     pub(crate) fn next_group_draws(&self) -> Stream {
         Stream::new(self.state.seed, "weather", 0, self.next_group())
     }
 
-    /// Creates the nodes of a new group, and then its program. Threads on these nodes start up to `start_delay` late.
+    /// Adds a group of servers: creates their nodes, and calls `program` to build what they run. Threads on these nodes
+    /// start up to `start_delay` late.
     pub(crate) fn add_group<P: Program + 'static>(
         &self,
         name: Option<&str>,
@@ -170,7 +171,7 @@ impl Group {
         usize::try_from(self.below(self.count() as u64)).expect("a few servers")
     }
 
-    /// The name by which reports and pages know a server, such as `S0` or `shard/S0`.
+    /// Returns a server's name as reports and web pages show it, such as `S0` or `shard/S0`.
     pub fn name_of(&self, server: usize) -> String {
         self.state.layout.name_of(server_id(server))
     }
@@ -215,7 +216,7 @@ impl Group {
         }
     }
 
-    /// Crashes a server unconditionally, so that shrinking cannot remove this crash.
+    /// Crashes a server. Unlike with `crash`, minimising a failing run cannot remove this crash.
     pub(crate) fn stop(&self, server: usize) {
         self.disturb();
         let node = self.node(server);
@@ -263,7 +264,8 @@ impl Group {
         }
     }
 
-    /// Runs a server's constructor on its node. Returns `None` if the node's incarnation `life` crashes meanwhile.
+    /// Runs a server's constructor on its node. Returns `None` if the node crashes meanwhile, which ends its
+    /// incarnation number `life`.
     pub(crate) fn construct<T: Send + 'static>(
         &self,
         server: usize,

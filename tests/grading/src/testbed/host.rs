@@ -1,4 +1,4 @@
-//! `Host`, the handle that a server or client has to its node, and the functions that run the clients of a testbed.
+//! Gives each server and client a handle to its simulated machine (`Host`), and runs a test's clients.
 
 use labrpc::ClientEnd;
 use labsim::channel::{self, Receiver, RecvTimeoutError};
@@ -37,7 +37,7 @@ impl Host {
         self.node
     }
 
-    /// Returns an RPC client end for each server of the named group. The group of a test's setup has the empty name.
+    /// Returns an RPC endpoint for calling each server of the named group. The test's main group has the empty name.
     ///
     /// # Panics
     ///

@@ -53,7 +53,7 @@ impl Group {
         links::change(self.node(from), self.node(to), change);
     }
 
-    /// Connects or cuts two servers, in both directions.
+    /// Connects two servers if `up` is true, and otherwise cuts the link between them, in both directions.
     pub fn join(&self, one: usize, other: usize, up: bool) {
         self.change_link(one, other, |link| link.up = up);
         self.change_link(other, one, |link| link.up = up);
@@ -138,7 +138,7 @@ impl Group {
         }
     }
 
-    /// Cuts a client off from all servers of the group but these.
+    /// Cuts a client off from all servers of the group except those in `servers`.
     pub(crate) fn restrict_client(&self, client: Node, servers: &[usize]) {
         let others = (0..self.count()).filter(|server| !servers.contains(server));
         others.for_each(|server| join_nodes(client, self.node(server), false));

@@ -1,4 +1,4 @@
-//! The environment of a test, for any server program: nodes, links, crashes, clients, shrinking and failure reporting.
+//! Provides a test with simulated servers and clients for any program, and lets it inject faults and report failures.
 //!
 //! A [`Testbed`] has one network, and any number of [`Group`]s of servers and of clients on it.
 //!
@@ -51,11 +51,12 @@ pub const TIME_LIMIT: Duration = Duration::from_secs(120);
 pub enum Watching {
     /// Nothing is checked. This serves to measure the cost of the checks.
     Nothing,
-    /// Every step is checked, and now and then a server is started from a copy of its disk to check what it has saved.
+    /// Checks every step of the servers. Now and then it also starts a server from a copy of its disk, to check what
+    /// was saved.
     #[default]
     Steps,
-    /// Every step is checked, and each acknowledgement is checked by starting a server from a copy of the sender's
-    /// disk.
+    /// Checks every step, and also that all acknowledged state is on disk. For each acknowledgement, it starts a server
+    /// from a copy of the sender's disk.
     Promises,
 }
 
@@ -76,7 +77,7 @@ pub(crate) struct TestbedState {
     /// The nodes of the clients, in the order of their creation.
     clients: Mutex<Vec<Node>>,
     watching: Watching,
-    /// True if the test's checks stay valid whichever of its faults shrinking removes.
+    /// True if the test's checks stay valid whichever faults are removed to minimise a failing run.
     is_flexible: bool,
     decisions: Mutex<decisions::DecisionCounts>,
     recorded_values: Arc<Mutex<properties::RecordedValues>>,

@@ -16,8 +16,9 @@ use crate::{events, watch};
 pub(super) struct RecordedValues(BTreeMap<NodeId, Map<String, Value>>);
 
 impl Testbed {
-    /// Checks each `V` that a server publishes from now on with `watcher`, when the publishing critical section ends.
-    /// An error ends the run as a violation of `property`. Called on a named group, it checks only that group's values.
+    /// Registers a test's own check, `watcher`, for each value of type `V` that a server publishes from now on. It runs
+    /// when the publishing critical section ends. An error ends the run as a violation of the property named
+    /// `property`. Called on a named group, it checks only that group's values.
     ///
     /// `watcher` gets the name of the server's group, the number of the server, and the value. It must not wait, and must
     /// own no testbed. The fields of `V` are the server's state in reports and on the page.

@@ -1,4 +1,4 @@
-//! The assertions and limits with which a test fails a run.
+//! Provides the assertions and resource limits with which a test fails a run.
 
 use std::sync::atomic::Ordering;
 
@@ -19,13 +19,14 @@ impl Testbed {
         self.require(holds, Code::ExpectationMissed, message);
     }
 
-    /// Attributes a finding to this handle's group, unless it names a group already.
+    /// Sets the finding's server group to the one that this handle belongs to, unless the finding names a group
+    /// already.
     fn in_scope(&self, finding: Finding) -> Finding {
         Finding { group: finding.group.or_else(|| self.scope.clone()), ..finding }
     }
 
-    /// Ends the run with a finding of the test. It does not count as a failure if shrinking has removed a fault that
-    /// the test relies on.
+    /// Ends the run because one of the test's own checks has failed. This does not count as a failure if a fault that
+    /// the test relies on was removed to minimise the run.
     pub(crate) fn end(&self, finding: Finding) -> ! {
         if self.artifacts().is_off_script.load(Ordering::Relaxed) {
             self.artifacts().is_excused.store(true, Ordering::Relaxed);
@@ -38,32 +39,34 @@ impl Testbed {
         self.end_in_any_case(finding)
     }
 
-    /// Fails the run with a finding that is valid even if shrinking has removed faults.
+    /// Fails the run, even if some of the test's faults were removed to minimise it. The finding must hold without
+    /// them.
     pub(crate) fn end_in_any_case(&self, finding: Finding) -> ! {
         watch::end_run(self.in_scope(finding));
         unreachable!("the run is over")
     }
 
-    /// Reports a finding of the test. If it is only a warning, it ends the run only in strict mode.
+    /// Reports a problem that the test has found, and ends the run. A mere warning ends it only in strict mode.
     pub(crate) fn report(&self, warning: Finding) {
         if let Err(denied) = self.findings().admit(self.in_scope(warning)) {
             self.end(denied);
         }
     }
 
-    /// Ends the run if the amount `most` exceeds the limit `allowed`. `what` is the text after the number in the
-    /// message. The report card shows the most that any run used.
+    /// Ends the run if the use of a resource, `most`, exceeds the limit `allowed`. `what` names the resource, and
+    /// follows the number in the message. The report card shows the most that any run used.
     pub fn economy(&self, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, None, most, allowed, what);
     }
 
-    /// Ends the run if the traffic `most` since the time `begun` exceeds `allowed`, and lists the messages in the
-    /// report. `what` is the text after the number in the message.
+    /// Ends the run if the network traffic since the time `begun` exceeds the limit `allowed`. `most` is the measured
+    /// amount, and `what` is the unit that follows it in the message. The report lists the messages.
     pub fn economy_since(&self, begun: Duration, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, Some(begun), most, allowed, what);
     }
 
-    /// Warns if `most` exceeds `allowed`. It is for limits that the Go course's test does not have.
+    /// Warns if the use of a resource, `most`, exceeds `allowed`. It is for limits that the Go course's test does not
+    /// have.
     pub(crate) fn soft_limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         self.limit(Code::SoftLimitExceeded, begun, most, allowed, what);
     }
@@ -79,8 +82,8 @@ impl Testbed {
         }
     }
 
-    /// Ends the run as a violation of the rule with the id `rule` unless `holds` is true. `message` says what is wrong.
-    /// For something that is only late, a Raft group has `fail_waiting`.
+    /// Asserts a rule of Raft: unless `holds` is true, it ends the run as a violation of the rule with the id `rule`.
+    /// `message` says what is wrong. For something that is only late, a Raft group has `fail_waiting`.
     pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
         if !holds {
             let rule = Rule::from_id(rule).unwrap_or_else(|| panic!("{rule} is no id of a rule"));
@@ -88,7 +91,7 @@ impl Testbed {
         }
     }
 
-    /// Ends the run with a finding of this code unless `holds`.
+    /// Asserts that `holds` is true, and otherwise ends the run with this code and message.
     pub(crate) fn require(&self, holds: bool, code: Code, message: impl FnOnce() -> String) {
         if !holds {
             self.end(Finding::quoting(code, message()));

@@ -1,5 +1,5 @@
-//! Checks the commands and snapshots that services receive, for the rules ApplyOrder, Figure3.StateMachineSafety and
-//! SnapshotMatches (§5.3, §5.4.3, §7).
+//! Checks that all services receive the same commands in order, and snapshots that match them. The rules are
+//! ApplyOrder, Figure3.StateMachineSafety and SnapshotMatches (§5.3, §5.4.3, §7).
 //!
 //! The first server that applies an index decides, as far as can be seen from outside, what is
 //! committed there. Every other server must apply the same command, always, restarts included. Each
@@ -47,8 +47,8 @@ impl Applies {
         self.offered.insert(index);
     }
 
-    /// Returns a note for a failure message if no client offered a command at `index`, which means that a leader added
-    /// its own entry. Otherwise returns an empty string.
+    /// Returns a note for a failure message that says that a leader, not a client, created the entry at `index`. If a
+    /// client offered a command there, it returns an empty string.
     pub fn explain(&self, index: Index) -> String {
         if self.offered.contains(&index) {
             return String::new();
@@ -82,8 +82,9 @@ impl Applies {
         self.agree(moment, server, index, command)
     }
 
-    /// Restores a newly started service from its snapshot up to `index`, as the services of the Go labs do by
-    /// themselves. Returns false if it has already received something, or if no service took such a snapshot.
+    /// Marks a restarted server's service as restored from its snapshot up to `index`. The services of the Go labs do
+    /// this by themselves. Returns false if the service has already received something, or if no service took such a
+    /// snapshot.
     pub(crate) fn restore(&mut self, server: ServerId, index: Index) -> bool {
         let can_restore = self.last(server) == 0 && self.snapshots.contains(&index);
         if can_restore {

@@ -16,8 +16,8 @@ use crate::check::{Code, Finding};
 /// the state's lock, and so perhaps for a disk.
 const PATIENCE: Duration = Duration::from_millis(1000);
 
-/// The extra time allowed for each entry of the previous delivery. After a restart without a snapshot, one delivery is
-/// the whole log.
+/// The extra time that a service is allowed for each entry in the last batch delivered to it. After a restart without a
+/// snapshot, one batch is the whole log.
 const AN_ENTRY: Duration = Duration::from_micros(200);
 
 /// The watcher that reports a server whose committed entries wait too long to be delivered to its service.

@@ -4,7 +4,7 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage};
 use crate::check::{Code, Finding};
 
-/// The watcher that reports an AppendEntries with more entries than the limit that it holds.
+/// A check that reports an AppendEntries with too many entries. Its field is the limit.
 #[derive(Debug, Default)]
 pub(super) struct BatchLimit(pub(super) usize);
 

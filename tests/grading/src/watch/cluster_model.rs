@@ -1,4 +1,4 @@
-//! The model of a group's servers that the rule checks use, updated by each published view, message and disk sync. The
+//! Tracks what the rule checks know about a group's servers, from their published states, messages and disk syncs. The
 //! state of one server is in `server_model.rs`.
 //!
 //! Watchers judge by this model. In doubt it always favours the server. A disk *may* have data that was
@@ -36,7 +36,8 @@ pub struct ClusterModel {
     calls: Vec<Option<(RequestSummary, Duration)>>,
     /// The entries that each term's leader has created in that term, as its published views show them.
     pub(super) written: BTreeMap<EntryId, Shown>,
-    /// The first commit of each index from 1 on, not counting the event that is being checked.
+    /// For each log index from 1 on, which server first committed it, and when. The event being checked is not included
+    /// yet.
     pub(super) commits: Vec<Commit>,
     /// For each term, the first server that has sent a message as its leader.
     leaders: BTreeMap<Term, ServerId>,
@@ -152,8 +153,8 @@ impl ClusterModel {
         entries.max().unwrap_or(0)
     }
 
-    /// Returns the term and the candidate of the vote that a message shows its sender to have cast. A vote belongs to
-    /// the term of its request, even if the reply leaves in a later one.
+    /// Returns the term and the candidate that a message's sender has voted for, if the message reveals a vote. A vote
+    /// belongs to the term of its request, even if the reply leaves in a later one.
     pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
         match event.said {
             RaftMessage::RequestVote(args) => Some((args.term, args.candidate)),
@@ -171,8 +172,8 @@ impl ClusterModel {
         }
     }
 
-    /// Returns true if a server other than `candidate` has won `term`. A server that forgets a vote for `candidate` in
-    /// that term then cannot cause a second leader, as the winner's majority has no such vote.
+    /// Returns true if a server other than `candidate` has won the election of `term`. A server that forgets a vote for
+    /// `candidate` in that term then cannot cause a second leader, as the winner's majority has no such vote.
     pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
         self.leaders.get(&term).is_some_and(|leader| *leader != candidate)
     }
@@ -182,8 +183,8 @@ impl ClusterModel {
         self.servers[server.0 as usize].is_down = true;
     }
 
-    /// Returns true if `peer`'s disk may hold `leader`'s log up to `index`. The leader may then count that copy,
-    /// however it learned of it.
+    /// Returns true if `peer`'s disk may hold `leader`'s log up to `index`. The leader may then count that copy towards
+    /// a majority, however it learned of it.
     pub fn is_stored(&self, leader: ServerId, peer: ServerId, index: Index) -> bool {
         let Some(term) = self.server(leader).log.term_at(index) else { return false };
         let peer = self.server(peer);
@@ -222,8 +223,8 @@ impl ClusterModel {
         self.commits.len() as Index
     }
 
-    /// Returns true if this view commits an index that no server has committed before. The snapshot in the first view
-    /// after a start does not count, as it was committed earlier.
+    /// Returns true if a server's published state commits an index that no server has committed before. The snapshot in
+    /// the first state after a start does not count, as it was committed earlier.
     pub fn commits_first(&self, diff: &ViewDiff, view: &View) -> bool {
         let before = diff.before.map_or(view.base.index, |before| before.commit_index);
         view.commit_index > before.max(self.highest_commit())
@@ -249,8 +250,7 @@ impl ClusterModel {
         is_news.then_some(args.leader_commit)
     }
 
-    /// Notes a server's published view, and returns true if it equals the last one. Most critical sections change
-    /// nothing.
+    /// Notes a server's published state, and returns true if it is unchanged, as after most critical sections.
     pub fn is_repeated(&mut self, view: &View) -> bool {
         let known = &mut self.servers[view.server.0 as usize];
         if known.timer.is_some() || view.election_deadline.is_some() {
@@ -271,7 +271,7 @@ impl ClusterModel {
         is_same
     }
 
-    /// Updates the model from a server's view that differs from its last one, and returns the differences.
+    /// Updates the model with a server's newly published state, and returns how it differs from the previous one.
     pub fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
         let model = &mut self.servers[view.server.0 as usize];
         let (before, base_before) = (model.last_view, model.log.base);
@@ -396,8 +396,8 @@ impl ClusterModel {
         }
     }
 
-    /// Notes whether the snapshot may be on disk when the InstallSnapshot reply is sent. The reply has no field for
-    /// that, so it confirms the snapshot only then.
+    /// Notes whether a server may have a snapshot on disk as it replies to the InstallSnapshot. The reply has no
+    /// success field, so it counts as a confirmation only in that case.
     fn note_whether_stored(&mut self, event: &MessageEvent<'_>, last: EntryId) {
         let server = self.server(event.from);
         let was_committed = self.open(event.from, event.call).is_some_and(|open| open.was_committed);
@@ -413,8 +413,8 @@ impl ClusterModel {
         self.asked(event.call)?.confirmed_by(&event.said).filter(|_| !self.unstored.contains(&event.call))
     }
 
-    /// Returns a RequestVote with the candidate's true last entry if it understated that, so that voters are checked
-    /// against its real log. The candidate itself gets a warning.
+    /// Corrects a RequestVote that understates the candidate's last log entry, so that voters are checked against the
+    /// real log. The candidate itself gets a warning.
     fn corrected(&self, sender: ServerId, asked: RequestSummary) -> RequestSummary {
         let (RequestSummary::Vote { term, candidate, last }, server) = (asked, self.server(sender)) else {
             return asked;

@@ -29,8 +29,7 @@ impl Watcher for Electable {
     }
 }
 
-/// Checks that a crash of all servers, followed by an election, cannot undo the entries that `by` is the first to
-/// commit.
+/// Checks that the entries that server `by` newly commits would survive a crash of all servers and the next election.
 fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Finding> {
     // A server that has published nothing may have any entry.
     if model.servers().any(|(_, server)| server.views == 0 && server.disk.view == 0) {

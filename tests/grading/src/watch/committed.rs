@@ -18,7 +18,7 @@ use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDi
 use crate::check::{Code, Finding, Rule};
 use crate::model::item_after;
 
-/// The watcher that reports a commit that the rules do not allow, or of another entry than was committed before at that
+/// A check that reports a forbidden commit, or a commit of an entry that differs from the one already committed at its
 /// index.
 #[derive(Debug, Default)]
 pub struct Committed;
@@ -65,8 +65,8 @@ fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, ow
     finding.actual(own.term).expected(first.entry.term).detail(why).evidence([first.at, moment])
 }
 
-/// Returns the most specific code and an explanation for a follower's wrong commit, based on the AppendEntries that it
-/// is answering.
+/// Explains why a follower has committed a wrong entry, from the AppendEntries that it is answering. Returns the most
+/// specific finding code, with the explanation.
 fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     for open in model.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
         let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
@@ -146,8 +146,9 @@ fn judge_by(
     Ok(())
 }
 
-/// Returns the leader's match index for `peer` if the peer's disk confirms it, however the leader learned it, or
-/// else 0. A leader that publishes no match indexes is assumed to know all that is on that disk.
+/// Returns how far the leader `me` may count `peer` as having its log, even without a reply. That is its match index if
+/// the peer's disk confirms it, and otherwise 0. A leader that publishes no match indexes is assumed to know all that
+/// is on that disk.
 fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_index: Index) -> Index {
     let server = model.server(me);
     let is_stored = |index: &Index| model.is_stored(me, peer, *index);
@@ -191,8 +192,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
     use raft_interface::Term;
 
-    /// Builds a cluster of three in which S0 leads term 2 with entries of terms 1, 2, 2. The first `saved` are on its
-    /// disk, and S1 has confirmed those up to `confirmed`.
+    /// Builds a cluster of three in which S0 leads term 2 with entries of terms 1, 2, 2. The first `saved` entries are
+    /// on S0's disk, and S1 has acknowledged the entries up to index `confirmed`.
     fn cluster(saved: usize, confirmed: Index) -> Cluster {
         let log = [1, 2, 2];
         let mut cluster = Cluster::new(3);

@@ -55,16 +55,18 @@ impl ActiveConfiguration {
         self.configuration.is_voter(server.0)
     }
 
-    /// Returns the highest value that a majority of each voter set has reached. For a `bool`, that is whether all those
-    /// majorities say true.
+    /// Returns the highest `value`, such as a match index, that a majority of the voters has reached. A joint
+    /// configuration needs a majority of each voter set. For a `bool`, the result is whether all those majorities say
+    /// true.
     pub(super) fn by_majority<T: Ord + Default>(&self, value: impl Fn(ServerId) -> T) -> T {
         quorum::by_majority(&self.configuration, value)
     }
 }
 
 impl ClusterModel {
-    /// Remembers a command if it is a configuration, so that it is recognised in logs by its digest. The later steps of
-    /// its change are remembered too, because a leader uses them before it sends them.
+    /// Remembers a command that encodes a membership configuration, so that its digest is recognised in the servers'
+    /// logs. The later steps of that membership change are remembered too, because a leader uses them before it sends
+    /// them.
     pub(super) fn read_command(&mut self, command: &[u8]) {
         let is_of_this_lab = |read: &Configuration| read.members().all(|(id, _)| (id as usize) < self.count());
         let Some(read) = Configuration::from_command(command).filter(is_of_this_lab) else { return };
@@ -112,7 +114,8 @@ impl ClusterModel {
         self.members.of.get(server).map_or(&self.members.first, |[before, _]| before)
     }
 
-    /// Returns the rule that a server breaks by acting on another configuration than its latest, with an explanation.
+    /// Returns the rule to cite, with an explanation, when a server acts on a membership configuration that is not its
+    /// latest.
     pub(super) fn other_configuration(&self, server: ServerId) -> (Rule, String) {
         let ActiveConfiguration { index, configuration } = self.in_force(server);
         if (1..=self.server(server).log.base.index).contains(index) {
@@ -122,8 +125,9 @@ impl ClusterModel {
         }
     }
 
-    /// Returns the rule of §6 that a server breaks by treating the servers that `agree` as a majority of `own`, with an
-    /// explanation. Returns `None` if no mistake about configurations explains it.
+    /// Explains a wrongly counted majority as a mistake about membership (§6), and returns the broken rule with a text.
+    /// Server `me`, whose configuration is `own`, has counted the servers for which `agree` is true. Returns `None` if
+    /// no such mistake explains it.
     pub(super) fn miscount(
         &self,
         me: ServerId,

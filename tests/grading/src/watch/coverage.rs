@@ -1,7 +1,7 @@
-//! Coverage goals: events that a test is meant to produce.
+//! Tracks which coverage goals a run reaches: situations, such as a split vote, that a test is meant to produce.
 //!
-//! A test of elections in which no vote was ever split has tested little. So a test lists its
-//! coverage goals, and a sweep over seeds reports those that it never reached.
+//! A test of elections in which no vote was ever split has tested little. So a test lists its coverage goals, and a run
+//! of many seeds reports those that it never reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +55,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Records the coverage goals that a server's published view shows to be reached.
+    /// Marks the coverage goals, such as a split vote, that a server's newly published state shows to be reached.
     pub fn note(&mut self, view: &View) {
         let end = self.ends.insert(view.server, view.last).unwrap_or_default();
         // Entries that a crash removes are lost, and not replaced.

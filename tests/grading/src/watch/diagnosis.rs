@@ -11,11 +11,12 @@ use super::liveness::{CatchUp, Indexes, Liveness};
 use super::{ClusterModel, LastView, at, of_term};
 use crate::check::Rule;
 
-/// The number of leaders during one wait from which on the diagnosis blames unstable elections.
+/// If this many leaders are elected while a test waits in vain, the diagnosis blames unstable elections.
 const LEADERS_MANY: usize = 3;
 /// The time after which a leader counts as stable, and should have committed something.
 const LASTING: Duration = Duration::from_secs(3);
-/// The number of refused AppendEntries from which on the diagnosis blames log repair, not the earlier elections.
+/// If a follower refuses this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
+/// elections.
 const REFUSALS_MANY: u32 = 5;
 /// The time after which a leader that has sent a server nothing counts as silent. It is two missed heartbeats.
 const SILENT: Duration = Duration::from_millis(250);
@@ -31,7 +32,7 @@ pub struct Reason {
     pub text: String,
     /// The times of the events that prove the facts in `text`.
     pub moments: Vec<Duration>,
-    /// True if no server has done anything during the wait.
+    /// True if no server has done anything while the test waited.
     pub is_idle: bool,
 }
 
@@ -53,7 +54,7 @@ pub(crate) struct Diagnosis {
     pub(crate) index: Option<Index>,
     /// The period at which two colliding candidates each start a new election.
     pub(crate) interval: Option<Duration>,
-    /// True if no server has done anything during the wait.
+    /// True if no server has done anything while the test waited.
     pub(crate) is_idle: bool,
     /// True if the leader has committed its whole log, or has committed something recently.
     pub(crate) is_committing: bool,
@@ -95,7 +96,7 @@ impl Liveness {
         })
     }
 
-    /// Explains why the servers `among` have not agreed between `since` and `now`.
+    /// Explains why the servers in `among` have reached no agreement between the times `since` and `now`.
     pub fn why(&self, model: &ClusterModel, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
         self.diagnose(model, since, now, among).into()
     }
@@ -137,7 +138,7 @@ impl Liveness {
         leaders.max_by_key(|(_, term)| *term)
     }
 
-    /// Diagnoses a wait in which no server leads, or in which the leaders keep changing.
+    /// Explains a test's timeout when no server leads, or when the leaders keep changing.
     fn about_elections(
         &self,
         model: &ClusterModel,
@@ -159,7 +160,7 @@ impl Liveness {
         Diagnosis { rule: led.is_empty().then_some(Rule::NoLeader), ..diagnosis }
     }
 
-    /// Diagnoses a wait in which one server leads, but its commands are not committed everywhere.
+    /// Explains a test's timeout when one server leads, but its commands are not committed everywhere.
     fn about_leader(
         &self,
         model: &ClusterModel,
@@ -253,7 +254,8 @@ impl Liveness {
         })
     }
 
-    /// Returns the next index that a follower needs and when it was last sent, if that was long ago and got no reply.
+    /// Finds an entry that a leader sent to `peer` long ago, got no reply for, and has not resent. Returns its index,
+    /// which is the next one that the peer needs, and when it was last sent.
     fn not_sent_again(
         &self,
         model: &ClusterModel,
@@ -275,7 +277,7 @@ impl Liveness {
 }
 
 impl Diagnosis {
-    /// Adds a fact about a follower.
+    /// Adds a sentence about the follower `peer` to the diagnosis, with the time of the event that proves it.
     fn add(&mut self, peer: ServerId, fact: String, moment: Option<Duration>) {
         self.peer.get_or_insert(peer);
         self.facts.push(fact);

@@ -4,8 +4,7 @@ use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 
 use crate::model::{Log, item_after};
 
-/// An upper bound on the state saved on a server's disk: all that it has published, up to the last view that a sync
-/// followed.
+/// An upper bound on the state saved on a server's disk. It is the last state that the server published before a sync.
 #[derive(Clone, Default, Debug)]
 pub struct OnDisk {
     /// The latest term that the disk may hold.
@@ -23,7 +22,7 @@ pub struct OnDisk {
 }
 
 impl OnDisk {
-    /// Takes the contents of the disk from the first view that a server publishes after a start.
+    /// Infers the contents of a server's disk from the first state that the server publishes after a start.
     pub(super) fn read_in(view: &View) -> Self {
         let View { term, voted_for, base, .. } = *view;
         Self { term, voted_for, base, view: 0, agrees_to: base.index, tail: view.changed.clone() }
@@ -34,7 +33,7 @@ impl OnDisk {
         item_after(&self.tail, self.agrees_to, index).copied()
     }
 
-    /// True if the disk may have exactly that entry. `log` is the server's own log.
+    /// Returns true if the disk may have an entry with this index and term. `log` is the server's in-memory log.
     pub fn contains(&self, log: &Log, id: EntryId) -> bool {
         if id.index <= self.base.index {
             return true; // In the snapshot: it was committed.
@@ -55,8 +54,8 @@ impl OnDisk {
         }
     }
 
-    /// Keeps the entries from `first` on that the log has just truncated, because the disk may hold them until the next
-    /// sync.
+    /// Remembers entries that the log has just truncated, because the disk may hold them until the next sync. `first`
+    /// is the index of the first one.
     pub(super) fn keep_removed(&mut self, first: Index, removed: &[Shown]) {
         if first <= self.agrees_to {
             let shared = usize::try_from(self.agrees_to + 1 - first).expect("a log fits in memory");

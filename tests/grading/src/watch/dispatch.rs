@@ -25,7 +25,7 @@ use crate::events::{self, Recorder};
 use crate::student::{Contents, student};
 use crate::topology::{GroupLayout, Topology};
 
-/// Runs a check on each watcher in turn, and returns from the calling function if a finding ends the run.
+/// Passes an event to each rule check in turn, and returns early from the calling function if a finding ends the run.
 macro_rules! ask {
     ($watchers:expr, |$each:ident, $model:ident| $judgement:expr) => {{
         let $model = &$watchers.model;
@@ -73,13 +73,13 @@ pub struct Watchers {
     watchers: Option<AllWatchers>,
     /// The history of progress, from which a diagnosis is made when a test's wait times out.
     liveness: Liveness,
-    /// The writer of state changes to the run's record, or `None` if the run is not recorded.
+    /// Writes the servers' state changes to the run's event log. `None` if the run keeps no such log.
     recorder: Option<Recorder>,
     /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
-    /// The warnings about a server's applier that are held back until a change of its applied index reveals the
-    /// applier's source line.
+    /// Warnings about a server's apply thread that wait for a source line to blame. The next change of the applied
+    /// index reveals that line.
     unplaced: BTreeMap<ServerId, Finding>,
     /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
     full_batches: Vec<u32>,
@@ -161,8 +161,8 @@ impl Watchers {
         finding.place(self.model.server(server).sections.applied)
     }
 
-    /// Reports a warning about a server's applier, or holds it back until the applier's source line is known. That line
-    /// is unknown at the first command if the Raft advances `last_applied` only after the send.
+    /// Reports a warning about a server's apply thread, or holds it back until that thread's source line is known. The
+    /// line is unknown at the first command if the Raft advances `last_applied` only after the send.
     pub(crate) fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
         let model = self.model.server(server);
         if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
@@ -179,7 +179,8 @@ impl Watchers {
         self
     }
 
-    /// Turns on checking of all that a server acknowledges against the state that a restart would find on its disk.
+    /// Turns on a stricter check: whatever a server acknowledges must be in the state that a restart would load from
+    /// its disk.
     #[must_use]
     pub fn thorough(mut self) -> Self {
         for_each_watcher!(self, |watcher| watcher.thorough());
@@ -263,8 +264,8 @@ impl Watchers {
         }
     }
 
-    /// Checks the RequestVotes that a server has sent during a critical section. `term` is the server's term at the end
-    /// of that section, if the section is over.
+    /// Checks the RequestVotes that were held back while their sender's critical section was still open. `term` is the
+    /// server's term at the end of that section, if the section is over.
     #[inline]
     fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
         if self.pre_votes.has_postponed() { self.judge_postponed_requests(server, term) } else { Ok(()) }
@@ -284,7 +285,8 @@ impl Watchers {
         Ok(())
     }
 
-    /// Reports a warning that comes from outside the watchers, unless all servers were killed.
+    /// Reports a warning that no rule check has raised itself, such as one about a pre-vote. Does nothing once all
+    /// servers were killed.
     fn warn(&self, warning: Finding) -> Result<(), Finding> {
         if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
     }
@@ -332,8 +334,7 @@ impl Watchers {
         self.liveness.why_silent(ServerId(u32::try_from(server).ok()?), labsim::elapsed())
     }
 
-    /// Returns the finding that explains a node's panic, if `message` shows that it has accessed an index below its
-    /// snapshot.
+    /// Explains a server's panic as an access to a log index below its snapshot, if the panic `message` shows that.
     pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
         let (server, shown) = self.model.servers().find(|(id, _)| self.model.group.name_of(*id) == node)?;
         Some(Finding { group: self.model.group.name.clone(), ..panics::below_its_snapshot(shown, server, message)? })
@@ -362,8 +363,8 @@ impl Watchers {
     }
 }
 
-/// Subscribes the watchers to the views, disks and messages of their group's servers. `then` receives each message that
-/// passes the checks, and `then_written` each disk write or sync.
+/// Subscribes the rule checks to the published states, disks and messages of their group's servers. The callback `then`
+/// receives each message that passes the checks, and `then_written` each disk write or sync.
 pub fn install(
     watchers: &Arc<Mutex<Watchers>>,
     network: &Network,
@@ -418,15 +419,15 @@ pub fn install(
     });
 }
 
-/// Returns true if a view published by `owner` belongs to `group`. The unnamed group also gets the views that no server
-/// owns, such as those of a lock created outside any node.
+/// Returns true if a state that the node `owner` has published belongs to `group`. The unnamed group also gets the
+/// states that no server owns, such as those of a lock created outside any node.
 fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
     let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
     owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()
 }
 
-/// Adds the contents of any message to the record, and checks the thread that sends a request. `contents` are given for
-/// the messages of Raft.
+/// Adds a message's contents to the run's event log, and checks that a request is sent by a thread of its own node.
+/// `contents` is `Some` for Raft's messages.
 pub(crate) fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
     events::amend(observed, contents);
     if observed.moment == CallPhase::RequestLeaves && labsim::is_simulated() {

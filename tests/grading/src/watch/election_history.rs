@@ -85,7 +85,8 @@ impl Candidacies {
         self.all.iter_mut().rev().take(2 * model.count()).find(|one| (one.server, one.term) == (server, term))
     }
 
-    /// Describes the elections that the servers in `among` started in a period. `has_leaders` is true if some were won.
+    /// Describes the elections that the servers in `among` started in a period, for a timeout's report. `has_leaders`
+    /// is true if some were won.
     pub(super) fn diagnose(
         &self,
         (since, now): (Duration, Duration),

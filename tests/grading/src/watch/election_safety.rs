@@ -1,4 +1,4 @@
-//! Election Safety (Figure 3, §5.2): at most one leader is elected in a term.
+//! Checks Election Safety (Figure 3, §5.2): at most one leader is elected in a term.
 //!
 //! Sees every election of a run, including those of leaders that no test has ever called.
 

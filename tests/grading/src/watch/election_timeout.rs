@@ -1,5 +1,5 @@
 //! Checks that a server starts an election when its election timeout has passed, neither earlier nor much later
-//! (Followers.2, §5.2). The timeout counts from its last reason to wait.
+//! (Followers.2, §5.2). The timeout counts from the last event that should reset the timer: a reason to wait.
 //!
 //! The reasons to wait are: its start; a message from the leader of its term, even one that it
 //! refused because of a gap; a vote that it gave; its own candidacy. How long a deposed leader
@@ -37,8 +37,7 @@ const EARLY: Duration = Duration::from_millis(5);
 /// The tolerance for an election that starts too late, because a thread may wait to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(60);
 
-/// The watcher that reports an election that starts too early or too late after the server's timer should have been
-/// reset.
+/// A check that reports an election that starts before the server's election timeout has passed, or long after it.
 #[derive(Debug, Default)]
 pub struct ElectionTimeout {
     servers: ServerMap<ServerState>,
@@ -48,12 +47,13 @@ pub struct ElectionTimeout {
 
 #[derive(Debug, Default)]
 struct ServerState {
-    /// The latest events that should reset the server's election timer, in order. Of those that clearly precede any
-    /// decision to campaign now, only the last is kept. Empty if none is known.
+    /// The latest events that should reset the server's election timer, oldest first. Empty if none is known. Of the
+    /// events that surely came before any decision to campaign now, only the last is kept.
     reasons: VecDeque<Reason>,
     /// The last term in which the server has started an election.
     last_election: Term,
-    /// The term in which the server's last view shows it as a candidate, and the time since which it does.
+    /// The term in which the server is a candidate, according to its last published state, and the time when it became
+    /// one.
     shows: Option<(Term, Duration)>,
     /// True if the server publishes its state as views.
     is_shown: bool,
@@ -61,8 +61,8 @@ struct ServerState {
     deadline: Option<Instant>,
     /// The election deadline that the server had just before it became a candidate.
     due: Option<Instant>,
-    /// The time and the critical section of the server's last change of its election deadline, other than by becoming a
-    /// candidate.
+    /// When, and in which critical section, the server last changed its election deadline. Becoming a candidate does
+    /// not count.
     moved: Option<(Duration, Section)>,
     /// The time of the server's last RPC that is not in the paper. Its timer may have been reset as late as that.
     other_call: Duration,
@@ -212,8 +212,8 @@ impl ServerState {
         self.reasons.push_back(reason);
     }
 
-    /// Notes the term of a message. If the server publishes no views, a higher term may hide a candidacy, so its timer
-    /// may have been reset now.
+    /// Notes the term of a message that the server sends or receives. A server that publishes no state may have become
+    /// a candidate unseen just before a higher term arrived, so its timer may have been reset now.
     fn hears_of_a_term(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         if event.term() <= self.term {
             return;
@@ -320,7 +320,7 @@ mod tests {
         Moves(u64, Term),
         /// S0 receives a refused vote in this term.
         Answer(u64, Term),
-        /// S0 receives an AppendEntries of the first term, and replies with the second term.
+        /// S0 receives an AppendEntries and replies. The fields are the time, the request's term and the reply's term.
         Heard(u64, Term, Term),
         /// S0 refuses its vote to S2, a candidate in this term.
         Other(u64, Term),

@@ -61,8 +61,8 @@ impl FindingLog {
         labsim::environment::get()
     }
 
-    /// Returns the finding log of the current simulation. If there is none, installs a lenient one that copies its
-    /// warnings to `lines`, so that they are not lost.
+    /// Returns the current simulation's log of findings, and installs one if there is none. The new log ends the run on
+    /// no warning, and copies its warnings to `lines` so that they are not lost.
     pub(crate) fn installed_or_copying_to(lines: &Arc<Mutex<Vec<String>>>) -> Self {
         Self::installed().unwrap_or_else(|| {
             let log = Self { lines: Some(Arc::clone(lines)), ..Self::default() };
@@ -140,7 +140,8 @@ pub(crate) fn end_run(finding: Finding) {
     end_run_quietly(finding, &message);
 }
 
-/// Ends the run with a finding, as [`end_run`] does, but with another message for labsim and no event in the record.
+/// Ends the run with a finding, but unlike [`end_run`] writes no event to the event log. labsim gets `message` in place
+/// of the finding's text.
 pub(crate) fn end_run_quietly(finding: Finding, message: &str) {
     let broken = Violation::from(&finding);
     if let Some(log) = FindingLog::installed().filter(|_| !labsim::record::is_dying()) {

@@ -138,8 +138,8 @@ mod tests {
     use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
 
-    /// Lets S0 lead term 3 and send a heartbeat at each (millisecond, peer) in `sends`. Returns the time and the text
-    /// of the report of a missed heartbeat, if any.
+    /// Lets S0 lead term 3 and send heartbeats, and returns the time and text of any report of a missed one. Each pair
+    /// in `sends` is a heartbeat's time in milliseconds and its receiver.
     fn silence(sends: &[(u64, ServerId)], then: Option<View>) -> Option<(u64, String)> {
         let (mut cluster, mut watcher) = (Cluster::new(3), Heartbeats::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();

@@ -1,5 +1,4 @@
-//! Figure3.LeaderCompleteness (§5.4): an entry that is committed in a term is in the log of every
-//! leader of a later term.
+//! Checks that every leader has the entries committed in earlier terms (Figure3.LeaderCompleteness, §5.4).
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Records the history from which a timed-out wait is explained: who has led, what each leader has sent to each peer,
-//! and since when each server's indexes have not moved.
+//! Records a cluster's progress, so that a test's timeout can be explained. It keeps who has led, what each leader has
+//! sent to each peer, and since when each server's indexes have not moved.
 //!
 //! `diagnosis.rs` makes the explanation.
 
@@ -42,16 +42,16 @@ pub(super) struct Carrier {
     pub(super) is_answered: bool,
 }
 
-/// Indexes of a server, each with the moment since which it has had that value.
+/// A server's last, commit and applied log index, each with the time since which it is unchanged.
 #[derive(Default, Debug)]
 pub(super) struct Indexes {
     pub(super) last: (Index, Duration),
     pub(super) commit: (Index, Duration),
-    /// The last applied index, while it is below the commit index.
+    /// The last applied index and the time since which it is unchanged, or `None` if it has reached the commit index.
     pub(super) lagging: Option<(Index, Duration)>,
 }
 
-/// A series of AppendEntries of one term to a lagging follower, which either refused all of them or accepted all.
+/// A summary of consecutive AppendEntries of one term to a lagging follower, all of them refused or all accepted.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CatchUp {
     pub(super) term: Term,

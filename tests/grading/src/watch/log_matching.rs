@@ -1,5 +1,5 @@
-//! Figure3.LogMatching (§5.3): if two logs have an entry with the same index and term, they have
-//! the same command there, and the same entries before it.
+//! Checks Figure3.LogMatching (§5.3): if two logs have an entry with the same index and term, they have the same
+//! command there, and the same entries before it.
 //!
 //! Leaders show their logs by the entries that they send. So it is enough that for one index and
 //! term no two AppendEntries have different commands, or entries of different terms before it. For
@@ -106,8 +106,8 @@ mod tests {
         }
     }
 
-    /// Returns the watcher's message, if any, for `args` sent after a leader has sent `x` and `y` in term 1 and `z` in
-    /// term 2.
+    /// Returns the Log Matching violation's message, if any, when the request `args` is sent. Before that, a leader has
+    /// sent the commands `x` and `y` in term 1 and `z` in term 2.
     fn then(args: &AppendEntriesArgs) -> Option<String> {
         let mut watcher = LogMatching::default();
         let first = sends((0, 0), &[(1, "x"), (1, "y"), (2, "z")]);

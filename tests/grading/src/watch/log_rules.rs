@@ -1,5 +1,5 @@
-//! Checks that each change of a server's log is allowed, by AppendEntries.3 and .4, Leaders.2, InstallSnapshot.1, .6
-//! and .7, SnapshotMatches, and Figure3.LeaderAppendOnly (§5.3, §7).
+//! Checks that a server adds, keeps and removes log entries only as Raft allows (§5.3, §7). The rules are
+//! AppendEntries.3 and .4, Leaders.2, InstallSnapshot.1, .6 and .7, SnapshotMatches, and Figure3.LeaderAppendOnly.
 //!
 //! Entries are replaced by a leader's where the two differ, and nowhere else. New entries come from a leader, or are
 //! the leader's own. A leader's own log only ever grows. When a snapshot is installed, the entries after it stay if the
@@ -137,7 +137,7 @@ fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Du
     Ok(())
 }
 
-/// Reports a server's own snapshot whose last term differs from the term that its log had at that index.
+/// Reports a server that has made a snapshot whose last included term differs from the term of that entry in its log.
 fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
@@ -152,7 +152,8 @@ fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration
         .evidence([moment]))
 }
 
-/// Returns the term that the log had at a new snapshot's last index, if the snapshot has another term there.
+/// Detects a new snapshot whose last entry conflicts with the server's log, and returns the term that the log had at
+/// that index.
 fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
     let is_moved = diff.before.is_some() && view.base.index > diff.base_before.index;
     diff.was_at_base.filter(|was| is_moved && *was != view.base.term)
@@ -175,8 +176,8 @@ fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -
     Err(finding.subject(format!("{first} to {last}")).evidence([moment]))
 }
 
-/// Returns true if the request `open` conflicts with the removed entries, so that truncating the log at `first` is
-/// allowed.
+/// Returns true if the pending request `open` justifies truncating the log at `first`, by conflicting with a removed
+/// entry.
 fn allows(open: &PendingRequest, term: Term, first: Index, removed: &[Shown]) -> bool {
     let at = |index| item_after(removed, first - 1, index);
     match open.asked {
@@ -200,8 +201,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
     use raft_interface::EntryId;
 
-    /// Returns the rule that is broken, if any, when S1 with entries of terms 1, 1, 2, 2 receives `said` from S0 and
-    /// then publishes `after`.
+    /// Returns the rule that is broken, if any, when S1 receives the message `said` from S0 and then publishes the
+    /// state `after`. S1 starts with entries of terms 1, 1, 2, 2.
     fn judged(said: RaftMessage<'_>, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));

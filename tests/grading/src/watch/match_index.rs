@@ -1,5 +1,5 @@
-//! Checks that a leader's match index for a peer is no higher than the peer has confirmed in this term (Leaders.3,
-//! StaleReply, §5.3), and does not fall during the term (Monotone; Figure 2, matchIndex).
+//! Checks a leader's match index for each peer. It must be no higher than the peer has confirmed in this term
+//! (Leaders.3, StaleReply, §5.3), and must not fall during the term (Monotone; Figure 2, matchIndex).
 //!
 //! A leader may have learned in another way what is on a follower's disk. If the disk has the
 //! entries, the match index is no mistake, whatever the follower has confirmed.
@@ -84,8 +84,9 @@ mod tests {
     use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view};
 
-    /// Returns the rule that is broken, if any, when S0 publishes the match indexes `matched` in term 3. S1 has
-    /// confirmed index 2 in term 1, and S2 index 3 in term 3. `had_led` adds an earlier view of S0 in term 3.
+    /// Returns the rule that is broken, if any, when the leader S0 publishes the match indexes `matched` in term 3. S1
+    /// has confirmed index 2 in term 1, and S2 index 3 in term 3. If `had_led` is true, S0 has already published a
+    /// state as the leader of term 3.
     fn judged(matched: &[(raft_interface::ServerId, u64)], had_led: bool) -> Option<&'static str> {
         let mut cluster = Cluster::new(3);
         cluster.publish(&view(S0, 1, &[1, 1]).leads());

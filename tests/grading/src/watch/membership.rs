@@ -60,8 +60,8 @@ impl Watcher for Membership {
         self.check_due(model, moment)
     }
 
-    /// Checks the sender's configuration entries, since one that no test has requested becomes known only when it is
-    /// sent.
+    /// Checks a message's sender for newly appended configuration entries. An entry that the test has not requested can
+    /// be recognised only when it is sent.
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
@@ -107,8 +107,8 @@ fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed:
     }
 }
 
-/// Finds a new server that the joint configuration `step` makes a voter although it lacks the entry that began the
-/// change.
+/// Finds a new server that becomes a voter before it has caught up. Such a server is in the joint configuration `step`,
+/// but lacks the entry that began the change.
 fn newcomer_behind(
     model: &ClusterModel,
     me: ServerId,
@@ -141,7 +141,8 @@ fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result
         .evidence([moment]))
 }
 
-/// Checks that a candidate is a member or was one, since §6 expects removed servers to start elections.
+/// Checks that a candidate is or was a member of the cluster. Former members pass, since §6 expects removed servers to
+/// start elections.
 fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
     let View { server: me, term, .. } = *view;
     if model.configurations(me).any(|step| step.configuration.is_member(me.0)) {
@@ -159,8 +160,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, view};
     use crate::watch::{RaftMessage, servers_of};
 
-    /// Returns the rule that is broken, if any, when the leader S0 removes S2 and its log has these steps of the
-    /// change.
+    /// Returns the rule that is broken, if any, when the leader S0 removes S2. `steps` lists the configurations in its
+    /// log: 0 is catching up, 1 is joint, and 2 is final.
     fn judged(steps: &[usize], commit_index: Index) -> Option<&'static str> {
         let offered = Configuration::CatchingUp { old: servers_of(0..3), new: servers_of(0..2) };
         let all: Vec<_> = std::iter::successors(Some(offered), Configuration::next).collect();

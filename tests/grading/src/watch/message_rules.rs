@@ -1,5 +1,5 @@
-//! Checks that what a message implies about its sender is true, by Candidates.1, Candidates.3, Leaders.1 (§5.2),
-//! RequestVote.1, AppendEntries.1 (§5.1), RequestVote.2, and AppendEntries.2 to .4 (§5.3, §5.4.1).
+//! Checks that each message agrees with its sender's role, term and log. The rules are Candidates.1, Candidates.3,
+//! Leaders.1 (§5.2), RequestVote.1, AppendEntries.1 (§5.1), RequestVote.2, and AppendEntries.2 to .4 (§5.3, §5.4.1).
 //!
 //! A server that asks for votes is a candidate in that term, and one that sends entries leads it. By the time the
 //! message leaves this may have changed, but it was true when the message was made. And a server that replies the
@@ -43,7 +43,8 @@ impl Watcher for Replies {
     }
 }
 
-/// Reports a sender that acts in a role that it never had in that term, or that answers a leader and stays a candidate.
+/// Reports a message that needs a role that its sender never had in that term. Also reports a candidate that answers
+/// the leader of its term and stays a candidate.
 fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, term, server) = (event.from, event.term(), model.server(event.from));
     let Some(last_view) = server.last_view.filter(|_| event.leaves) else { return Ok(()) };
@@ -176,8 +177,8 @@ mod tests {
         Cluster, S0, S1, ViewExt, append, id, install, request_vote, rule_id, view, vote, yes,
     };
 
-    /// Returns the rule that is broken, if any, when S1 with entries of terms 1, 2 gets a request, publishes the logs
-    /// in `then`, and replies.
+    /// Returns the rule that is broken, if any, when S1 receives the request `asked` and sends the reply `answered`. S1
+    /// starts with entries of terms 1, 2, and publishes each log in `then` before it replies.
     fn judged(asked: RaftMessage<'_>, then: &[&[u64]], answered: RaftMessage<'_>) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 2]));
@@ -189,8 +190,8 @@ mod tests {
         terms(&cluster.model, &answer).and_then(|()| logs(&cluster.model, &answer)).err().and_then(rule_id)
     }
 
-    /// Returns the rule that is broken, if any, when S0 publishes the views `shown` and then sends `said` to S1 in
-    /// term 3.
+    /// Returns the rule that is broken, if any, when S0 publishes the states in `shown` and then sends the message
+    /// `said` to S1 in term 3.
     fn sends(shown: &[View], said: RaftMessage<'_>) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         for view in shown {

@@ -1,4 +1,5 @@
-//! The watchers, which check Raft's rules on every state that a server publishes, and on every message and disk sync.
+//! Checks Raft's rules on every state that a server publishes, and on every message and disk sync. Each check is called
+//! a watcher.
 //!
 //! A test that polls sees a few moments only. A watcher sees the end of each critical section, and
 //! stops the run at the first violation of safety. So the report is about the cause, and not about a
@@ -136,8 +137,8 @@ pub use crate::compat::Watcher;
 pub use crate::model::Log;
 pub(crate) use crate::model::quorum::servers_of;
 
-/// Adds the calling thread and the source line of its last critical section to a finding, unless other code is to
-/// blame.
+/// Blames a finding on the calling thread and the source line of its last critical section. A finding that has a
+/// location already, or is about something not done in time, stays unchanged.
 pub(crate) fn located(finding: Finding) -> Finding {
     if finding.is_omission || finding.place.is_some() {
         return finding;

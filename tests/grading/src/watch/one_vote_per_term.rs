@@ -1,5 +1,4 @@
-//! OneVotePerTerm (§5.2): a server votes for at most one candidate in a term,
-//! before and after a restart.
+//! Checks that a server votes for at most one candidate in a term, even across restarts (OneVotePerTerm, §5.2).
 //!
 //! If a server takes back a vote within its term, it could give that vote to another candidate:
 //! that alone breaks the promise. `persisted.rs` checks whether the vote survives a restart. A vote
@@ -20,8 +19,8 @@ use crate::check::{Code, Finding};
 #[derive(Debug, Default)]
 pub struct OneVotePerTerm {
     votes: BTreeMap<(ServerId, Term), Vote>,
-    /// For each server, the last vote that it has failed to clear on entering a new term. It counts as a vote only if
-    /// it is sent.
+    /// For each server, the last stale `voted_for` that it has failed to clear on entering a new term. It counts as a
+    /// vote in the new term only once a message carries it.
     left_over: ServerMap<(Term, ServerId)>,
 }
 
@@ -65,7 +64,8 @@ impl Watcher for OneVotePerTerm {
 }
 
 impl OneVotePerTerm {
-    /// Reports a server that has no vote in a term in which its previous view, `before`, had one.
+    /// Reports a server that withdraws its vote within a term: its previous state, `before`, had a vote, and the new
+    /// one has none.
     fn takes_back(
         &self,
         model: &ClusterModel,
@@ -114,8 +114,8 @@ impl OneVotePerTerm {
     }
 }
 
-/// Reports a server that keeps its old vote in a new term, in which that candidate has not asked for one. Such a server
-/// would refuse every other candidate.
+/// Reports a server that fails to clear `voted_for` in a new term, unless the same candidate has asked for votes again.
+/// Such a server would refuse every other candidate.
 ///
 /// # Errors
 ///
@@ -234,7 +234,7 @@ mod tests {
         assert_eq!(broken.rule, Some("OneVotePerTerm"), "it is a candidate in a term in which it voted for another");
     }
 
-    /// Shows that a vote kept into a new term is reported, unless that candidate has asked again or the vote is for the
+    /// Shows that a `voted_for` kept into a new term is reported, unless the same candidate has asked again or is the
     /// server itself.
     #[test]
     fn a_vote_is_not_taken_into_a_new_term_2a() {

@@ -1,4 +1,4 @@
-//! Summaries of the requests between servers, and the state of those that have arrived and are not answered yet.
+//! Tracks the requests that have reached a server and are not answered yet, and summarises their contents.
 //!
 //! A request is open from its arrival until its reply has left. The reply may describe the server
 //! at any moment in between, so the facts that held at some moment are kept.
@@ -30,15 +30,15 @@ pub struct PendingRequest {
     /// True if the request is an InstallSnapshot whose last entry the server already knew to be committed when it
     /// arrived.
     pub was_committed: bool,
-    /// True if the server's log allowed accepting the request at some moment: it had the `prev` entry, or was not more
-    /// up to date than the candidate's.
+    /// True if the server's log would have justified accepting the request at some moment while it was pending. That
+    /// is, it had the `prev` entry, or was not more up to date than the candidate's.
     pub could_accept: bool,
     /// True if the server had a reason to refuse the request at some moment. The reasons are: `prev` is missing or
     /// inside its snapshot, its log is more up to date than the candidate's, it is no follower in the request's term,
     /// or it has voted for another candidate in that term.
     pub could_refuse: bool,
-    /// The number of the first view in which the server's log had all of the request's entries, or the snapshot's last
-    /// entry.
+    /// The sequence number of the server's first published state whose log had all of the request's entries, or the
+    /// snapshot's last entry.
     pub had_last: Option<u64>,
 }
 
@@ -78,7 +78,8 @@ impl RequestSummary {
         }
     }
 
-    /// Returns the last entry that the reply `answer` to this request confirms its sender to have, if it confirms any.
+    /// Returns the last log entry that the reply `answer` to this request acknowledges, or `None` if it acknowledges
+    /// none.
     pub fn confirmed_by(&self, answer: &RaftMessage<'_>) -> Option<EntryId> {
         match (answer, self) {
             (RaftMessage::Appended(reply), Self::Append { last, .. }) if reply.success => Some(*last),

@@ -1,4 +1,4 @@
-//! Checks that the term, vote or entries that a message vouches for are on the sender's disk before it leaves
+//! Checks that a server saves its term, vote and entries to disk before it sends a message that relies on them
 //! (PersistedBeforePromised; Figure 2: "updated on stable storage before responding to RPCs").
 //!
 //! | message | promises |
@@ -40,7 +40,8 @@ struct Notes {
     vote: Option<(ServerId, Duration)>,
     /// The last entry that the server has acknowledged and no leader has since removed, and the time of that reply.
     entry: Option<(EntryId, Duration)>,
-    /// True if the server may have been truncating its log for a leader, or installing a snapshot, when it crashed.
+    /// True if the server may have been truncating its log at a leader's request, or installing a snapshot, when it
+    /// crashed.
     was_asked: bool,
 }
 
@@ -77,8 +78,8 @@ impl Promise {
     }
 }
 
-/// Describes what a server restarted from `disk` would have in place of `promise`, or returns `None` if it would have
-/// that state. `log` is the server's own log, used where the disk agrees with it.
+/// Checks whether `disk` holds the term, vote or entry in `promise`, and returns `None` if so. Otherwise it describes
+/// what a restarted server would have instead. `log` is the server's own log, used where the disk agrees with it.
 pub(super) fn lacks(disk: &OnDisk, log: &Log, promise: Promise) -> Option<String> {
     let OnDisk { term, voted_for, .. } = *disk;
     let is_kept = match promise {
@@ -102,8 +103,8 @@ impl Watcher for Persisted {
         notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
     }
 
-    /// Checks that a restarted server's first view has all that it vouched for before. Its first critical section may
-    /// already have removed entries at a leader's request, which is allowed.
+    /// Checks that a restarted server still has the term, vote and entries that its earlier messages vouched for. Its
+    /// first critical section may already have removed entries at a leader's request, which is allowed.
     fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         let notes = self.notes.or_default(view.server);
         let server = model.server(view.server);
@@ -188,7 +189,8 @@ impl Persisted {
         }
     }
 
-    /// Lowers the last acknowledged entry of a server after its log was truncated from `first` on.
+    /// Stops requiring a server to keep the entries that it has acknowledged from index `first` on, because its log was
+    /// truncated there.
     fn removed(&mut self, server: ServerId, first: Index, log: &Log) {
         let notes = self.notes.or_default(server);
         if let Some((_, since)) = notes.entry.filter(|(id, _)| id.index >= first) {
@@ -217,8 +219,8 @@ fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     last.map(|(index, entry)| EntryId { term: entry.term, index }).or((former.base.index > 0).then_some(former.base))
 }
 
-/// Returns true if a reply need not be backed by the disk, for example because another leader has had the entry removed
-/// since it was saved, which does no harm.
+/// Returns true if the state that a reply acknowledges need not be on disk. For example, a later leader may have made
+/// the server remove the saved entry, which does no harm.
 pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise: Promise) -> bool {
     let server = model.server(event.from);
     let Some(open) = model.open(event.from, event.call) else { return false };
@@ -264,8 +266,8 @@ mod tests {
         judged.err().and_then(|broken| broken.rule)
     }
 
-    /// Returns the rule that is broken, if any, when S1 receives `asked`, publishes `after` with or without a sync, and
-    /// sends `answered`.
+    /// Returns the rule that is broken, if any, when S1 receives the request `asked`, publishes the state `after`, and
+    /// sends the reply `answered`. It syncs its disk before publishing if `is_saved` is true.
     fn answers(
         asked: RaftMessage<'_>,
         after: &View,
@@ -392,7 +394,8 @@ mod tests {
             .unwrap();
     }
 
-    /// Returns the rule that is broken, if any, when S1 votes, acknowledges entries, restarts, and publishes `next`.
+    /// Returns the rule that is broken, if any, when S1 votes, acknowledges entries, and then restarts with the state
+    /// `next`.
     fn restarts(next: &View) -> Option<&'static str> {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 4, &[1, 1]).votes_for(S0));
@@ -425,8 +428,8 @@ mod tests {
         assert_eq!(restarts(&shifted), BROKEN, "another command of the same term");
     }
 
-    /// Shows that a leader may remove acknowledged entries before a restarted server's first view. The remaining
-    /// entries must survive the next restart.
+    /// Shows that a restarted server may drop acknowledged entries at a leader's request before it first publishes its
+    /// state. The remaining entries must survive the next restart.
     #[test]
     fn a_leader_may_remove_entries_right_after_a_restart_2c() {
         let begins = |is_asked: bool, lives: &[&View]| {

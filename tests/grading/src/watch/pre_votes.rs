@@ -109,8 +109,8 @@ impl PreVotes {
         self.postponed.extract_if(.., |request| request.from == server).collect()
     }
 
-    /// Marks a request as a pre-vote and returns a warning, if its term is above the sender's term `own`. No critical
-    /// section of the sender may be under way.
+    /// Marks a RequestVote as a pre-vote if its term is above the sender's own term, `own`, and then returns a warning.
+    /// No critical section of the sender may be under way.
     pub(super) fn unmask(&mut self, request: &Request, own: Term) -> Option<Finding> {
         let Request { at, call, from, to, ref args, section } = *request;
         (own < args.term).then(|| {

@@ -30,16 +30,19 @@ const LATELY: Duration = Duration::from_millis(200);
 pub struct Quorum {
     /// The servers that have voted for each candidate.
     votes: BTreeMap<(Term, ServerId), BTreeSet<ServerId>>,
-    /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each first did.
+    /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each vote first
+    /// arrived.
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
-    /// For each server, the term of its last election, and the voters whose votes of another term have arrived since.
+    /// For each server, the term of its last election, and the voters whose stale votes (for another term) have reached
+    /// it since.
     late: ServerMap<(Term, BTreeSet<ServerId>)>,
     /// The leaders that were checked, with their terms.
     leaders: BTreeSet<(Term, ServerId)>,
 }
 
 impl Watcher for Quorum {
-    /// Checks a server's votes as soon as its view shows it as the leader, which may be before it sends anything.
+    /// Checks that a server has a majority of votes as soon as its published state shows it as the leader. That may be
+    /// before it sends anything.
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
             self.judge(model, view.term, view.server, moment)?;
@@ -175,8 +178,9 @@ mod tests {
         watcher.hear(&model, &message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat)))
     }
 
-    /// Returns the watcher's message, if any, when the candidate S0 gets the votes of `voters` in term 3 at the given
-    /// milliseconds, publishes `then`, and publishes `last` one second after the election began.
+    /// Returns the report, if any, that the candidate S0 has ignored a majority of votes in term 3. Each pair in
+    /// `voters` is a voter and the millisecond at which its vote arrives. S0 next publishes the state `then`, and the
+    /// state `last` one second after the election began.
     fn goes_on(servers: u32, voters: &[(ServerId, u64)], then: &View, last: &View) -> Option<String> {
         let mut cluster = Cluster::new(servers);
         cluster.publish(&campaigns(3));

@@ -29,19 +29,19 @@ use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Serve
 use crate::check::{Code, Finding};
 use crate::student::{Start, student};
 
-/// In an ordinary run, one in this many vote requests, votes and acknowledgements of the chosen server is checked
-/// against its disk.
+/// The sampling rate for checking messages against the disk: one in this many. It applies to the vote requests, votes
+/// and acknowledgements of the one server that an ordinary run checks.
 const ONE_IN: u64 = 256;
-/// The budget of trial restarts in thorough mode, after which only some checks are made. A start from an almost empty
-/// disk costs 1.
+/// The budget for trial restarts from disk copies in a run that checks every message and sync. Once it is spent, only a
+/// sample is checked. A start from an almost empty disk costs 1.
 const THOROUGH_COST: u64 = 1000;
-/// The number of bytes on a disk whose reading costs as much as one more trial restart.
+/// The number of bytes on a disk that add 1 to the cost of a trial restart, which is charged against `THOROUGH_COST`.
 const BYTES_A_START: u64 = 1000;
 /// Once `THOROUGH_COST` is used up, one in this many messages and syncs is checked.
 const ONE_LATER: u64 = 32;
-/// An ordinary run checks one of the first 2^10 syncs, more likely an early one, and this is that exponent. One of the
-/// first few syncs that truncate a file is checked instead if it comes earlier, because log and snapshot must fit
-/// together then.
+/// The base-2 logarithm of the number of early disk syncs from which an ordinary run picks one to check. Earlier ones
+/// are more likely. One of the first few syncs that truncate a file is checked instead if it comes earlier, because log
+/// and snapshot must fit together then.
 const SYNCS_LOG2_MAX: u64 = 10;
 const TRIMS_MAX: u64 = 8;
 /// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
@@ -60,10 +60,12 @@ pub struct RecoveryCheck {
     cost: u64,
     /// The one server whose messages are checked against its disk in an ordinary run.
     chosen: Option<ServerId>,
-    /// A bit set of the kinds of the chosen server's messages that were checked at least once.
+    /// A bit set of the message kinds (vote request, vote, acknowledgements) already checked against the chosen
+    /// server's disk.
     seen: u8,
     count: u64,
-    /// The numbers of syncs, and of truncating syncs, still to skip before one is checked. `None` once that is done.
+    /// How many more syncs, and how many more truncating syncs, to skip before the disk is checked. `None` after that
+    /// check.
     sync_due: Option<(u64, u64)>,
     /// For each server, the version of its disk at the last trial restart, and the state that was recovered from it.
     cache: ServerMap<(u64, Arc<RecoveredState>)>,
@@ -185,7 +187,7 @@ impl RecoveryCheck {
         is_first || self.count.is_multiple_of(ONE_IN)
     }
 
-    /// Returns true if thorough mode makes the next check: always within the budget, and one in `ONE_LATER` after it.
+    /// Returns whether the budget allows another trial restart. Once it is spent, only one in `ONE_LATER` is allowed.
     fn is_affordable(&mut self) -> bool {
         self.count += 1;
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)

@@ -166,8 +166,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, install, no, request_vote, view, vote, yes};
     use raft_interface::{RequestVoteReply, RoleName};
 
-    /// Returns after how many refusals S1 is reported, if it refuses every AppendEntries with `prev`. S1 publishes
-    /// `shown`, and S0 sends the requests in term 3.
+    /// Returns how many AppendEntries S1 has to refuse before it is reported. S1 is in the state `shown`, and S0 sends
+    /// the requests in term 3, with `prev` as the entry before the new ones.
     fn refusals_of(prev: raft_interface::EntryId, shown: &View) -> Option<u32> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
         cluster.publish(shown);
@@ -229,8 +229,8 @@ mod tests {
         assert!(!judged("snnnn"), "it is installing a snapshot");
     }
 
-    /// Returns true if S1 is reported for refusing its vote to S0 and S2, `millis` ms after it heard from a leader. S1
-    /// has published `shown`.
+    /// Returns true if S1 is reported for refusing its vote to S0 and S2. S1 is in the state `shown`, and the
+    /// candidates ask `millis` ms after it heard from a leader.
     fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(3), Refusals::default());
         cluster.publish(shown);

@@ -21,8 +21,8 @@ use crate::check::{Code, Finding};
 /// a heartbeat interval, so a leader whose followers answer has heard from them.
 const QUIET: Duration = Duration::from_millis(125);
 
-/// How long a reply may wait before the leader handles it. A refusal counts as handled at once, because it may be the
-/// reason why the leader steps down.
+/// How long a leader may take to notice a reply that has arrived. A refusal counts as noticed at once, because it may
+/// be the reason why the leader steps down.
 const UNNOTICED: Duration = Duration::from_millis(10);
 
 /// The watcher that reports a leader that steps down without a reason.
@@ -35,7 +35,7 @@ pub(super) struct RoleTransitions {
 struct Heard {
     /// When the server was last elected.
     since: Duration,
-    /// For each peer: the time of its last reply, and of the last reply before it that the leader has surely handled.
+    /// When each peer's last reply arrived, and when the last one arrived that the leader has surely handled.
     answers: ServerMap<(Duration, Option<Duration>)>,
     /// The highest term in any message that the server has received.
     term: Term,
@@ -117,8 +117,8 @@ mod tests {
 
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};
 
-    /// Returns the rule that S0, the leader of term 3 among three servers, breaks by publishing `then`. `answered`
-    /// gives the delay (ms) and the term of a refusal by S1. S0 publishes `later` ms after that.
+    /// Returns the rule that the leader S0 breaks by changing to the state `then`. S0 leads term 3 among three servers.
+    /// `answered` gives the delay (ms) and the term of a refusal by S1, and the change comes `later` ms after that.
     fn judged(answered: Option<(u64, Term)>, later: u64, then: &View) -> Option<&'static str> {
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();

@@ -25,8 +25,8 @@ const CALL: Duration = Duration::from_secs(8);
 /// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
 pub struct SendDeadline {
-    /// The elections and new entries that leaders have yet to announce. Of a leader's commands, one is tracked at a
-    /// time.
+    /// The election wins and new entries that leaders have yet to send to their peers. Only one command of each leader
+    /// is tracked at a time.
     due: Vec<News>,
     /// The earliest time at which an item of `due` can be overdue.
     next_check: Duration,
@@ -42,7 +42,7 @@ struct News {
     leader: ServerId,
     term: Term,
     since: Duration,
-    /// When the leader last appended to these unsent entries.
+    /// When the leader last added an entry to those that it has yet to send.
     grown: Duration,
     /// The index of the first new entry, or `None` if the leader has to announce its election.
     entry: Option<Index>,
@@ -71,7 +71,7 @@ struct Sent {
 }
 
 impl Watcher for SendDeadline {
-    /// Forgets what a crashed server had to send, whatever its threads may still publish.
+    /// Forgets what a crashed server still had to send, even if its threads go on publishing its state.
     fn crashes(&mut self, server: ServerId) {
         self.due.retain(|news| news.leader != server);
         self.ends.remove(server);

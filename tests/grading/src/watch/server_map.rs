@@ -1,4 +1,4 @@
-//! A map from servers, or pairs of servers, to values.
+//! Maps servers, or pairs of servers, to values, with an array for fast lookup.
 //!
 //! Watchers look up a server several times for each event. An array does that faster than a `BTreeMap`, and takes much
 //! less time to compile.

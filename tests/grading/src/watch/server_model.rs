@@ -1,4 +1,4 @@
-//! The known state of one server: its last view, the possible contents of its disk, and its open requests.
+//! Models one server for the checks: its last published state, what its disk may hold, and its unanswered requests.
 //!
 //! `cluster_model.rs` updates it with each event.
 
@@ -17,11 +17,11 @@ use super::{Log, OnDisk, PendingRequest, RequestSummary};
 pub struct Server {
     /// The state that the server published last, or `None` if it has published nothing yet.
     pub last_view: Option<LastView>,
-    /// The server's log in its last view.
+    /// The server's log, as it last published it.
     pub log: Log,
-    /// The server's next and match index for each peer, in its last view.
+    /// The next and match index for each peer, as the server last published them.
     pub progress: Vec<PeerProgress>,
-    /// The server's election timer in its last view. None if it has never shown one, `Some(None)` if the timer is off.
+    /// The election deadline that the server last published. `None` if it never has, `Some(None)` if the timer is off.
     pub timer: Option<Option<Instant>>,
     /// What the server's disk may contain.
     pub disk: OnDisk,
@@ -31,10 +31,10 @@ pub struct Server {
     pub snapshots_made: u64,
     /// How many views (reports of its state) the server has published since its last start.
     pub views: u64,
-    /// True if the disk was written and synced after the server's last view. That happened in the current critical
-    /// section, whose other changes are not published yet.
+    /// True if the disk was written and synced after the server last published its state. That happened in the current
+    /// critical section, whose other changes are not published yet.
     pub is_synced: bool,
-    /// True if the writes that the last sync covered have shortened a file.
+    /// True if the server's last disk sync included a write that shortened a file.
     pub has_trimmed: bool,
     /// The order of the server's disk writes, relative to its syncs and its published views.
     pub(super) written: Written,
@@ -54,11 +54,11 @@ pub struct Server {
     pub answers: BTreeMap<ServerId, (Term, bool)>,
     /// The highest index that each peer has confirmed to this server, by the term of the request.
     pub(super) confirmed: BTreeMap<(Term, ServerId), Index>,
-    /// The last index of the latest snapshot that each peer has replied to but not stored, by the term of the request.
+    /// The last index of the latest snapshot that a peer has acknowledged without storing it, by request term and peer.
     pub(super) unstored: BTreeMap<(Term, ServerId), Index>,
     /// The highest commit index that the server has published.
     pub(super) highest_commit: Index,
-    /// The last index of the snapshot that the server had in its first view after the start.
+    /// The last index of the snapshot in the first state that the server published after its start.
     pub(super) first_base: Index,
     /// The cluster configuration that the server last read from a snapshot, with that snapshot's last index.
     pub(super) base_configuration: Option<(Index, Configuration)>,
@@ -66,16 +66,16 @@ pub struct Server {
     pub(super) sections: Sections,
 }
 
-/// Flags that order a server's disk writes relative to its syncs and views. The order matters, because one thread may
-/// write first and publish afterwards, while another thread syncs in between.
+/// Flags that tell in which order a server wrote to disk, synced, and published its state. The order matters, because
+/// one thread may write first and publish afterwards, while another thread syncs in between.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Written {
     pub(super) since_sync: bool,
     /// A file has become shorter since the last sync.
     pub(super) trims: bool,
-    /// True if the disk was written after the last view that changed persistent state.
+    /// True if the disk was written after the server last published a change of its persistent state.
     pub(super) since_change: bool,
-    /// True if the disk was written between the last two views that changed persistent state.
+    /// True if the disk was written between the last two published changes of the server's persistent state.
     pub(super) before_change: bool,
 }
 
@@ -83,7 +83,7 @@ pub(super) struct Written {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are those of `View`")]
 pub struct LastView {
-    /// When the server published the view.
+    /// When the server published this state.
     pub at: Duration,
     pub term: Term,
     pub role: RoleName,
@@ -95,9 +95,9 @@ pub struct LastView {
 /// The difference between the state that a server has just published and its previous one.
 #[derive(Clone, Default, Debug)]
 pub struct ViewDiff {
-    /// The server's previous view, or `None` if this is the first one since its last start.
+    /// The state that the server published before, or `None` if this is the first one since its last start.
     pub before: Option<LastView>,
-    /// The last entry of the server's snapshot in the previous view.
+    /// The last entry of the server's snapshot in the previously published state.
     pub base_before: EntryId,
     /// The entries that were removed from the log, other than by compaction, and the index of the first one.
     pub removed: Option<(Index, Vec<Shown>)>,
@@ -105,7 +105,7 @@ pub struct ViewDiff {
     pub was_at_base: Option<Term>,
     /// The index of the last entry that is in both the previous log and the new one.
     pub kept_to: Index,
-    /// The server's next and match index for each peer, in the previous view.
+    /// The server's next and match index for each peer, in the previously published state.
     pub progress_before: Vec<PeerProgress>,
 }
 
@@ -115,7 +115,7 @@ impl LastView {
         Self { at, term, role, voted_for, commit_index, last_applied }
     }
 
-    /// True if the server leads that term.
+    /// Returns true if the server is the leader of `term`.
     pub fn leads(&self, term: Term) -> bool {
         (self.role, self.term) == (RoleName::Leader, term)
     }

@@ -12,7 +12,7 @@ use super::LastView;
 /// The place where a critical section began.
 pub(super) type Section = Option<&'static Location<'static>>;
 
-/// The last critical sections of one server that have changed each part of its state.
+/// For each part of a server's state, the source line of the critical section that last changed it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sections {
     /// The critical section that last changed the role or the term.
@@ -28,7 +28,7 @@ pub(super) struct Sections {
     pub(super) timer_set_at: Duration,
     /// The critical section that handled the last reply with a higher term.
     pub(super) higher_reply: Section,
-    /// The thread that has received a reply with a higher term, and has not published a view since.
+    /// The thread that has received a reply with a higher term, and has not published the server's state since.
     receiver: Option<ThreadId>,
 }
 

@@ -65,7 +65,7 @@ impl Watcher for StepDown {
         Ok(())
     }
 
-    /// Expects a candidate or leader that has not voted for itself to become a follower soon. Such a server has kept
+    /// Starts a deadline for stepping down if a candidate or leader has not voted for itself. Such a server has kept
     /// the role of an earlier term when it learned of a new one.
     fn observe(
         &mut self,
@@ -132,8 +132,8 @@ mod tests {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }
     }
 
-    /// Returns the message that is reported after `millis` ms of this scenario: S0 publishes `first`, sends `asked`,
-    /// publishes `then`, receives `answer` in term 7, and publishes `last`.
+    /// Returns the error that the watcher reports `millis` ms after S0 got a reply of term 7, if any. S0 publishes
+    /// `first`, sends `asked`, publishes `then`, receives `answer`, and publishes `last`.
     fn judged(
         asked: RaftMessage<'_>,
         [first, then, last]: [View; 3],

@@ -81,7 +81,8 @@ impl Rising {
         }
     }
 
-    /// Returns the highest term that was seen more than `late` before `moment`, and when it was seen.
+    /// Returns the highest term that has been known for longer than the allowed delay `late`, and when it was first
+    /// seen.
     fn settled(&self, moment: Duration, late: Duration) -> (Term, Duration) {
         if self.highest.1 + late < moment { self.highest } else { self.before }
     }
@@ -94,15 +95,15 @@ fn late(model: &ClusterModel) -> Duration {
 }
 
 impl Watcher for Terms {
-    /// Forgets the terms that a restarted server has received, which it may not have saved, and keeps those that it has
-    /// sent. The server may ignore candidates for a while, as it may have heard from a leader just before the crash.
-    /// That makes lease reads safe.
+    /// Forgets the terms that a restarted server had received, since it may not have saved them. The terms that it has
+    /// sent still count. It may also ignore candidates for a while, as it may have heard from a leader just before the
+    /// crash. That makes lease reads safe.
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         let terms = self.servers.or_default(server);
         *terms = ServerTerms { sent: terms.sent, leader: Some(moment), ..ServerTerms::default() };
     }
 
-    /// Notes that a server is the leader as soon as its view says so, because it may not have sent anything yet.
+    /// Notes that a server is the leader as soon as it publishes that role, because it may not have sent anything yet.
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -259,7 +260,7 @@ mod tests {
         }
     }
 
-    /// Terms that were sent bind the server after a restart, and terms that were only received do not.
+    /// After a restart, a server may not fall below a term that it has sent, but may forget one that it only received.
     #[test]
     fn a_sent_term_survives_a_restart_2a() {
         let hears = |messages: [(bool, MessageEvent<'_>); 3]| {

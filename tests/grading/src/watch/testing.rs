@@ -1,4 +1,4 @@
-//! Helpers for the watchers' unit tests: a scripted cluster, and builders of views and messages.
+//! Gives the watchers' unit tests a scripted cluster, and builders of server states (`View`) and messages.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub(super) fn id(term: Term, index: Index) -> EntryId {
     EntryId { term, index }
 }
 
-/// The view of a server that has just started.
+/// Returns the state that a server publishes when it has just started.
 pub(super) fn view_of(server: u32) -> View {
     View {
         server: ServerId(server),
@@ -42,7 +42,7 @@ pub(super) fn view_of(server: u32) -> View {
     }
 }
 
-/// The view of a follower that has committed nothing, and whose log has entries of these terms.
+/// Returns the state of a follower that has committed nothing. `log` gives the term of each of its entries.
 pub(super) fn view(server: ServerId, term: Term, log: &[Term]) -> View {
     View {
         last: id(log.last().copied().unwrap_or(0), log.len() as Index),
@@ -97,7 +97,8 @@ impl ViewExt for View {
     }
 }
 
-/// Removes from a view with a whole log the entries that `server` has published before, as a real server does.
+/// Returns a copy of `view` without the log entries that `server` has published before. A real server also publishes
+/// only its changes.
 pub(super) fn with_changes_only(server: &Server, view: &View) -> View {
     let is_new =
         |(index, entry): &(Index, &Shown)| server.last_view.is_none() || server.log.at(*index) != Some(**entry);
@@ -124,8 +125,8 @@ impl Cluster {
         cluster
     }
 
-    /// Advances the clock by 1 ms and publishes `view`, which has the whole log. Entries that are already known are
-    /// left out.
+    /// Advances the clock by 1 ms, and tells the model a server's new state. `view` has the whole log, of which only
+    /// the changed entries are passed on.
     pub(super) fn publish(&mut self, view: &View) -> ViewDiff {
         self.moment += Duration::from_millis(1);
         self.model.take(self.moment, &with_changes_only(self.model.server(view.server), view))
@@ -137,13 +138,13 @@ impl Cluster {
         self.model.synced(server);
     }
 
-    /// Publishes a view, after the server's disk was synced in that critical section.
+    /// Syncs a server's disk and then publishes its state, as one critical section would.
     pub(super) fn save(&mut self, view: &View) -> ViewDiff {
         self.sync(view.server);
         self.publish(view)
     }
 
-    /// Publishes a view, and lets a watcher judge it.
+    /// Publishes a server's state, and lets `watcher` check it.
     pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Violation> {
         let diff = self.publish(view);
         watcher.observe(&self.model, &diff, view, self.moment)
@@ -189,7 +190,7 @@ pub(super) fn message_event(from: u32, to: u32, leaves: bool, said: RaftMessage<
     MessageEvent { at: Duration::ZERO, call: 1, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
 }
 
-/// Lets a watcher judge a single view, with nothing else known about the server.
+/// Lets `watcher` check one published state, with nothing else known about the server.
 pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Violation> {
     watcher.observe(&ClusterModel::new(9), &ViewDiff::default(), view, moment)
 }

@@ -21,7 +21,7 @@ pub fn waiting(server: ServerId) -> Vec<String> {
     of_raft(NodeId(server.0)).map(|thread| thread.to_string()).collect()
 }
 
-/// Lists a server's blocked Raft threads as notes for a finding, except those that only wait for a lock.
+/// Lists a server's blocked Raft threads as lines for a failure report. Those that only wait for a lock are left out.
 pub(crate) fn notes(node: NodeId) -> Vec<String> {
     let mut lines =
         of_raft(node).filter(|thread| thread.reason != WaitReason::Lock).map(|thread| format!("  {thread}")).peekable();

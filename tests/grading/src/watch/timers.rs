@@ -1,5 +1,5 @@
-//! Reports a follower or candidate that starts no election although it hears from no leader and grants no vote:
-//! Followers.2 and Candidates.4 (§5.2).
+//! Reports a follower or candidate whose election is overdue: Followers.2 and Candidates.4 (§5.2). It is overdue if the
+//! server hears from no leader, grants no vote, and still starts no election.
 //!
 //! The classic mistake: a leader switches its election timer off, and does not set it again when it
 //! steps down. This goes unnoticed while there is another leader. Once there is none, this server
@@ -166,8 +166,8 @@ mod tests {
         View { role: RoleName::Candidate, ..view(S1, term, &[]) }.votes_for(S1)
     }
 
-    /// Returns what is reported after S1 has been silent for `millis` ms. Before that, S1 publishes `shown` (from 300
-    /// ms on, 1 ms apart) and handles the call `last`.
+    /// Returns the violation, if any, that is reported after S1 has been silent for `millis` ms. Before that, S1
+    /// publishes the states `shown` (from 300 ms on, 1 ms apart) and handles `last`, a request and its reply.
     fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Violation> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Timers::default());
         watcher.begin_life(&cluster.model, S1, cluster.moment);

@@ -37,7 +37,7 @@ pub(crate) trait Watcher: Debug + Send {
     /// Called when a server starts or restarts. `model` still describes the server as it was before.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// Called when a server publishes its first view after a start. `model` still has the log from before the restart.
+    /// Called when a server first publishes its state after a start. `model` still has the log from before the restart.
     fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
@@ -47,8 +47,8 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Called when a server publishes a view that is unchanged, except perhaps for its election deadline. Most critical
-    /// sections do so.
+    /// Called when a server publishes the same state again, as most critical sections do. Only its election deadline
+    /// may differ.
     #[inline]
     fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Finding> {
         self.check_due(model, moment)

@@ -86,7 +86,7 @@ fn each_logger_is_understood() {
     }
 }
 
-/// Log lines of other writers are ignored, and so is a final result that repeats operations.
+/// The reader ignores log lines that are no operations, and a final summary that repeats operations.
 #[test]
 fn other_lines_of_a_log_are_ignored() {
     let text = "INFO  jepsen.core - Worker 0 starting\n\
@@ -213,7 +213,7 @@ fn keys_are_fields_or_halves_of_pairs() {
     assert_eq!(describe("0 :invoke :acquire [:a nil]\n0 :ok :acquire [:a 17]\n"), "0: Acquire() of key :a Done");
 }
 
-/// Pairs are plain values, not `[key value]`, if any value is no pair or a compare-and-set has no key.
+/// A pair is not read as key and value if another value is no pair, or if a compare-and-set has no key.
 #[test]
 fn pairs_may_be_values() {
     for (text, expected) in [

@@ -1,4 +1,4 @@
-//! Tests of the readers: each form by example, the errors for wrong files, and random histories.
+//! Tests the history reader with an example of each format, with malformed files, and with random histories.
 
 mod errors;
 mod forms;

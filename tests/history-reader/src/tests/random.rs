@@ -210,7 +210,7 @@ fn a_damaged_file_causes_no_panic() {
     assert!(FILES.iter().all(|file| read(file, true).is_ok()));
 }
 
-/// A record of an older version is read, unless it has dropped events or has abbreviated a long value.
+/// A run saved in an older format is read, unless the file lacks events or abbreviates a long value.
 #[test]
 fn older_records_are_read_as_far_as_they_go() {
     let record = |dropped: u32, what: &str| {
@@ -278,7 +278,7 @@ fn no_operation_is_skipped() {
     assert!(read(&other, false).expect_err("two forms").to_string().starts_with("line 1: expected PROCESS :TYPE"));
 }
 
-/// A truncated record is refused, because checking a part of a run proves little about the whole.
+/// A saved run whose file is cut off is refused, because checking a part of a run proves little about the whole.
 #[test]
 fn a_record_that_is_cut_off_is_refused() {
     let header = r#"{"version":1,"fingerprint":"d5","rerun":"cargo lab replay a --seed 5","dropped":0,"events":4}"#;
@@ -298,7 +298,7 @@ fn a_record_that_is_cut_off_is_refused() {
     assert!(read(&twice, true).expect_err("they are two").to_string().starts_with("line 6: another record begins"));
 }
 
-/// A result that does not fit its call, as in a record that was edited by hand, is refused.
+/// A saved run is refused if a result does not fit its call, as may happen in a file that was edited by hand.
 #[test]
 fn a_result_that_does_not_fit_its_call_is_refused() {
     for (call, outcome, at, message) in [

@@ -31,7 +31,7 @@ impl Request {
     }
 
     /// Returns the arguments with which `package` must run the lab tests, or `None` if it has none to run. `selected`
-    /// lists the packages that cargo is testing, of which only one runs each lab test.
+    /// lists the packages that cargo is testing; each lab test is run by only one of them.
     ///
     /// # Errors
     ///

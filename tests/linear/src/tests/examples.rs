@@ -192,7 +192,7 @@ fn a_missing_initial_value_is_found() {
     assert_eq!(found(&["0 0..1 write 1"]), None);
 }
 
-/// At equal moments, a client's own calls follow each other, and those of others overlap.
+/// If a call begins at the very time of a return, it comes later if the same client made both. Otherwise they overlap.
 #[test]
 fn a_clients_next_call_comes_after_its_last() {
     passes(&["0 0..1 put k a", "1 1..2 get k -> \"\""]);
@@ -434,7 +434,7 @@ fn other() {
     );
 }
 
-/// Of two equal writes, one that had not begun is not mistaken for the other.
+/// A write that begins after a read cannot explain it, even if an earlier write had the same value.
 #[test]
 fn equal_writes_are_distinguished() {
     let lines = ["0 0..? write 1", "1 1..2 read -> 1", "1 3..4 write 2", "1 5..6 read -> 1"];

@@ -1,4 +1,4 @@
-//! Tests of the checker: against a search of all orders, with histories written by hand, and at its limits.
+//! Tests the linearizability checker against a brute-force search, on hand-written histories, and at its limits.
 
 mod brute_force;
 mod examples;

@@ -134,8 +134,8 @@ fn carried_out(plan: &[Planned], initial: &str) -> Vec<Operation> {
     history
 }
 
-/// Asserts that a reported violation is right: the history is linearizable before its return, by its prefix, and not
-/// after.
+/// Asserts that a reported violation is real. The history must be linearizable, in the reported order, up to the
+/// offending return, and not once that return is included.
 fn assert_proven(history: &[Operation], breach: &Breach, initial: &str) {
     let of_key: Vec<usize> =
         (0..history.len()).filter(|index| history[*index].call.key() == breach.key.as_ref()).collect();
@@ -175,7 +175,8 @@ fn assert_proven(history: &[Operation], breach: &Breach, initial: &str) {
     }
 }
 
-/// Asserts that both checkers agree on random histories of `model`, whose objects start with either of `initial`.
+/// Asserts that the real and the brute-force checker agree on random histories of `model`. The objects start with
+/// either value in `initial`.
 fn agrees(model: Model, initial: [&'static str; 2]) {
     let cases = std::env::var("LINEAR_CASES").map_or(CASES, |cases| cases.parse().expect("LINEAR_CASES is a number"));
     let (broken, right) = (Cell::new(0), Cell::new(0));

@@ -1,4 +1,4 @@
-//! Prints which run was in progress if the `cargo test` process dies, and nothing otherwise.
+//! Prints which test and seed were running if the `cargo test` process dies.
 //!
 //! A process that is killed cannot print. So a shell beside it reads the name of each run from a pipe, and prints the
 //! last name when the pipe closes. A test that comes to its end kills the shell before that.

@@ -1,4 +1,4 @@
-//! Runs a lab test as a `#[test]` in this process, with its saved `.run` files and a few seeds.
+//! Runs a lab test as a `#[test]` in this process: first its saved runs (`.run` files), then a few seeds.
 //!
 //! Boundary: reads the `LAB_` variables, makes runs through `run`, and prints them through `report`.
 
@@ -26,8 +26,8 @@ use crate::worker;
 /// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
-/// How long to wait for the lock on standard output after a run, before it counts as held for ever. The time is long
-/// because other tests print too, and the machine may be busy.
+/// How long to wait for the lock on standard output after a run, before assuming that the run holds it for ever. The
+/// time is long because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs a lab test as a `#[test]`: under a few seeds, in this process.
@@ -45,7 +45,7 @@ pub fn cargo_test(name: &str) {
     );
 }
 
-/// Runs a test of your own as a `#[test]`, with the variables and reports of [`cargo_test`].
+/// Runs a test of your own as a `#[test]`, with the same `LAB_` environment variables and reports as [`cargo_test`].
 pub fn cargo_test_of(test: &'static LabTest) {
     let registry = Registry { parts: &[], tests: vec![test] };
     if std::env::var_os(AS_WORKER).is_some() {
@@ -75,8 +75,8 @@ pub fn cargo_test_of(test: &'static LabTest) {
     }
 }
 
-/// Executes the runs that the `LAB_` variables select, and returns the first that fails. A bad variable or file is an
-/// `Err`.
+/// Executes the runs that the `LAB_` environment variables select, and returns the report of the first that fails.
+/// Returns `Err` for an invalid variable or `.run` file.
 fn first_failure(
     test: &'static LabTest,
     registry: &Registry,
@@ -136,7 +136,7 @@ fn chosen_seeds() -> Result<SeedRange, String> {
     }
 }
 
-/// Returns the scenario in `LAB_ONLY`, or the whole test.
+/// Returns what to run of `test`: the one numbered scenario that `LAB_ONLY` selects, or else the whole test.
 fn chosen_case(test: &'static LabTest) -> Result<TestCase, String> {
     let number = |value: String| value.trim().parse().map_err(|_| format!("`{value}` is not a number"));
     let scenario = variable("LAB_ONLY").map(number).transpose();
@@ -154,7 +154,8 @@ fn print_new_warnings(report: &Report) {
     }
 }
 
-/// Shrinks a failed run for its report. If that is off or not possible, repeats the run with event recording.
+/// Reduces a failed run to a smaller one that still fails, for its report. If shrinking is off or not possible, repeats
+/// the run with event recording.
 ///
 /// This very `#[test]` runs the trials in another process. So their output is not shown, they stop at no breakpoint,
 /// and a trial that dies harms no other test. The test runner names each thread after its test.

@@ -7,14 +7,14 @@ use std::process::{Command, ExitCode};
 
 use clap::Arg;
 
-/// The names and descriptions of the commands `bugs` and `starter`.
+/// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`.
 pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("bugs", "Put known bugs into a copy of the solution, and see what finds them"),
     ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
 ];
 
-/// The names and descriptions of all commands of `tests/course`. [`COURSE_VERBS`] cannot grow, because its length is a
-/// part of its public type.
+/// The names and help texts of all maintainers' subcommands, which `tests/course` implements. They are not all in
+/// [`COURSE_VERBS`], because that array's length is a part of its public type.
 pub(super) const VERBS: [(&str, &str); 3] = [
     COURSE_VERBS[0],
     ("habits", "Put harmless habits into programs like those of students, and see what they cost"),

@@ -25,7 +25,8 @@ const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `c
 #[command(override_usage = "cargo lab diff [TEST] A B\n       cargo lab diff FILE.run")]
 pub(super) struct Diff {
     /// The runs to compare: seeds, .run files, or files that --ndjson has written. A seed belongs to TEST, or else to
-    /// the other run's test. One .run file alone is compared with the passing run that lacks one of its decisions
+    /// the other run's test. A single .run file is compared with a run that passes because it lacks one of the file's
+    /// decisions, such as a fault
     #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
     words: Vec<String>,
     #[command(flatten)]
@@ -38,7 +39,7 @@ struct Side {
     /// The heading that names the run and says whether it passed.
     title: String,
     record: Record,
-    /// True if the run's record was read from a file that ends before the run did.
+    /// True if the run's events were read from a file that ends before the run did.
     is_cut: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Implements `lab explain`, which prints the documentation of a rule or of a finding's code.
+//! Implements `lab explain`, which prints the documentation of a rule, or of an error or warning code.
 
 use std::process::ExitCode;
 
@@ -49,7 +49,7 @@ fn explained(words: &[String]) -> Result<String, String> {
     Ok(found.join("\n"))
 }
 
-/// Formats a rule's documentation, followed by the codes of the findings that belong to it.
+/// Formats a rule's documentation, followed by the error and warning codes that belong to the rule.
 fn rule_text(rule: Rule) -> String {
     let text = sections().find(|(id, _)| *id == rule.id()).map_or("", |(_, text)| text);
     let codes = Code::ALL.iter().filter(|code| code.rule() == Some(rule));
@@ -57,7 +57,7 @@ fn rule_text(rule: Rule) -> String {
     format!("{rule}\n\n{text}\n{}{codes}", if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" })
 }
 
-/// Formats the explanation of a finding's code: its class, the reason for that class, and its rule.
+/// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.
 fn code_text(code: Code) -> String {
     let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
@@ -78,8 +78,8 @@ mod tests {
         explained(&[word.to_owned()])
     }
 
-    /// The rules page lists every rule in the order of the source, and begins each with the sentence that reports
-    /// quote.
+    /// The document that explains the rules lists all of them in source order, and begins each with the sentence that
+    /// reports quote.
     #[test]
     fn the_page_has_each_rule() {
         let rules: Vec<&str> = sections().map(|(rule, _)| rule).collect();

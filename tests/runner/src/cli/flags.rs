@@ -20,8 +20,8 @@ impl StrictFlag {
         self.or_recorded(Strictness::Lenient)
     }
 
-    /// Returns the strictness that `--strict` sets, or else `recorded` unless that is lenient, or else that of
-    /// `LAB_STRICT`.
+    /// Returns which warnings fail a saved run. `--strict` decides first, then the setting `recorded` with the run
+    /// unless it is lenient, then `LAB_STRICT`.
     pub(super) fn or_recorded(self, recorded: Strictness) -> Result<Strictness, String> {
         let recorded = Some(recorded).filter(|recorded| *recorded != Strictness::Lenient);
         self.strict.or(recorded).map_or_else(strictness::from_environment, Ok)

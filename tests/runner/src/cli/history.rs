@@ -116,8 +116,8 @@ impl History {
         Ok(ExitCode::from(worst.unwrap_or(LINEARIZABLE)))
     }
 
-    /// Checks one history file, prints the verdict, and returns its exit code. An error's text is to follow the file's
-    /// name.
+    /// Checks one history file, prints the verdict, and returns its exit code. The caller puts the file's name in front
+    /// of an error.
     fn judge(&self, file: &Path, initial: Option<Arc<str>>) -> Result<u8, String> {
         let bytes = input::read(file)?;
         let started = Instant::now(); // Whoever pipes a history may take long.

@@ -1,4 +1,4 @@
-//! `lab list`: the parts, their tests, and their points.
+//! Implements `lab list`, which prints the lab parts with their tests and points.
 
 use std::process::ExitCode;
 
@@ -8,7 +8,7 @@ use super::print;
 use crate::report;
 use grading::suites::Registry;
 
-/// List the parts, their tests and their points.
+/// List the lab parts, their tests and their points.
 #[derive(Args)]
 pub(super) struct List {
     /// Print one JSON object a line: part, test, title, points

@@ -1,10 +1,10 @@
-//! Tells users who give a part name from MIT's current course, such as `3c`, what that part is called here.
+//! Translates the name of a lab part in MIT's current course, such as `3c`, to its name in Raftlab.
 //!
 //! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. The
 //! table of all years is in `raft/docs/interface.md`.
 
-/// Returns a hint that maps MIT's part `name` to its equivalent here, if it is known. `parts` are this workspace's
-/// parts.
+/// Returns a hint that tells what MIT's lab part `name` is called in Raftlab, if it is known. `parts` are the lab parts
+/// of this workspace.
 pub(super) fn hint(name: &str, parts: &[&str]) -> Option<String> {
     let (is, here) = match name {
         "3c" => ("persistence, in the course since 2024", "2c"),
@@ -41,7 +41,7 @@ mod tests {
         assert_eq!(hint("2c"), None);
     }
 
-    /// No part name of this workspace gets a hint that redirects it to another part.
+    /// No lab part of this workspace is mistaken for one of MIT's current names and redirected to another part.
     #[test]
     fn no_part_of_this_workspace_is_renamed() {
         assert!(Registry::labs().parts.iter().all(|part| hint(part.name, &[]).is_none()));

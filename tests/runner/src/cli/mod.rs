@@ -1,4 +1,5 @@
-//! The `lab` command: `cargo lab list`, `run`, `replay`, `why`, `shrink`, `diff`, `explain`, `history`.
+//! Parses and dispatches the `cargo lab` commands: `list`, `run`, `replay`, `why`, `shrink`, `diff`, `explain`,
+//! `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
@@ -129,7 +130,7 @@ pub fn with_own_code() -> Result<(), String> {
     Err(difference.refusal(&arguments))
 }
 
-/// The workspace that the working folder is in.
+/// Returns the root of the Raftlab workspace that contains the working folder.
 ///
 /// # Errors
 ///

@@ -69,8 +69,8 @@ fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Re
     }
 }
 
-/// Opens the output file of the HTML page, if one is asked for: that of `--html`, or a default one for `name`. Refuses
-/// to replace a file in `kept`.
+/// Opens the file for the HTML page, if the user asked for a page. Its path is that of `--html`, or a default made from
+/// `name`. Fails if that would overwrite one of the files in `kept`.
 pub(super) fn page(
     html: Option<PathBuf>,
     is_opened: bool,
@@ -189,8 +189,8 @@ impl Replay {
         Ok(exit(&result))
     }
 
-    /// Shows the events of a recorded file without running it again, because its seed may mean another run in this
-    /// build.
+    /// Shows the events in a file that `--ndjson` wrote. It does not repeat the run, because the seed may give another
+    /// run in this build.
     fn draw(self) -> Result<ExitCode, String> {
         let path = Path::new(&self.run.what);
         let shown = path.display();
@@ -251,7 +251,7 @@ fn unwritable(path: &Path, error: &std::io::Error) -> String {
     format!("{} cannot be written: {error}", path.display())
 }
 
-/// Prints a note if the run's record was full, and so has dropped old events.
+/// Prints a note if the run had too many events to record, so that old ones were dropped.
 fn note_dropped_events(record: &Record) {
     if record.dropped > 0 {
         let (kept, dropped) = (record.events.len(), record.dropped);
@@ -263,7 +263,7 @@ fn exit(result: &Report) -> ExitCode {
     exit_code(result.run.kind())
 }
 
-/// The report of a failed run, or the warnings and a line about a run that passed.
+/// Formats the report of a failed run, or the warnings and a summary line of a run that passed.
 fn describe(result: &Report, record: &Record, style: Style) -> String {
     if result.run.failure().is_some() {
         return report::full_report(result, style);

@@ -1,4 +1,4 @@
-//! Implements `lab run`, which runs tests under many seeds (a sweep), or continues an earlier sweep.
+//! Implements `lab run`, which runs tests under many seeds (a sweep), or continues such a batch of runs.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -18,19 +18,19 @@ use crate::run::{Limits, Mode, SeedRange, Setting, TestCase, note_signals, parse
 use grading::suites::{self, Registry, Scoring};
 use grading::watch::Strictness;
 
-/// The default seeds for `--real`, which are just one, because a seed does not reproduce a run on OS threads.
+/// The default seeds for `--real`: only one, because a seed does not reproduce a run on OS threads.
 const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 
-/// Run tests: all of them, or those of the named parts and tests.
+/// Run tests: all of them, or only the named lab parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
-    /// Parts and tests to run, by their exact name or else any part of a name; or .run files
+    /// Lab parts and tests to run, by their exact name or else by a substring; or .run files
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
     /// Run only this seed, decimal or 0x
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// The seeds 0..N, or A..B without B [default: 20, and 40 of adversary tests]
+    /// Run the seeds 0..N, or A..B without B [default: 20, and 40 for adversary tests]
     #[arg(long, value_name = "N or A..B", allow_negative_numbers = true)]
     seeds: Option<SeedRange>,
     /// Play only this scenario of an adversary test, by the number in its report
@@ -56,11 +56,11 @@ pub(super) struct RunCommand {
     /// Print one JSON object a line for each run, and a summary at the end
     #[arg(long)]
     json: bool,
-    /// Finish the last sweep, which was stopped, or the sweep with this number
+    /// Finish the last sweep (a run of many seeds) if it was stopped, or the sweep with this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict"])]
     resume: Option<String>,
-    /// Repeat the failed runs of the last sweep, or of the sweep with this number
+    /// Repeat the failed runs of the last sweep (a run of many seeds), or of the sweep with this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism"])]
     failed: Option<String>,
@@ -137,7 +137,8 @@ impl RunCommand {
         Ok(sweep.carry_out(registry, SweepOptions { workers, limits, json, debug, shrinks, style, scoring }, saved))
     }
 
-    /// Returns true if the arguments name run files, and not tests. No name of a test has a dot or a slash.
+    /// Returns true if the arguments name saved runs (`.run` files), and not tests. No test's name has a dot or a
+    /// slash.
     fn has_files(&self) -> Result<bool, String> {
         let is_file =
             |word: &&String| RunFile::is_at(Path::new(word)) || word.contains(['.', '/']) && Path::new(word).is_file();
@@ -152,7 +153,7 @@ impl RunCommand {
         Ok(true)
     }
 
-    /// Begins the sweep that runs `cases` under the seeds and in the mode that the arguments select.
+    /// Begins a new batch of runs (a sweep) of `cases`, with the seeds and the mode that the arguments select.
     fn sweep(&self, cases: &[TestCase], strictness: Strictness, registry: &Registry) -> Sweep {
         let mode = match (self.real, self.check_determinism) {
             (true, _) => Mode::Real,
@@ -167,7 +168,7 @@ impl RunCommand {
         begin(SweepPlan::new(&digest(registry), mode, strictness, runs), registry)
     }
 
-    /// Plans the remaining runs of a sweep that was stopped, for `--resume`.
+    /// Plans the runs that an interrupted `lab run` has not made yet, for `--resume`.
     fn rest(&self, word: &str, registry: &Registry) -> Result<Sweep, String> {
         let path = find_record(word, registry, SweepFile::is_complete)?;
         let mut record = RecordWriter::open(&path)?;
@@ -209,8 +210,8 @@ impl RunCommand {
     }
 }
 
-/// Plans a sweep of the runs that failed in an earlier sweep. If that sweep itself came from `--failed`, the runs that
-/// it did not reach are included.
+/// Plans to repeat the runs that failed in an earlier `lab run`. If that one also had `--failed`, the runs that it did
+/// not reach are included.
 fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPlan, String> {
     let path = find_record(word, registry, |_, results| results.failed.is_empty())?;
     let mut results = SweepResults::default();
@@ -241,7 +242,7 @@ fn digest(registry: &Registry) -> String {
     if is_of_labs { sources::digest().to_owned() } else { sources::digest_of_program() }
 }
 
-/// Begins a new sweep, and creates the file that records its results.
+/// Begins a new batch of runs (a sweep), and creates the file that records its results.
 fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
     let jobs = plan.runs.jobs(registry, plan.strictness);
     // Outside a workspace there is no place for it.
@@ -257,8 +258,8 @@ fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
     Sweep { plan, jobs, results: SweepResults::default(), record }
 }
 
-/// Returns the path of the sweep's results file that `word` names, or of the latest if `word` is empty. A sweep of a
-/// single run is skipped if `is_over` is true for it.
+/// Returns the path of the results file of an earlier `lab run`. `word` is its number or path, or empty for the latest.
+/// The search for the latest skips a file of a single run if `is_over` is true for it.
 fn find_record(
     word: &str,
     registry: &Registry,

@@ -1,4 +1,4 @@
-//! Selects one run by a command's arguments: a test with a seed, a `.run` file, or a recorded run.
+//! Selects one run by a command's arguments: a test with a seed, a `.run` file, or a file that `--ndjson` wrote.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -31,14 +31,14 @@ pub(super) struct RunSelector {
     pub(super) strict: StrictFlag,
 }
 
-/// The job that the arguments select, with its `.run` file if they name a file.
+/// The test and seed that the arguments select, with the saved run if they name a file.
 pub(super) struct SelectedRun {
     pub(super) job: Job,
     pub(super) saved: Option<Saved>,
 }
 
 impl RunSelector {
-    /// True if the arguments name a recorded run, and nothing else.
+    /// Returns true if the arguments name only a file of recorded events, as `--ndjson` writes it.
     pub(super) fn is_record(&self) -> bool {
         let path = Path::new(&self.what);
         self.seed.is_none() && self.only.is_none() && path.is_file() && !RunFile::is_at(path)
@@ -98,7 +98,7 @@ impl SelectedRun {
     }
 }
 
-/// Returns the one test that `word` names, or a scenario of it.
+/// Returns the single test that the argument `word` names, limited to the numbered `scenario` if one is given.
 fn one(registry: &Registry, word: &str, scenario: Option<u64>) -> Result<TestCase, String> {
     let named = select_cases(registry, &[word.to_owned()], None)?;
     match named[..] {

@@ -1,4 +1,5 @@
-//! Replays `.run` files for `lab run`: those on the command line, or the student's saved runs before the seeds are run.
+//! Replays saved runs (`.run` files) for `lab run`. They are named on the command line, or are the student's own, which
+//! come before the seeds.
 //!
 //! These runs earn no points, cost none, and are in no sweep record, because a student chooses them.
 
@@ -17,24 +18,26 @@ use grading::watch::Strictness;
 /// The results of running `.run` files.
 #[derive(Default)]
 pub(super) struct SavedResults {
-    /// The exit code and a message for each file that fails or cannot be read.
+    /// The exit code and a message for each `.run` file that fails or cannot be read.
     failures: Vec<(u8, String)>,
-    /// The runs whose findings are not printed yet, because they go into the sweep's final report.
+    /// The runs whose errors and warnings are not printed yet, because they go into the final report of `lab run`.
     pub(super) unreported: Vec<Report>,
 }
 
 impl SavedResults {
-    /// Returns the lowest exit code of the files that fail.
+    /// Returns the lowest exit code among the saved runs that failed, if any did.
     pub(super) fn code(&self) -> Option<u8> {
         self.failures.iter().map(|(code, _)| *code).min()
     }
 
-    /// Returns a line for each file that fails, to be printed after the report card, which does not count files.
+    /// Returns a line for each saved run that failed. The lines follow the report card, which does not count saved
+    /// runs.
     pub(super) fn reminder(&self) -> String {
         self.failures.iter().flat_map(|(_, line)| [line, "\n"]).collect()
     }
 
-    /// Replays one saved run and notes whether it fails. `say` prints its report, or returns it to be reported later.
+    /// Replays one saved run, and notes whether it fails. The callback `say` prints the report, or returns it to be
+    /// printed later.
     fn run(&mut self, job: Job, saved: &Saved, setting: &Setting, say: &dyn Fn(Report) -> Option<Report>) {
         let Some(result) = worker::pool(setting).replay(job, saved) else {
             let line = format!("{} was not run to its end", saved.path);
@@ -59,7 +62,7 @@ fn text(result: &Report, style: Style) -> String {
     }
 }
 
-/// Runs the files that a command line names.
+/// Replays the saved runs (`.run` files) that the command line names.
 pub(super) fn run_files(
     paths: &[String],
     registry: &Registry,

@@ -17,9 +17,10 @@ use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted,
 use crate::units::{micros, seconds};
 use grading::suites::Registry;
 
-/// The default limit on shrinking workers. More do not help, as most of their trials would follow a successful one.
+/// The most worker processes that shrinking uses by default. More do not help, as most of their trials would come after
+/// one that succeeds.
 const WORKERS_MAX: usize = 8;
-/// The most lines that a shrunk run may have to be printed as well as written to its file.
+/// The most lines that a shrunk run may have and still be printed. A longer one is only written to its file.
 const LINES_PRINTED: usize = 60;
 
 /// Find the smallest run that fails in the same way, and write it to a file.
@@ -132,7 +133,7 @@ fn stopped_or(error: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::from(code))
 }
 
-/// Checks the output path before shrinking begins, and refuses to overwrite anything but a run file.
+/// Checks the output path before shrinking begins. Refuses to overwrite anything but a saved run (a `.run` file).
 fn may_write(path: &Path) -> Result<(), String> {
     if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
         return Err(format!("-o needs the name of a file, as {}", path.join("mine.run").display()));
@@ -150,7 +151,7 @@ fn may_write(path: &Path) -> Result<(), String> {
         .map_err(|error| format!("{} cannot be written: {error}", path.display()))
 }
 
-/// Backs up the run that is in `path` as `.oldN` before another replaces it, because it may have taken long to find.
+/// Copies the saved run at `path` to an `.oldN` file before another replaces it, since it may have taken long to find.
 fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     if path.is_file() && RunFile::read(path).is_ok_and(|former| former.hash != new.hash) {
         let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));

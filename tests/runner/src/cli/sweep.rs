@@ -17,7 +17,7 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
-/// How long a sweep runs before its progress bar begins to advance.
+/// How long `lab run` works before its progress bar begins to advance.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
 /// A sweep (a batch of runs of tests under many seeds) that is about to begin or to resume.
@@ -25,13 +25,13 @@ pub(super) struct Sweep {
     pub(super) plan: SweepPlan,
     /// The runs that remain to be executed.
     pub(super) jobs: Jobs,
-    /// The results of the runs that finished before the sweep was stopped, if it is resumed.
+    /// The results of the runs that finished before an interruption, if this batch of runs is resumed.
     pub(super) results: SweepResults,
-    /// The file that gets a line for each finished run, if the sweep has one.
+    /// The results file, which gets a line for each finished run, if there is such a file.
     pub(super) record: Option<RecordWriter>,
 }
 
-/// The options that control how a sweep is executed and reported.
+/// The options that control how `lab run` executes a batch of runs (a sweep) and reports it.
 #[derive(Clone, Copy)]
 pub(super) struct SweepOptions {
     pub(super) workers: usize,
@@ -64,8 +64,8 @@ impl SweepOptions {
         shrunk.map_or_else(|| pool.explain(failed.run), |shrunk| shrunk.report)
     }
 
-    /// Returns the report of the sweep's worst run. The run is repeated if it has only a warning, or finished before a
-    /// resume.
+    /// Returns the report of the worst of all runs. That run is repeated if it has only a warning, or finished before
+    /// `--resume`.
     fn worst_run(
         self,
         mistakes: &mut Mistakes,
@@ -83,7 +83,7 @@ impl SweepOptions {
 }
 
 impl Sweep {
-    /// Executes the sweep's runs, prints the results, and returns the exit code. `saved` has the results of the `.run`
+    /// Executes all planned runs, prints the results, and returns the exit code. `saved` has the results of the `.run`
     /// files.
     pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
         let SweepOptions { workers, limits, json, debug, style, scoring, .. } = options;
@@ -189,7 +189,7 @@ impl Sweep {
     }
 }
 
-/// Appends a line to the sweep's record file. After a write error, prints a note and stops recording.
+/// Appends a line to the results file of `lab run`. After a write error, prints a note and stops recording.
 fn add(record: &mut Option<RecordWriter>, line: &str) {
     if let Some(Err(error)) = record.as_mut().map(|record| record.add(line)) {
         eprintln!("note: the record of this sweep ends here, and so does what --resume knows: {error}");

@@ -7,7 +7,8 @@ use grading::suites::{LabTest, Registry};
 /// The least similarity (1 means equal) that a name needs to be suggested for a mistyped word.
 const ALIKE: f64 = 0.5;
 
-/// Returns the test cases that `words` name. With `--only`, they have to name one test, and the case is its scenario.
+/// Returns the tests that the command-line arguments `words` name. With `--only`, they must name a single test, which
+/// is limited to the scenario of that number.
 pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u64>) -> Result<Vec<TestCase>, String> {
     // A recorded run names its scenario together with its test.
     if let ([word], None) = (words, only)
@@ -23,8 +24,9 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
     }
 }
 
-/// Returns the tests that `words` name, in registry order, or all but unstarted bonus tests if there are no words. A
-/// word is matched as a substring only if it is neither a lab part nor an exact name.
+/// Returns the tests that the command-line arguments `words` name, in registry order. Without arguments, returns all
+/// but the bonus tests that the student has not begun. A word matches as a substring only if it is neither a lab part
+/// nor an exact name.
 fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>, String> {
     if words.is_empty() {
         return Ok(registry.all().filter(|test| test.is_expected()).collect());
@@ -55,8 +57,8 @@ fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String
     Err(unknown(registry, word, &lower))
 }
 
-/// Returns "did you mean NAME? " for the name most like `word`, or "" if none is close. Each name has a form to
-/// compare.
+/// Returns "did you mean NAME? " for the name most like the mistyped `word`, or "" if none is close. Each item of
+/// `names` has a spelling to compare, and the name to show.
 pub(super) fn suggestion<'a>(word: &str, names: impl Iterator<Item = (String, &'a str)>) -> String {
     let likeness = |other: &str| strsim::jaro_winkler(word, other).max(strsim::normalized_levenshtein(word, other));
     let nearest = names.map(|(form, name)| (likeness(&form), name)).max_by(|a, b| a.0.total_cmp(&b.0));

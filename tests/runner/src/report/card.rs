@@ -79,7 +79,7 @@ struct Row {
 }
 
 impl Row {
-    /// Returns how many of the test's resource measurements exceed what a frugal program needs.
+    /// Returns how many of the test's resource measurements exceed what an economical Raft needs.
     fn wasted(&self) -> u64 {
         self.usage.values().filter(|usage| is_waste(usage)).count() as u64
     }
@@ -129,7 +129,7 @@ pub struct Card {
     rows: BTreeMap<String, Row>,
     total: Tally,
     worst: Option<Kind>,
-    /// True if some runs come from a file that does not record which coverage goals they reached.
+    /// True if some runs come from a results file that does not say which coverage goals they reached.
     lacks_goals: bool,
 }
 
@@ -158,13 +158,13 @@ impl Card {
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
-    /// Notes that some runs come from a file without coverage goals. The card then names no goal as missed.
+    /// Notes that some runs come from a results file without coverage goals. The card then reports no goal as missed.
     pub fn lacks_sights(&mut self) {
         self.lacks_goals = true;
     }
 
-    /// Removes from `run` the coverage goals and resource measurements that add nothing to the card, to keep records
-    /// short.
+    /// Removes from `run` the coverage goals and resource measurements that the card already covers. This keeps the
+    /// results file short.
     pub fn strip(&self, run: &mut RunLine) {
         let Some(row) = self.rows.get(&run.test) else { return };
         run.sights.retain(|goal| !row.goals.contains(goal));
@@ -176,14 +176,14 @@ impl Card {
         &self.total
     }
 
-    /// Returns the worst kind of failure (lowest exit code). If no run failed but a test has no known result, that is
-    /// `Harness`.
+    /// Returns the worst kind of failure among the runs, which is that with the lowest exit code. Returns `Harness` if
+    /// no run failed but a test has only unknown results.
     pub fn worst(&self) -> Option<Kind> {
         let is_unknown = |row: &Row| row.tally.unknown == row.tally.runs;
         self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
     }
 
-    /// Returns the rows of the tests in the order of the registry, and then the rows of single scenarios.
+    /// Returns the card's rows: whole tests in registry order, and then tests that `--only` limits to one scenario.
     fn rows(&self, registry: &Registry) -> Vec<(TestCase, &Row)> {
         let position =
             |case: &TestCase| registry.all().position(|test| test.name == case.test.name && case.scenario.is_none());
@@ -239,7 +239,8 @@ impl Card {
         table
     }
 
-    /// Formats the card in 80 columns. If there are many tests, it shows the tests that fail, or only the parts.
+    /// Formats the short report card, in 80 columns. If there are many tests, it shows only the failing ones, or only
+    /// the lab parts.
     pub(crate) fn short(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
         let has_findings = self.total.failed > 0 || self.rows.values().any(|row| !row.warned_rules.is_empty());
         let room = if has_findings { ROWS_BESIDE_REPORT } else { ROWS_IF_PASSED };
@@ -312,7 +313,8 @@ impl Card {
         lines.join("\n") + "\n"
     }
 
-    /// Returns lines that say why points were lost, other than by failed runs. Parts with the same reason share a line.
+    /// Returns lines that explain the points lost for other reasons than failed runs. Lab parts with the same reason
+    /// share a line.
     fn costs(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let Scoring::ByHarm(weights) = scoring else {
             let rows =
@@ -380,7 +382,8 @@ impl Card {
         .collect()
     }
 
-    /// Returns a note if no server shows its state. Runs that all fail at once had no time to show a state.
+    /// Returns a note for the card if no server published its state to the tests. There is none if all runs failed, as
+    /// they may have had no time to publish it.
     fn lack_of_views(&self) -> Option<String> {
         let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
         let note = "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later";

@@ -1,4 +1,4 @@
-//! Avoids repeating reports in a sweep, so that a bug that ten tests find gets one long report, not ten.
+//! Avoids repeated reports in a `lab run`, so that a bug that ten tests find gets one long report, not ten.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -17,7 +17,7 @@ fn remark_line(run: &Run, remark: &str) -> String {
     format!("note: {} seed {}: {remark}\n", run.job.case, run.job.seed)
 }
 
-/// Remembers the mistakes and the remarks that a sweep has printed.
+/// Remembers which bugs and notes a `lab run` has already printed.
 #[derive(Debug, Default)]
 pub struct ReportDeduplicator {
     /// The first test that has found each mistake.
@@ -69,12 +69,14 @@ fn without_numbers(text: &str) -> String {
 /// The key by which two failed runs count as showing the same bug.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum MistakeKey {
-    /// A linearizability failure, keyed by what the servers did, because clients see one such bug in many ways.
+    /// A linearizability failure, identified by what the servers did wrong, because clients see one such bug in many
+    /// ways.
     OfService(String),
-    /// A failure such as a panic or a blocked thread, keyed by its finding alone, whichever thread ran into it.
+    /// A failure such as a panic or a blocked thread, identified by the error's signature alone, whichever thread ran
+    /// into it.
     Finding(Signature),
-    /// A broken rule, keyed by its thread as well, because one critical section may break it differently in each
-    /// thread.
+    /// A broken rule, identified by the error and its thread, because one critical section may break it differently in
+    /// each thread.
     OfThread(FailureSignature),
 }
 

@@ -93,7 +93,8 @@ impl Note {
         self.lines.len()
     }
 
-    /// Drops the columns of a table that do not fit. The note's first line has the headings, two or more spaces apart.
+    /// Drops the columns of a table note that exceed the report's width. The note's first line has the headings, two or
+    /// more spaces apart.
     pub(super) fn cut(mut self) -> Self {
         let width = Self::width(self.name);
         let begins_column = |line: &str, at: usize| line.get(at.saturating_sub(2)..at) == Some("  ");
@@ -145,7 +146,7 @@ fn title_width(code: &str) -> usize {
     COLUMNS.saturating_sub("warning[]: ".len() + code.len()).max(COLUMNS / 4)
 }
 
-/// True if a sentence is short enough to be read as a title.
+/// True if `sentence` wraps to at most two lines, and so is short enough to be a diagnostic's title.
 pub(super) fn suits_as_title(code: &str, sentence: &str) -> bool {
     wrapped(sentence, title_width(code), 0).len() <= 2
 }

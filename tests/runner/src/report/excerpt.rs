@@ -13,7 +13,7 @@ const LINE_CHARS_MAX: usize = 300;
 /// A few lines of a source file, one of which is highlighted.
 #[derive(PartialEq, Debug, Serialize)]
 pub(super) struct Excerpt {
-    /// The location of the marked line as `file:line`, the form that the steps of a failure's story use.
+    /// The location of the marked line as `file:line`, the form that a report's steps to the failure use.
     pub(super) place: String,
     /// The line number of the excerpt's first line in its file.
     pub(super) first_line: usize,

@@ -62,8 +62,8 @@ pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut 
     page::write(&header, &record, to)
 }
 
-/// Turns the `chosen` operations into events, and also returns the number of each one's invoke event. `order` lists the
-/// linearized operations.
+/// Converts the operations at the indexes `chosen` into invoke and result events. Also returns the number of each one's
+/// invoke event. `order` lists the linearized operations.
 fn record(history: &History, chosen: &[usize], order: &[usize]) -> (Record, Vec<u64>) {
     // Lines and events are counted, and are microseconds here.
     let at = |moment: u64| match history.clock {

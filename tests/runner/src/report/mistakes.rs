@@ -1,4 +1,4 @@
-//! The findings of many runs, grouped by mistake: one mistake that fails ten tests has one report.
+//! Groups the findings of many runs by mistake, so that a mistake that fails ten tests gets one report.
 //!
 //! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
 //! mistake comes last, since the end of the output is what a reader sees.
@@ -19,8 +19,8 @@ use crate::run::{Job, Report, Run, TestCase, strictness};
 
 /// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules.
 const ERRORS_SHOWN: usize = 3;
-/// The most warnings that get a report next to an error. If there are more, each gets one line: they are often effects
-/// of the error.
+/// The most warnings that get their own report when there is also an error. If there are more, each gets one line: they
+/// are often effects of the error.
 const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
@@ -44,7 +44,7 @@ struct Mistake {
     tests: Vec<String>,
     /// The first occurrence of the mistake for each distinct source line and measured quantity.
     occurrences: Vec<Occurrence>,
-    /// The report of the first run with this mistake, if that run failed and was not just read from a sweep record.
+    /// The report of the first run with this mistake. It is `None` if that run passed or was read from stored results.
     report: Option<Report>,
 }
 
@@ -71,7 +71,7 @@ impl Mistakes {
         }
     }
 
-    /// Adds the findings of an earlier run, which was read from a sweep's record file.
+    /// Adds the findings of an earlier run, which was read from the stored results of a sweep (a run of many seeds).
     pub(crate) fn add_line(&mut self, run: &RunSummary, strictness: Strictness, is_real: bool) {
         self.add_findings(run, None, strictness, is_real);
     }
@@ -131,7 +131,7 @@ impl Mistakes {
         })
     }
 
-    /// Keeps only the warnings. The mistakes that failed runs have been reported in another way.
+    /// Drops all mistakes that are not warnings, for a caller that has already reported the failures.
     pub(crate) fn keep_warnings(&mut self) {
         self.0.retain(|mistake| mistake.is_warning);
     }
@@ -144,15 +144,15 @@ impl Mistakes {
         numbers
     }
 
-    /// Takes the report of the first run with the worst mistake, if that run failed and was not just read from a
-    /// record.
+    /// Takes out the report of the first run with the worst mistake. There is none if that run passed or was read from
+    /// stored results.
     pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
         let worst = *self.ranked().first()?;
         self.0[worst].report.take()
     }
 
-    /// Returns the test and seed that first showed the worst mistake, with a strictness that makes the run fail on it.
-    /// `strictness` is that of the sweep.
+    /// Returns the test and seed that first showed the worst mistake, as a job that fails on it. For a warning, the job
+    /// makes that warning fatal; otherwise it uses `strictness`, the setting of the original runs.
     pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
         let worst = &self.0[*self.ranked().first()?];
         let strictness = if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness };
@@ -163,7 +163,7 @@ impl Mistakes {
         })
     }
 
-    /// Formats a report for each mistake, each after an empty line, and the full report of `worst_run` last. `card` is
+    /// Formats one report per mistake, each after an empty line. The full report of `worst_run` comes last. `card` is
     /// the score card printed above them.
     pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
@@ -211,8 +211,8 @@ impl Mistakes {
     }
 }
 
-/// Returns the first line of a finding's message, or its headline if that line is long. A `Thrift` (waste) finding
-/// keeps its line, which has the advice.
+/// Returns a report's title: the first line of `message`, or the finding's headline if that line is long. A finding of
+/// wasted resources (`Thrift`) keeps its line, which has the advice.
 fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
     let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
     let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();

@@ -33,25 +33,25 @@ impl std::fmt::Display for Points {
 pub struct PartPoints {
     /// The part of a lab, such as 2A, that this score is for.
     pub part: Part,
-    /// The maximum score of the part's tests that were run, in whole points.
+    /// The maximum score, in whole points, of those tests of the lab part that were run.
     pub of: u64,
-    /// The score that the part has earned, in tenths of a point.
+    /// The score that the lab part has earned, in tenths of a point.
     pub tenths: u64,
     /// The points lost to failed runs, in tenths.
     pub lost_to_failures: u64,
     /// The points lost to warnings, in tenths.
     pub lost_to_warnings: u64,
-    /// The points, in tenths, that are lost because a safety violation caps the part's score.
+    /// The points, in tenths, that are lost because a safety violation caps the lab part's score.
     pub lost_to_safety_cap: u64,
-    /// The ids of the rules that the part's runs were warned about.
+    /// The ids of the rules that caused warnings in the runs of this lab part.
     pub warned_rules: BTreeSet<String>,
     /// True if a run has a safety violation.
     pub has_safety_violation: bool,
 }
 
 impl PartPoints {
-    /// Computes a part's score. `passed` is the score of the passing seeds, and `earned` is that less the penalty for
-    /// wasted resources.
+    /// Computes a lab part's score. `passed` is the score of the passing seeds, and `earned` is that score minus the
+    /// penalty for wasted resources.
     pub(super) fn new(
         part: Part,
         [passed, earned]: [Points; 2],

@@ -1,4 +1,5 @@
-//! Defines the JSON line that describes one run. `--json` prints it, a sweep stores it, and the score card counts it.
+//! Defines the JSON line that describes one run. `--json` prints it, a run of many seeds stores it, and the score card
+//! counts it.
 //!
 //! A sweep that was stopped and resumed must have the same card as one that was not. So a card counts nothing but
 //! lines: it treats a run that has just ended like one that is read from a file.
@@ -61,7 +62,7 @@ pub struct RunLine {
     /// A hash over every scheduling step of the run, in hexadecimal.
     pub hash: String,
 
-    /// The coverage goals that the run has reached.
+    /// The coverage goals that the run has reached: situations that a test should exercise, such as an election.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty", deserialize_with = "known_goals")]
     pub sights: BTreeSet<Goal>,
     /// How much the run used of each resource that has a limit.
@@ -74,14 +75,13 @@ pub struct RunLine {
     /// skipped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
-    /// The time from the start of the sweep's first run to the end of this run, without the time that the sweep was
-    /// stopped.
+    /// The microseconds from the start of the sweep (a run of many seeds) to the end of this run, not counting pauses.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub swept_us: u64,
 }
 
 impl RunLine {
-    /// Formats the line that `--json` prints, which lacks the fields that only sweep records store.
+    /// Formats the run as the line that `--json` prints. It omits the fields that only stored results have.
     pub fn json(&self) -> String {
         self.printed().whole()
     }
@@ -91,7 +91,7 @@ impl RunLine {
         Self { sights, spent, died: false, stopped: false, swept_us: 0, ..self.clone() }
     }
 
-    /// Formats the run as JSON with all fields, as a sweep record stores it.
+    /// Formats the run as JSON with all fields, for the file that stores the results of many seeds.
     pub fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
     }
@@ -171,8 +171,8 @@ impl WarningLine {
 }
 
 impl RunSummary {
-    /// Returns the class of the finding that failed the run. A line of an earlier release has no class: it counts as a
-    /// safety violation if all codes with its rule and kind are such, and else as a failure.
+    /// Returns the class (severity) of the finding that failed the run. Results from an earlier release store no class.
+    /// They count as a safety violation if every code with their rule and kind is one, and otherwise as a failure.
     pub(crate) fn class(&self) -> Option<Class> {
         let by_rule = || {
             let rule = self.rule.as_deref().and_then(Rule::from_id);
@@ -183,12 +183,12 @@ impl RunSummary {
         (self.verdict == Verdict::Fail).then(|| self.finding.class.unwrap_or_else(by_rule))
     }
 
-    /// Formats the line that `--json` prints, which lacks the fields that only sweep records store.
+    /// Formats the run as the line that `--json` prints. It omits the fields that only stored results have.
     pub fn json(&self) -> String {
         Self { line: self.line.printed(), ..self.clone() }.whole()
     }
 
-    /// Formats the run as JSON with all fields, as a sweep record stores it.
+    /// Formats the run as JSON with all fields, for the file that stores the results of many seeds.
     pub fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
     }

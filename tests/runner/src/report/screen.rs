@@ -1,5 +1,5 @@
-//! Formats the one-screen report of a run: the finding, its source lines, the events that led to it, its HTML page, and
-//! the command to repeat it.
+//! Formats a run's report so that it fits one screen. It shows the finding, its source lines, the events that led to
+//! it, the path of its HTML page, and the command to repeat it.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
@@ -17,7 +17,7 @@ const LINES_OF_OTHERS: usize = 8;
 const FACT_LINES_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 const OUTPUT_LINES_MAX: usize = 4;
-/// The width of a timestamp and the space after it. The continuation lines of a story's step are indented by it.
+/// The width of a timestamp and the space after it. Wrapped lines of a timestamped step are indented by this much.
 const MOMENT_WIDTH: usize = 6;
 
 /// Formats the full report of a failed run: one screen, or the long form if `style` is verbose.
@@ -84,7 +84,7 @@ pub(super) fn screen(
     diagnostic.render(style) + &verbose::stacks(&report.run)
 }
 
-/// Returns the notes that are shown if there is room, the most useful first.
+/// Returns the optional notes of a report, the most useful first. Each is shown only if the screen has room.
 fn details(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
     let neighbour = story.neighbour.iter().map(|step| &step.text);
     let faults = if report.saved.is_some() { shrink::story(report, FACT_LINES_MAX) } else { story.faults.clone() };

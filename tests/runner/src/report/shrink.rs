@@ -1,4 +1,5 @@
-//! Formats the report text about a run that keeps only some of its seed's decisions: a shrunk run or a `.run` file.
+//! Formats what a report says about a shrunk run or a saved `.run` file. Such a run keeps only some of its seed's
+//! random decisions, such as faults.
 
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use crate::units::{seconds, timestamp};
 /// The most lines in a report's list of faults, repairs, preemptions and operations.
 const STORY_LINES_MAX: usize = 10;
 
-/// True if shrinking has found a run with fewer decisions, and with no more faults or preemptions than the original.
+/// True if shrinking has made the run smaller: fewer random decisions, and no more faults or preemptions.
 pub(super) fn has_shrunk(report: &Report) -> bool {
     let Some(Original { decisions: before, .. }) = &report.original else { return false };
     let after = &report.run.decisions;
@@ -18,7 +19,7 @@ pub(super) fn has_shrunk(report: &Report) -> bool {
     after.counts != before.counts && has_not_risen(Kind::is_fault) && has_not_risen(Kind::is_preemption)
 }
 
-/// Returns the lines that say how far the run was shrunk, and which decision it needs in order to fail.
+/// Returns the lines that say how far the run was shrunk, and which decision (such as a fault) it needs to fail.
 pub(super) fn summary(report: &Report) -> Vec<String> {
     if report.saved.is_none() || report.run.process.has_died() {
         return Vec::new();
@@ -59,7 +60,8 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the command that runs the test under many seeds, limited to the scenario of `run` if it had just one.
+/// Returns the command that runs the test of `run` with many seeds. If `run` played just one scenario (a named section
+/// of the test), the command selects only that one.
 pub(super) fn sweep_command(run: &Run) -> String {
     let Job { case, strictness, .. } = run.job;
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();

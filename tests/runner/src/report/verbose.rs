@@ -74,7 +74,8 @@ pub(crate) fn long_report(report: &Report) -> String {
     page.join("\n") + "\n" + &stacks(&report.run)
 }
 
-/// Formats a brief report of a failed run whose mistake was already reported under `earlier`.
+/// Formats a brief report of a failed run whose mistake was already reported. `earlier` names the run that has the full
+/// report.
 pub(super) fn repeated_report(report: &Report, earlier: &str) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let mut lines = title(&report.run, finding);
@@ -196,7 +197,7 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     causes.iter().map(line).collect()
 }
 
-/// Describes how the run would have failed later if the check of the persisted state had not failed it first.
+/// Describes the rule that the run would have broken later, had the persistence check not failed it first.
 pub(super) fn symptom(report: &Report) -> Option<String> {
     let (symptom, at) = report.symptom?;
     let run = if report.original.is_some() { "the whole" } else { "this" };
@@ -306,7 +307,7 @@ fn shortened(line: &str) -> String {
     line.chars().take(LINE_CHARS_MAX - 3).chain(" ..".chars()).collect()
 }
 
-/// Returns the first and the last line of a test's fault list: the plan of the run, and the fault still in progress.
+/// Returns the first and the last line of a run's fault list: the test's fault plan, and the fault still in progress.
 fn fault_summary(faults: &[String]) -> Vec<String> {
     match faults {
         [first, .., last] => vec![first.clone(), last.clone()],

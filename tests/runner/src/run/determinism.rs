@@ -20,8 +20,8 @@ use super::pool::{FailFast, Pool, Setting};
 use super::result::{Outcome, Report, Run};
 use super::trace_diff::{self, Processes};
 
-/// How many seeds each worker runs before new processes repeat them for comparison. No result is shown before it is
-/// compared, so a sweep that is stopped loses these runs.
+/// How many seeds each worker runs before new processes repeat them for comparison. Results are shown only after the
+/// comparison, so an interruption loses the current block.
 const BLOCK_RUNS: usize = 25;
 
 /// Runs each job twice in worker processes and compares the two runs, for [`Pool::sweep`].
@@ -110,8 +110,8 @@ impl Drop for TraceFile {
     }
 }
 
-/// Merges two runs of one seed into the worse of them, with their times added. If they differ, the result is a failure,
-/// and `first_difference` says where they diverge.
+/// Compares two runs of one seed, and returns one result with their times added. If they differ, the result is the
+/// worse run, marked as not deterministic. `first_difference` says where they diverge.
 fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::Result<String>) -> Run {
     let times = (first.stats.cpu + second.stats.cpu, first.stats.wall + second.stats.wall);
     if first.is_same_as(&second) {

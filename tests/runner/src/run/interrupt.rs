@@ -1,4 +1,5 @@
-//! Handles Ctrl-C. The first signal ends a sweep, which then reports its progress. The second signal ends the process.
+//! Handles Ctrl-C. The first signal stops the test runs, whose results so far are reported. The second ends the
+//! process.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};

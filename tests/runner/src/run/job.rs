@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::seeds::SeedRange;
 
-/// Separates a test from the number of its scenario, in commands and in stored files.
+/// The text between a test's name and the number of one of its fault scenarios, in commands and stored files.
 const ONLY: &str = " --only ";
 
 /// How a test is run.
@@ -30,7 +30,7 @@ pub enum Mode {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct TestCase {
-    /// The test to run, or the test that the scenario belongs to.
+    /// The test to run, either as a whole or only one of its fault scenarios.
     pub test: &'static LabTest,
     /// The number of the only fault scenario to run, or `None` for the whole test.
     pub scenario: Option<u64>,
@@ -42,7 +42,7 @@ impl TestCase {
         Self { test, scenario: None }
     }
 
-    /// Selects a scenario of a test, or the whole test if there is no number.
+    /// Selects one fault scenario of `test` by its number, or the whole test if `scenario` is `None`.
     ///
     /// # Errors
     ///
@@ -62,7 +62,7 @@ impl TestCase {
         }
     }
 
-    /// Finds a test case by the name that a sweep record or a `.run` file has stored.
+    /// Finds a test case by its name as stored in a results file or a `.run` file, such as `adversary_2b --only 3`.
     pub fn find(registry: &Registry, stored_name: &str) -> Option<Self> {
         match stored_name.split_once(ONLY) {
             Some((name, number)) => Self::new(registry.find(name)?, Some(number.parse().ok()?)).ok(),
@@ -70,12 +70,12 @@ impl TestCase {
         }
     }
 
-    /// Returns the test's setup, restricted to the scenario.
+    /// Returns the test's setup, restricted to the selected fault scenario if there is one.
     pub(crate) fn setup(self) -> Setup {
         Setup { only: self.scenario.or(self.test.setup.only), ..self.test.setup }
     }
 
-    /// Returns the points for passing. A single scenario earns none.
+    /// Returns the points for passing this test case. A single fault scenario of a test earns none.
     pub fn points(self) -> u32 {
         if self.scenario.is_some() { 0 } else { self.test.points }
     }
@@ -91,7 +91,7 @@ impl fmt::Display for TestCase {
 /// A test case and the seed to run it with. It prints as the arguments that select it: `reelection_2a --seed 7`.
 #[derive(Clone, Copy, Debug)]
 pub struct Job {
-    /// The test, or its scenario.
+    /// The test to run, or one of its fault scenarios.
     pub case: TestCase,
     /// The seed that decides everything in the run.
     pub seed: u64,

@@ -15,8 +15,8 @@ use super::result::{Outcome, Run};
 /// How long the probing thread sleeps at a time.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The longest scheduling delay that does not excuse a slow run. It is half of the heartbeat interval, and a fifth of
-/// the shortest election timeout.
+/// The longest scheduling delay that is tolerated. With a longer one, a run that was too slow gets no verdict. It is
+/// half of the heartbeat interval, and a fifth of the shortest election timeout.
 const DELAY_MAX: Duration = Duration::from_millis(50);
 
 /// Calls `run` while measuring scheduling delays. A run that was too slow on an overloaded machine gets no verdict.

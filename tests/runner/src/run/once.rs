@@ -31,9 +31,9 @@ const CPU_LIMIT_OF_SERVICES: Duration = Duration::from_secs(40);
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
 
-/// The number of steps without an idle moment (or two seconds) after which a run counts as a busy loop. A flooded
-/// channel is reported earlier. Key/value tests use labsim's own limit, since correct servers that all restart with
-/// long logs are busy for longer.
+/// The number of steps after which a run that never idles counts as a busy loop. Two seconds without idling count too.
+/// A flooded channel is reported earlier. Key/value tests use labsim's own limit, since correct servers that all
+/// restart with long logs are busy for longer.
 const BUSY_LIMIT: u64 = 2_000_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
@@ -74,8 +74,8 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
     Ok(report)
 }
 
-/// Simulates a job and records its events, with the decisions of `trial` if given. If the run fails, the report lists
-/// the events that led there.
+/// Simulates a job and records its events. `trial`, if given, selects which random decisions (such as faults) happen.
+/// If the run fails, the report lists the events that led there.
 pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     let options = RunOptions { record: true, watching: Watching::Promises, trial, ..RunOptions::default() };
     let (run, _, mut record) = attempt(job, options);
@@ -96,7 +96,7 @@ pub(crate) fn run_watching(job: Job, watching: Watching, record: bool) -> Run {
     attempt(job, RunOptions { watching, record, ..RunOptions::default() }).0
 }
 
-/// Simulates one candidate of shrinking: a job with only the decisions and the limits of `trial`.
+/// Simulates one candidate run of shrinking: `job` with only the random decisions that `trial` keeps, under its limits.
 pub(crate) fn run_trial(job: Job, trial: &Trial, checks_disks: bool) -> Run {
     let watching = if checks_disks { Watching::Promises } else { Watching::Steps };
     attempt(job, RunOptions { watching, trial: Some(trial), ..RunOptions::default() }).0

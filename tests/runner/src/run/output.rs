@@ -1,4 +1,4 @@
-//! The output of the code under test: its first and its last lines.
+//! Keeps the first and the last lines that the code under test prints, for the report.
 //!
 //! A program that prints without end must not fill the memory of this one too. So of each run a few
 //! lines are kept, cut to a length that fits a report, and the rest is counted.

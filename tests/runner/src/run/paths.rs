@@ -1,11 +1,11 @@
-//! Names the files of HTML pages, shrunk runs and sweep records. All paths are relative to the root of a workspace.
+//! Builds the paths of HTML pages, shrunk runs and stored results. All are relative to the root of a workspace.
 
 use std::env;
 use std::path::PathBuf;
 
 use super::job::Job;
 
-/// The folder for HTML pages, shrunk runs and sweep records, unless `CARGO_TARGET_DIR` is set.
+/// The folder for HTML pages, shrunk runs and stored results, unless `CARGO_TARGET_DIR` is set.
 pub(crate) const DEFAULT_FOLDER: &str = "target/lab";
 
 /// Returns the folder `lab` in cargo's target folder.

@@ -30,7 +30,7 @@ pub struct Run<J = Job> {
     pub stats: Stats,
     /// The state in which the run left its process: intact, damaged or dead.
     pub process: ProcessState,
-    /// The first of each distinct warning that did not end the run, in the order in which they were found.
+    /// The run's warnings that were not fatal, without repeats, in the order in which they were found.
     pub warnings: Vec<Finding>,
     /// Remarks for the reader that cost no points.
     pub remarks: Vec<String>,
@@ -240,8 +240,7 @@ impl Run {
         !self.process.has_died() && !self.process.must_exit() && !self.depends_on_machine()
     }
 
-    /// Returns the excused violation if the test timed out waiting after a fault was left out. Such a run proves
-    /// nothing.
+    /// Returns the test's timeout, if it was excused because shrinking left out a fault. Such a run proves nothing.
     pub(crate) fn excused_wait(&self) -> Option<&Violation> {
         match &self.outcome {
             Outcome::Excused(violation) if violation.waited_since.is_some() => Some(violation),
@@ -278,9 +277,9 @@ impl Run {
 pub struct Report<J = Job> {
     /// The run that is reported. After shrinking, this is the shrunk run.
     pub run: Run<J>,
-    /// The `.run` file with the run's decisions, or `None` if the seed alone determines the run.
+    /// The `.run` file that selects the run's faults and other random decisions, or `None` if the seed alone does.
     pub saved: Option<Saved>,
-    /// The duration and the decisions of the run before shrinking, if it was shrunk.
+    /// The duration and the random decisions (such as faults) of the run before shrinking, if it was shrunk.
     pub original: Option<Original>,
     /// The events that led to the failure, if the run was recorded.
     pub story: Option<Story>,
@@ -300,9 +299,9 @@ pub struct Report<J = Job> {
 pub struct Original {
     /// When the original run failed.
     pub elapsed: Duration,
-    /// The decisions of the original run.
+    /// The random decisions of the run before shrinking, such as faults and preemptions.
     pub decisions: Taken,
-    /// True if shrinking has shown that the shrunk run needs every one of its decisions in order to fail.
+    /// True if shrinking has shown that the failure needs every fault and other random decision that is left.
     pub is_fully_shrunk: bool,
 }
 
@@ -335,7 +334,7 @@ impl Report {
         self.saved.as_ref().map_or_else(|| self.run.job.to_string(), |saved| quoted(&saved.path))
     }
 
-    /// Returns the arguments that select the run, and the flag for its strictness.
+    /// Returns the command-line arguments that select the run, plus the `--strict` flag if warnings fail it.
     pub fn command_arguments(&self) -> String {
         self.arguments() + &strictness::flag(self.run.job.strictness)
     }

@@ -1,4 +1,4 @@
-//! Reads and replays `.run` files, each of which holds a seed and the decisions that shrinking has kept.
+//! Reads and replays `.run` files. Each holds a seed and the random decisions, such as faults, that shrinking has kept.
 
 use std::path::{Path, PathBuf};
 
@@ -67,17 +67,17 @@ impl Saved {
         Ok(Job { case, seed: *seed, strictness })
     }
 
-    /// True if the file was saved from `test`, or from one of its scenarios.
+    /// True if this saved run comes from `test`, or from one of its fault scenarios.
     pub fn is_of(&self, test: &LabTest) -> bool {
         self.file.test == test.name || self.file.test.split(' ').next() == Some(test.name)
     }
 
-    /// True if the file was saved from `case`. A whole test also matches the files of its scenarios.
+    /// True if this saved run comes from `case`. A whole test also matches the runs of its fault scenarios.
     pub(crate) fn belongs_to(&self, case: TestCase) -> bool {
         if case.scenario.is_some() { self.file.test == case.to_string() } else { self.is_of(case.test) }
     }
 
-    /// Replays the file in this process, and records the events.
+    /// Replays the saved run in this process, and records its events.
     pub(crate) fn record(&self, job: Job) -> (Report, Record) {
         let trial = Trial::whole(self.file.kept.clone());
         let (mut report, record) = once::record(Job { seed: self.file.seed, ..job }, Some(&trial));
@@ -96,7 +96,8 @@ impl Saved {
         (report, record)
     }
 
-    /// Returns a copy of this saved run without one decision that it needs in order to fail, if one is known.
+    /// Returns a copy of this saved run that lacks one decision (such as a fault) that its failure needs, if one is
+    /// known.
     pub fn neighbour(&self) -> Option<Self> {
         let mut other = self.clone();
         let name = other.file.neighbour.take()?;
@@ -104,8 +105,8 @@ impl Saved {
         other.file.kept.names.remove(&name).then_some(other)
     }
 
-    /// Replays the file with and without a decision that its failure needs, and describes both runs in the returned
-    /// file.
+    /// Fills in the descriptive fields of the `.run` file, and returns it in a report. To do so, it replays the run
+    /// with and without one decision (such as a fault) that the failure needs.
     pub(crate) fn describe(&self, job: Job) -> Report {
         let (report, record) = self.record(job);
         let Report { run, story, .. } = &report;

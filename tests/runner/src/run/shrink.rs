@@ -52,7 +52,7 @@ pub struct ShrinkResult {
     pub trials: u64,
     /// The CPU time that all candidate runs used together.
     pub cpu: Duration,
-    /// True if the shrunk run needs every one of its decisions in order to fail.
+    /// True if the failure needs every fault and other random decision that is left in the shrunk run.
     pub is_minimal: bool,
     /// The exit code for the signal that has ended the search.
     pub signal: Option<u8>,
@@ -66,8 +66,8 @@ pub(crate) struct Search<'a> {
     pub(crate) original: Run,
     budget: ShrinkBudget,
     cpu: Duration,
-    /// The callback that shows progress to a user. If it is set, a signal ends only the search, which still has a
-    /// result.
+    /// The callback that shows progress to a user. If it is set, Ctrl-C ends only the search, and the smallest run so
+    /// far is returned.
     pub(crate) on_progress: Option<ProgressCallback<'a>>,
 }
 
@@ -151,7 +151,7 @@ impl Runner for Search<'_> {
 }
 
 impl Pool {
-    /// Shrinks the failed run of a seed within the budget for reports, and writes the result to a `.run` file.
+    /// Shrinks a failed run within `ShrinkBudget::REPORT`, and writes the result to a `.run` file.
     ///
     /// None if the run has no decision, damaged its process, or does not repeat; or if the file cannot be written.
     pub fn shrink(&mut self, run: &Run) -> Option<ShrinkResult> {

@@ -18,7 +18,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use grading::student::{STUDENTS, digest_of};
 
-/// Returns the packages of this program, as the build script has listed them.
+/// Returns the packages that were compiled into this program, with their source files, from the build script's list.
 fn compiled_packages() -> Vec<Package<'static>> {
     packages(STUDENTS.first().map_or("", |student| student.sources()))
 }
@@ -39,16 +39,17 @@ pub struct Difference {
     root: PathBuf,
     /// True if `root` is a whole workspace, so that cargo can build there.
     is_workspace: bool,
-    /// The paths of the files that differ, relative to `root`.
+    /// The paths of the source files that differ from the compiled ones, relative to `root`.
     files: Vec<String>,
     /// The changed crates that cargo would not rebuild, because their files are older than the last build.
     missed_crates: BTreeSet<String>,
-    /// The latest modification time among the files that differ.
+    /// The latest modification time among the source files that differ from the compiled ones.
     saved: Option<SystemTime>,
 }
 
 impl Difference {
-    /// True if cargo has just built and started this program, and all differing files were saved during that build.
+    /// True if the source files were edited during the build: cargo has just built and started this program, and all
+    /// files that differ from the compiled ones were saved meanwhile.
     pub fn is_of_late(&self) -> bool {
         let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(&self.root));
         let linked = std::env::current_exe().and_then(fs::metadata).and_then(|program| program.modified());
@@ -62,12 +63,12 @@ impl Difference {
         !self.missed_crates.is_empty()
     }
 
-    /// The number of files that differ.
+    /// Returns the number of source files that differ from the compiled ones.
     pub fn count(&self) -> usize {
         self.files.len()
     }
 
-    /// Names the first file that differs, and counts the others.
+    /// Names the first source file that differs from the compiled one, and counts the other such files.
     pub fn files(&self) -> String {
         match &self.files[..] {
             [first, others @ ..] if !others.is_empty() => format!("{first} and {} more files", others.len()),
@@ -94,8 +95,8 @@ impl Difference {
         )
     }
 
-    /// Returns the error for a `lab` that was built from other sources, with a command that runs `arguments` on the
-    /// current ones.
+    /// Returns the error message for a `lab` program that is out of date with the sources on disk. It suggests a
+    /// command that rebuilds `lab` and runs it with `arguments`.
     pub fn refusal(&self, arguments: &[String]) -> String {
         let why = self.why("this `lab`");
         let words: Vec<_> = arguments.iter().map(|word| quoted(word)).collect();
@@ -191,8 +192,8 @@ pub fn digest_of_program() -> String {
     format!("{:08x}{:08x}", bytes.len() as u32, crc32fast::hash(&bytes))
 }
 
-/// Compares this program's sources with the files in the workspace that `root` finds. Returns `None` if they are equal,
-/// or if there is no workspace.
+/// Compares the sources that this program was built from with the files in the current workspace. Returns `None` if
+/// they are equal, or if there is no workspace.
 pub fn difference() -> Option<Difference> {
     compare(&root()?, &compiled_packages())
 }
@@ -301,7 +302,8 @@ mod tests {
         file.set_modified(SystemTime::now() - ago).expect("it is ours");
     }
 
-    /// The files that differ, and the packages whose changes cargo does not notice.
+    /// Returns the files in `root` that differ from the build's source `list`, and the crates that cargo would not
+    /// rebuild.
     fn differ(root: &Path, list: &str) -> (Vec<String>, Vec<String>) {
         let found = compare(root, &packages(list));
         found.map_or_else(Default::default, |found| (found.files, found.missed_crates.into_iter().collect()))

@@ -27,8 +27,8 @@ pub struct StarterArguments {
 }
 
 impl StarterArguments {
-    /// Creates or updates a student's workspace from `sources`. `clone` is the repository that they were read from, if
-    /// any, and the workspace must lie outside it.
+    /// Creates or updates a student's workspace from `sources`. `clone` is the repository that the sources were read
+    /// from, if any. The workspace must lie outside it.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
         let all: Vec<String> = sources.course()?.parts.into_iter().map(|part| part.name).collect();
         let starter =
@@ -72,8 +72,8 @@ impl StarterArguments {
     }
 }
 
-/// Warns about files that are left out because git does not track them, or that everything is handed out if there is no
-/// git repository.
+/// Warns about files that git does not track, which students do not get. Without a git repository, it warns that they
+/// get all files.
 fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     match sources.untracked.as_deref() {
         None if clone.is_some() => {

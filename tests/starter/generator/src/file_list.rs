@@ -1,5 +1,5 @@
-//! Reads and writes the list of files that a student's workspace was given. An update removes only files on this list
-//! that a new workspace lacks.
+//! Reads and writes the list of files that a student's workspace was given. An update removes a file only if it is on
+//! this list and the new release lacks it.
 //!
 //! The first line has the version of the format. Each other line is the path of a file. After the path of a manifest
 //! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`.
@@ -17,11 +17,11 @@ const HEADER: &str = "# The files that `lab starter` has written, for `--update`
 /// The list of handed-out files that is assumed for old workspaces, which have no list of their own. It is frozen.
 const FORMER: &str = include_str!("former.txt");
 
-/// The files that were handed out, each with its keys if it is a manifest.
+/// The files that were given to a student. Each `Cargo.toml` among them also has the list of its TOML keys.
 pub(crate) struct FileList(pub(crate) BTreeMap<PathBuf, BTreeSet<String>>);
 
 impl FileList {
-    /// Formats the list of handed-out files for `files`, with the keys of each manifest.
+    /// Formats the list of the `files` that are given to a student, with the TOML keys of each `Cargo.toml`.
     pub(crate) fn text_of(files: &Files) -> Result<String, String> {
         let mut text = format!("{HEADER}\n");
         for path in files.keys() {

@@ -23,8 +23,8 @@ pub struct Starter {
 }
 
 impl Starter {
-    /// Assembles a workspace in which the student writes the named parts. A crate that they only depend on is given
-    /// solved.
+    /// Assembles a workspace in which the student writes the lab parts in `names`, such as `2a`. A crate that these
+    /// parts only depend on is included with its solution.
     ///
     /// # Errors
     ///
@@ -58,12 +58,12 @@ impl Starter {
         &self.files
     }
 
-    /// The parts that the student writes, in their order.
+    /// Returns the lab parts that the student writes, in their order.
     pub fn parts(&self) -> &[Part] {
         &self.parts
     }
 
-    /// Puts a crate's skeleton in the place of its solution, unless the crate is given solved.
+    /// Replaces a crate's solution with its skeleton (the code that students begin with), unless `is_solved` is set.
     fn place_skeleton(&mut self, package: &str, is_solved: bool) -> Result<(), String> {
         let skeleton = self.take(&format!("{package}/skeleton/src"));
         drop(self.take(&format!("{package}/skeleton")));
@@ -78,7 +78,8 @@ impl Starter {
         Ok(())
     }
 
-    /// Removes the handouts of a crate's parts that the student does not write, and adapts the crate's README.
+    /// Adapts a crate's documents to the lab parts that the student writes: removes the other handouts, and edits the
+    /// README.
     fn fit_pages(&mut self, course: &Course, package: &str, is_solved: bool) -> Result<(), String> {
         let readme = format!("{package}/README.md");
         let of_crate = course.parts.iter().filter(|part| part.package == package);
@@ -108,7 +109,8 @@ impl Starter {
         self.edit(&format!("{package}/Cargo.toml"), manifest::without_library_tests)
     }
 
-    /// Removes all files in `folder` from the starter, and returns them by their paths relative to it.
+    /// Removes all files in `folder` from the student's workspace, and returns them by their paths relative to
+    /// `folder`.
     fn take(&mut self, folder: &str) -> Files {
         let (taken, kept): (Files, Files) =
             std::mem::take(&mut self.files).into_iter().partition(|(path, _)| path.starts_with(folder));
@@ -125,7 +127,8 @@ impl Starter {
     }
 }
 
-/// Fails if a file has a marker such as `// BEGIN 2A`, since its author expects the marked solution to be removed.
+/// Fails if a file has an obsolete marker such as `// BEGIN 2A`. The solution that it marks would reach students,
+/// against its author's intent.
 fn refuse_marks(files: &Files) -> Result<(), String> {
     let is_mark = |line: &str| {
         let comment = ["// BEGIN ", "# BEGIN ", "<!-- BEGIN "].iter().find_map(|mark| line.trim().strip_prefix(mark));
@@ -145,7 +148,7 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
     ))
 }
 
-/// Returns the crates that the student gets solved: those that `parts` depend on, and that hold none of `parts`.
+/// Returns the crates that the student gets with their solution: those that the lab `parts` need but do not lie in.
 fn solved_crates<'a>(course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<&'a str>, String> {
     let (mut solved, mut due) = (BTreeSet::new(), parts.to_vec());
     while let Some(part) = due.pop() {

@@ -73,7 +73,7 @@ pub(crate) fn without_library_tests(text: &str) -> String {
     manifest.to_string()
 }
 
-/// Removes the targets from a manifest whose source files do not exist, according to `has`.
+/// Removes each target from a manifest if its source file is missing. `has` says whether a file exists.
 pub(crate) fn keep_targets(manifest: &mut DocumentMut, has: &dyn Fn(&Path) -> bool) {
     for (kind, folder) in TARGETS {
         let Some(list) = manifest.get_mut(kind).and_then(Item::as_array_of_tables_mut) else { continue };

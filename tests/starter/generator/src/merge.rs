@@ -1,4 +1,4 @@
-//! Merges a new manifest with what a student has added to the old manifest.
+//! Merges a new release's `Cargo.toml` or `Cargo.lock` with what a student has added to the old one.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -17,7 +17,8 @@ pub(crate) fn keys(manifest: &Table) -> Vec<String> {
     keys
 }
 
-/// Keeps the entries of a table whose [`keys`] `keep` accepts, and removes the tables that this leaves empty.
+/// Filters a TOML table recursively: `keep` gets each entry's dotted key, as [`keys`] lists it. Tables left empty are
+/// removed.
 fn retain(table: &mut Table, prefix: &str, keep: &mut dyn FnMut(String) -> bool) {
     table.retain(|name, item| match item {
         Item::Table(table) if !prefix.ends_with("dependencies.") => {

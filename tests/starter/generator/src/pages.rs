@@ -1,4 +1,4 @@
-//! Adapts the Markdown documents of a student's workspace to the parts that the student writes.
+//! Adapts the Markdown documents of a student's workspace to the lab parts that the student writes.
 //!
 //! A part has a page of its own (`raft/docs/2c.md`), and a row in the table of its crate's first page.
 
@@ -30,7 +30,7 @@ pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
     format!("{title}\n\nThis crate {purpose}is not in your course. Leave it as it is: the tests are built with it.\n")
 }
 
-/// Removes the table row of a part, such as `| [2C](docs/2c.md) | ..`, from a README.
+/// Removes the table row of a lab part, such as `| [2C](docs/2c.md) | ..`, from a README.
 pub(crate) fn without_row_of(page: &str, part: &str) -> String {
     let row = format!("| [{}](", part.to_uppercase());
     page.lines().filter(|line| !line.starts_with(&row)).map(|line| format!("{line}\n")).collect()
@@ -88,7 +88,7 @@ pub(crate) fn fill(page: &str, parts: &[&Part]) -> String {
     filled.iter().fold(page.to_owned(), |page, (place, what)| page.replace(place, what))
 }
 
-/// Formats a list of parts for a sentence, as `lab 2A`, `labs 2A and 2B` or `labs 2A to 2D`.
+/// Formats a list of lab parts for a sentence, as `lab 2A`, `labs 2A and 2B` or `labs 2A to 2D`.
 fn in_words(parts: &[&Part]) -> String {
     let names: Vec<String> = parts.iter().map(|part| part.name.to_uppercase()).collect();
     match &names[..] {

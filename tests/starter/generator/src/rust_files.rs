@@ -1,4 +1,4 @@
-//! Generates the two Rust files that list a workspace's parts and tests, from `tests/course.toml`.
+//! Generates the two Rust files that list a workspace's lab parts and tests, from `tests/course.toml`.
 
 use course_config::Part;
 
@@ -37,7 +37,7 @@ use grading::suites::Part;
 pub const PARTS: &[Part] = &[
 ";
 
-/// Generates `labs.rs`, with a `#[test]` for each test of `parts`, and `parts.rs`, which lists the parts.
+/// Generates `labs.rs`, with a `#[test]` for each test of the lab `parts`, and `parts.rs`, which lists these parts.
 pub fn rust_files(parts: &[&Part]) -> Files {
     let tests = parts.iter().flat_map(|part| part.tests.keys());
     let tests: String =

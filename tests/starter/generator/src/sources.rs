@@ -72,7 +72,7 @@ impl Sources {
         }
     }
 
-    /// The folders of the crates whose `src` is a solution here, and a student's work in a starter.
+    /// Returns the folders of the crates that students write. In the repository, their `src` holds the solution.
     ///
     /// Every crate with a skeleton counts, also if the course has dropped all of its parts.
     pub(crate) fn student_crates(&self, course: &Course) -> BTreeSet<String> {

@@ -15,7 +15,7 @@ use crate::file_list::{FILE_LIST, FileList};
 use crate::git::git;
 use crate::{Files, Sources, Starter, manifest, merge, write_over};
 
-/// The files that list the parts of an old workspace, whose `Cargo.toml` does not. This list is frozen.
+/// The files that list the lab parts in an old workspace, whose `Cargo.toml` lacks that list. This constant is frozen.
 const FORMER_PARTS_FILES: [&str; 2] = ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs"];
 
 /// The changes that bring a student's workspace up to the current release.
@@ -29,7 +29,7 @@ pub(crate) struct Update {
 }
 
 impl Update {
-    /// Compares the workspace in `folder` with a new starter for the same parts.
+    /// Plans the update by comparing the student's workspace in `folder` with a new workspace for the same lab parts.
     ///
     /// # Errors
     ///
@@ -127,8 +127,8 @@ impl Update {
     }
 }
 
-/// Returns the updated contents of an existing file, and merges manifests and `.gitignore`. `is_ours` and `has` are
-/// passed to [`merge::merged`].
+/// Returns the updated contents of an existing file: `newer`, merged with `older` for cargo's files and `.gitignore`.
+/// `is_ours` and `has` are passed to [`merge::merged`].
 fn joined(
     path: &Path,
     newer: &[u8],
@@ -148,7 +148,7 @@ fn joined(
     })
 }
 
-/// The names of the parts that the workspace has.
+/// Returns the names of the lab parts, such as `2a`, that the student's workspace in `folder` has.
 fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
     let shown = folder.display();
     if folder.join("raft/skeleton").exists() || folder.join("tests/bugs").exists() {

@@ -10,7 +10,8 @@ use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent};
 /// The time within which changes to several network links count as one change.
 const TOGETHER: Duration = Duration::from_micros(200);
 
-/// Adds `groups`, `led_to`, `answered_by` and `entry` to the events that lack them.
+/// Adds the fields `groups`, `led_to`, `answered_by` and `entry`, which depend on later events, to the events that lack
+/// them.
 pub fn complete(record: &mut Record, servers: usize) {
     let trace = Trace::new(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
@@ -18,7 +19,7 @@ pub fn complete(record: &mut Record, servers: usize) {
     add_fields(record, fields);
 }
 
-/// Adds each field to the event with its number, unless the event has such a field.
+/// Adds each of `fields` to the event whose number it is paired with, unless that event already has the field.
 pub(crate) fn add_fields(record: &mut Record, fields: Vec<(u64, Field)>) {
     for (number, (name, value)) in fields {
         let at = record.events.partition_point(|event| event.number < number);

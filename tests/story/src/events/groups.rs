@@ -13,8 +13,8 @@ use raft_interface::ServerId;
 
 use super::typed::{is, node_of, server_id};
 
-/// Returns the server groups of a recorded run whose setup asked for `servers` servers. A group with unknown nodes, or
-/// one that overlaps the previous group, can only come from a damaged file and is left out.
+/// Returns the server groups of a recorded run. `servers` is the number of servers in the test's setup. A group with
+/// unknown nodes, or one that overlaps the previous group, can only come from a damaged file and is left out.
 pub fn topology(record: &Record, servers: usize) -> Topology {
     let mut topology = Topology::default();
     topology.groups.extend((servers > 0).then(|| GroupLayout::unnamed(servers)));
@@ -31,14 +31,15 @@ pub fn topology(record: &Record, servers: usize) -> Topology {
     topology
 }
 
-/// The events of one group and of all clients, with the group's servers as the first nodes.
+/// The recorded events of one server group and of all clients. The group's servers are renumbered to be the first
+/// nodes.
 pub(crate) struct GroupRecord<'a> {
     pub(crate) layout: GroupLayout,
     pub(crate) record: Cow<'a, Record>,
 }
 
 impl<'a> GroupRecord<'a> {
-    /// Splits a record into one record for each server group. A run without servers gets one for an empty group.
+    /// Splits the recorded events of a run by server group. A run without servers yields one empty group.
     pub(crate) fn all(record: &'a Record, servers: usize) -> Vec<Self> {
         let topology = topology(record, servers);
         if topology.groups.is_empty() {
@@ -47,8 +48,8 @@ impl<'a> GroupRecord<'a> {
         topology.groups.iter().map(|group| Self::new(record, &topology, group.clone())).collect()
     }
 
-    /// Returns the record of the server group that a finding names. Otherwise it picks, in this order, the group of the
-    /// thread at fault, of the test's setup, or the one that acted last.
+    /// Returns the recorded events of the server group that a finding names. If it names none, the group is that of the
+    /// thread at fault, else that of the test's setup, else the one that acted last.
     pub(crate) fn of_finding(record: &'a Record, servers: usize, finding: &Finding) -> Self {
         let topology = topology(record, servers);
         let group_of = |event: &Event| Some(topology.locate(event.node?)?.0);
@@ -106,7 +107,7 @@ impl<'a> GroupRecord<'a> {
         self.layout.servers as usize
     }
 
-    /// The node numbers that these servers have in the whole record.
+    /// Converts the ids of servers within this group to their node numbers in the whole recorded run.
     pub(crate) fn nodes(&self, servers: &[ServerId]) -> Vec<u64> {
         servers.iter().map(|server| self.layout.node(*server).0.into()).collect()
     }

@@ -49,7 +49,7 @@ pub struct Header {
     pub threads: Vec<ThreadName>,
     /// The name of each node, by its number.
     pub nodes: Vec<String>,
-    /// The planned network and faults, one per line.
+    /// The network conditions and the faults that the test has planned, one per line.
     pub faults: Vec<String>,
     /// Virtual time at the end, in microseconds.
     pub end_us: u64,
@@ -65,7 +65,7 @@ pub struct Header {
     pub evidence: Vec<u64>,
     /// The number of events.
     pub events: u64,
-    /// The number of events that were dropped from the record, and so are not in the file.
+    /// The number of events that the recorder dropped because the run was long. They are not in the file.
     pub dropped: u64,
     /// The number of scheduling steps that all threads took together.
     pub steps: u64,

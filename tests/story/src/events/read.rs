@@ -148,8 +148,8 @@ impl Recorded {
         usize::try_from(servers).unwrap_or_default()
     }
 
-    /// Returns the finding that ended the run. If the file has no field `finding`, it has only the data of
-    /// [`broken`](Self::broken).
+    /// Returns the finding that ended the run. If the file stores no `finding` field, it is built from the violation
+    /// that [`broken`](Self::broken) returns.
     pub fn finding(&self) -> Option<Finding> {
         Some(finding_of(&self.record, &self.broken()?))
     }

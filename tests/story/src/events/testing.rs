@@ -1,4 +1,4 @@
-//! Builds records of events by hand, for unit tests.
+//! Builds the recorded events of a run by hand, for unit tests.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use labsim::record::{Event, Record, ThreadName, Value};
 pub(crate) struct Written(pub(crate) Vec<Event>);
 
 impl Written {
-    /// Adds an event, which `cause` led to, and returns its number.
+    /// Adds an event on `node`, and returns its number. `cause` is the number of the event that led to it, or 0 for
+    /// none.
     pub(crate) fn add(&mut self, node: u32, kind: &'static str, cause: u64, fields: &[(&'static str, Value)]) -> u64 {
         let number = self.0.len() as u64 + 1;
         let causes = Some(cause).filter(|cause| *cause > 0).into_iter().collect();

@@ -17,7 +17,7 @@ use super::why::origin;
 pub(crate) use grading::events::values::role_name;
 use grading::model::{Log, quorum};
 
-/// A record whose events are decoded.
+/// The recorded events of a run, both raw and decoded into typed values.
 pub(crate) struct Trace<'a> {
     pub(crate) record: &'a Record,
     pub(crate) events: Vec<TypedEvent<'a>>,
@@ -135,7 +135,7 @@ pub(crate) enum RaftEvent<'a> {
     ThreadEnd,
     Note,
     Warning,
-    /// A finding or a failure of labsim ends the run.
+    /// The end of the run, caused by a finding or by a failure that labsim reports.
     End,
     Other,
 }
@@ -213,12 +213,12 @@ impl<'a> TypedEvent<'a> {
         Self { raw, number: raw.number, at: raw.at, node: node_of(raw).map(server_id), what: RaftEvent::decode(raw) }
     }
 
-    /// The message that leaves with this event.
+    /// Returns the message that is sent in this event, or `None` for any other kind of event.
     pub(crate) fn sent(&self) -> Option<Message<'a>> {
         if let RaftEvent::Send(message) = self.what { Some(message) } else { None }
     }
 
-    /// The message that arrives with this event.
+    /// Returns the message that is delivered in this event, or `None` for any other kind of event.
     pub(crate) fn arrived(&self) -> Option<Message<'a>> {
         if let RaftEvent::Deliver(message) = self.what { Some(message) } else { None }
     }
@@ -228,8 +228,8 @@ impl<'a> TypedEvent<'a> {
         if let RaftEvent::Role { role: RoleName::Leader, term, .. } = self.what { Some(term) } else { None }
     }
 
-    /// Returns the term of the election that the server starts in this event, by voting for itself. The role would not
-    /// show this for a repeated election.
+    /// Returns the term of the election that the server starts in this event, by voting for itself. The vote is used
+    /// because the role does not change when a candidate retries.
     pub(crate) fn candidacy(&self) -> Option<Term> {
         let RaftEvent::Vote { candidate: Some(candidate), term } = self.what else { return None };
         (Some(candidate) == self.node).then_some(term)

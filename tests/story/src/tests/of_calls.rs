@@ -56,7 +56,7 @@ impl Run {
         self.answers(request, applied);
     }
 
-    /// Ends the run with a finding of `code` that cites the last two calls, and returns its story.
+    /// Ends the run with a finding of `code` that cites the last two client calls, and returns its explanation.
     fn story(mut self, code: Code) -> Story {
         self.written.add(2, "violation", 0, &[]);
         let evidence = self.invokes.iter().rev().take(2).map(|invoke| Duration::from_millis(*invoke));
@@ -85,8 +85,8 @@ fn an_answer_to_a_call_whose_entry_was_replaced_is_found_3a() {
     assert_eq!((texts(&story), story.mistake.as_deref()), (steps.to_vec(), Some("Replaced")));
 }
 
-/// The story of an unanswered call shows each server's fate: S0 is deposed with the call's entry, and S1 crashes with
-/// it.
+/// The explanation of an unanswered call shows each server's fate: S0 is deposed with the call's entry, and S1 crashes
+/// with it.
 #[test]
 fn a_call_that_is_never_answered_is_followed_to_its_end_3a() {
     let mut run = Run::new();

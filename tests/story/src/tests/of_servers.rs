@@ -34,7 +34,8 @@ fn commits(written: &mut Written, server: u32, cause: u64, before: u64, index: u
     written.add(server, "commit", cause, &numbers([("before", before), ("index", index)]));
 }
 
-/// Ends the record with `finding`, and asserts that its story has these leading `steps` and the facts `both`.
+/// Asserts that the explanation of `finding`, after the events in `written`, has these leading `steps` and the two
+/// facts in `both`.
 #[track_caller]
 fn check(mut written: Written, finding: &Finding, steps: &[&str], both: &[&str]) {
     let last = written.0.last().expect("there are events").clone();
@@ -245,7 +246,7 @@ fn progress(written: &mut Written, cause: u64, next: u64, matched: u64) {
     written.add(0, "progress", cause, &[("peers", peers), ("next", next), ("matched", matched)]);
 }
 
-/// The story of a falling match index shows the two replies, which arrived out of order.
+/// The explanation of a falling match index shows the two replies, which arrived out of order.
 #[test]
 fn a_match_index_that_goes_back_has_the_replies() {
     let mut written = cluster();

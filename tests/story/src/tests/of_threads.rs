@@ -8,7 +8,7 @@ use labsim::{Config, simulate, thread};
 
 use super::*;
 
-/// Simulates threads on S0 that share three locks and start 10 ms apart, and returns the story of their failure.
+/// Simulates threads on S0 that share three locks and start 10 ms apart, and returns the explanation of their failure.
 fn story(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> Story {
     let outcome = simulate(Config { lock_order: true, ..Config::seed(1).record(true) }, move || {
         let (node, locks) = (Node::new("S0"), Arc::new([false; 3].map(Mutex::new)));

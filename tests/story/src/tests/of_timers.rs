@@ -61,8 +61,8 @@ fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
     assert_eq!((lead_up(&unseen), &unseen.hint), (vec![refused], &None));
 }
 
-/// The table shows a timer only if its last setting is surely in the record, since a long record drops such events
-/// first.
+/// The table of servers shows an election timer only if its last reset was surely recorded. A long recording drops such
+/// events first.
 #[test]
 fn a_timer_is_in_the_table_only_if_its_last_setting_is_recorded() {
     let mut written = Written::default();

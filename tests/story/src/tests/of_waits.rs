@@ -16,7 +16,8 @@ fn cuts(written: &mut Written, server: u64, peers: &[u64]) -> u64 {
     links.fold(0, |_, (from, to)| written.add(0, "cut", 0, &numbers([("from", from), ("to", to)])))
 }
 
-/// The story of a missing leader shows the partition of S0, and the split votes of the other two, term after term.
+/// The explanation of a missing leader shows the partition of S0, and the split votes of the other two, term after
+/// term.
 #[test]
 fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
     let mut written = begun();

@@ -1,4 +1,4 @@
-//! Variants of this folder's sample lab tests that each have a planted bug, so that they fail.
+//! Defines deliberately failing variants of this folder's sample lab tests, each with a planted bug.
 
 use labrpc::Service;
 use labsim::disk::Image;
@@ -16,8 +16,8 @@ pub(crate) const LOST_DISK: LabTest =
 pub(crate) const UNSYNCED_TICKETS: LabTest =
     LabTest { name: "unsynced_tickets_1a", body: |lab| take_tickets(lab, unsynced_server), ..tickets::TEST };
 
-/// Restarts S1 of the `shard` group with an empty disk, which fails the test. The earlier faults are irrelevant to
-/// that.
+/// Restarts server S1 of the Raft group `shard` with an empty disk, which fails the test. Injects irrelevant faults
+/// first.
 fn lost_disk(testbed: &Testbed) {
     let controller = testbed.raft_group("controller", &Setup::reliable(3));
     let shard = testbed.raft_group("shard", &Setup::reliable(5));

@@ -1,5 +1,5 @@
-//! Tests that lab tests with two Raft groups, or without Raft, also get rule checks, reports, shrinking, logs and HTML
-//! pages.
+//! Tests that the tools also work for lab tests with two Raft groups or no Raft: rule checks, reports, shrinking, logs
+//! and HTML pages.
 
 mod mistakes;
 mod tickets;
@@ -48,8 +48,9 @@ fn assert_has(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(words.contains(part), "`{part}` is missing from:\n{text}"));
 }
 
-/// Checks the report of a failing lab test under both `cargo test` and `lab`. Returns the shrunk run's file and the
-/// header of the full run's record. Leaves that record's HTML page for the browser tests.
+/// Asserts that `test` fails under both `cargo test` and `lab`, with a report that contains the strings in `parts`.
+/// Returns the saved shrunk run, and the header of the full run's event log. Leaves that log's HTML page for the
+/// browser tests.
 fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Value) {
     assert_has(&report_of_cargo_test(test), parts);
     let files = [".html", "-0.run"].map(|ending| root().join(format!("target/lab/{}{ending}", test.name)));

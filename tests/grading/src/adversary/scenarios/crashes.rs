@@ -1,4 +1,4 @@
-//! Scenarios in which single servers or all servers crash.
+//! Builds the adversary's fault scenarios in which single servers or all servers crash.
 
 use super::*;
 
@@ -112,7 +112,7 @@ pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 struct Move {
     /// The pause before this fault or repair, in milliseconds.
     after: u64,
-    /// Whether the fault hits the leader, instead of the server that `which` selects.
+    /// True if the fault hits the current leader. Otherwise it hits a random server, selected by the field `which`.
     leader: bool,
     /// A random number that selects the affected server, or whose bits give the two sides of a partition.
     which: usize,

@@ -1,4 +1,5 @@
-//! Scenarios about elections: split votes, late votes, and servers that can only receive or only send.
+//! Builds the adversary's fault scenarios for elections: split votes, late votes, and servers that only receive or only
+//! send.
 
 use super::*;
 
@@ -67,7 +68,7 @@ pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario
     })
 }
 
-/// Builds a scenario in which votes are held back until their candidate asks for votes again. Its triggers do this.
+/// Builds a scenario in which granted votes are held back until their candidate starts another election.
 pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     const REST_MS: u64 = 100;
 
@@ -85,8 +86,8 @@ pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     Scenario { triggers: vec![voter, candidate], ..scenario }
 }
 
-/// Builds a scenario in which a server that receives nothing keeps raising its term. Its held-back messages then reach
-/// a candidate just as that one asks for votes.
+/// Builds a scenario in which messages with a high term reach a candidate just as it asks for votes. They were held
+/// back from a server that received nothing, and so kept raising its term.
 pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
     let held = rng.from(600, 1400);

@@ -1,4 +1,5 @@
-//! Scenarios that make logs diverge: leaders have entries that no other server has, and followers lack entries.
+//! Builds the adversary's fault scenarios that make logs diverge: a leader has entries that others lack, or a follower
+//! lags.
 
 use super::*;
 
@@ -231,8 +232,8 @@ pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
     })
 }
 
-/// Isolates each new leader until `l1` is elected again. Before that, `l1` gets time to catch up, or it would get no
-/// votes. Returns the server that was isolated last, and `l1` with its new term.
+/// Gets the former leader `l1` re-elected, by isolating each other leader in turn. `l1` first gets time to catch up, or
+/// it would get no votes. Returns the server that was isolated last, and `l1` with its new term.
 fn lead_again(director: &mut Director<'_>, l1: Leader, l2: Leader) -> Option<(usize, Leader)> {
     const TRIES: u32 = 5;
     const LEARN_MS: u64 = 150;

@@ -1,4 +1,4 @@
-//! Scenarios about membership changes (§6).
+//! Builds the adversary's fault scenarios that disturb membership changes (§6).
 
 use raft_config::Configuration;
 
@@ -16,7 +16,8 @@ fn some_servers(rng: &mut Rng, context: &ScenarioContext) -> Vec<usize> {
     servers
 }
 
-/// Waits until the latest configuration of `server` is in phase `step` of a membership change, or `DEAF_LIMIT_MS` pass.
+/// Waits until `server` reaches phase `step` (an index into `STEPS`) of a membership change, for at most
+/// `DEAF_LIMIT_MS`.
 fn reach(director: &mut Director<'_>, server: usize, step: usize) {
     director.wait(DEAF_LIMIT_MS, |director| match (director.lab.configuration_of(server), step) {
         (Configuration::CatchingUp { .. }, 0) | (Configuration::Joint { .. }, 1) | (Configuration::Stable(_), 2) => {
@@ -56,9 +57,9 @@ pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Sc
     })
 }
 
-/// Builds a scenario in which successive leaders are each cut off with a one-server membership change that no other
-/// server has. If such changes skip the joint configuration, two of them have disjoint majorities (Ongaro, "bug in
-/// single-server membership changes", 2015). Otherwise the entries are replaced, and their servers have to forget them.
+/// Builds a scenario in which three leaders in turn begin to add or remove one server, and are cut off midway. If such
+/// changes skip the joint configuration, two of them have disjoint majorities (Ongaro, "bug in single-server membership
+/// changes", 2015). Otherwise the entries are replaced, and their servers have to forget them.
 pub(super) fn rival_changes(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let changed = [(); 3].map(|()| rng.count(0, context.servers - 1));
     let (step, gives) = (rng.count(0, 1), rng.chance(0.7));

@@ -1,4 +1,4 @@
-//! The adversary's scenarios. Each is a function that draws random parameters and returns a description and actions.
+//! Defines the adversary's fault scenarios. Each is a function that builds a script of faults with random parameters.
 //!
 //! To add one, write its function, list it in [`ScenarioKind`], and put it at the end of a bag in `recipes.rs`.
 //!
@@ -18,7 +18,7 @@ use super::rng::Rng;
 use super::scenario::{Down, Scenario, ScenarioContext};
 use super::triggers::{FaultAction, Moment, Trigger, without_crash};
 
-/// The kind of a fault scenario, without its random parameters. The recipes pick scenarios from lists of these.
+/// The kind of a fault scenario, without its random parameters. Each lab part's `Recipe` lists the kinds that it plays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "the function of each says what it is")]
 pub enum ScenarioKind {
@@ -83,8 +83,8 @@ impl ScenarioKind {
         self.entry().1(rng, context)
     }
 
-    /// Returns true if the scenario needs a precise order of messages, which other faults would spoil. Most of its
-    /// networks are therefore free of faults.
+    /// Returns true if the scenario needs a precise order of messages. It then mostly runs on a network without faults,
+    /// which would spoil that order.
     pub fn is_delicate(self) -> bool {
         use ScenarioKind::*;
         matches!(
@@ -107,8 +107,8 @@ impl ScenarioKind {
         matches!(self, Self::Bump | Self::LostAck)
     }
 
-    /// Returns true if the scenario arms its own triggers, with [`Director::arm_drawn`]. The triggers of other
-    /// scenarios are armed when the scenario begins.
+    /// Returns true if the scenario activates its event-driven faults itself, with [`Director::arm_drawn`]. Those of
+    /// other scenarios are activated when the scenario begins.
     pub(super) fn arms_itself(self) -> bool {
         self == Self::Bump
     }

@@ -1,9 +1,9 @@
-//! Scenarios in which a server needs a snapshot, or in which a snapshot overtakes other messages (§7).
+//! Builds scripted fault sequences in which a server needs a snapshot, or a snapshot overtakes other messages (§7).
 
 use super::*;
 
-/// Builds a scenario in which one server misses entries that the others have only in a snapshot. Afterwards, servers
-/// that have just restarted must bring others up to date.
+/// Builds a fault script in which one server misses entries that the others keep only in a snapshot. Afterwards,
+/// servers that have just restarted must bring others up to date.
 pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let k = context.snapshot_every;
     let count = rng.count(1, 3);
@@ -87,8 +87,8 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     Scenario { triggers: crash.into_iter().collect(), ..scenario }
 }
 
-/// Submits rounds of commands to the servers other than `away`, and changes their leader after the marked rounds.
-/// Returns their last leader.
+/// Submits commands to the servers other than `away`, and returns their last leader. Each round gives a number of
+/// commands, and whether to replace the leader after them.
 fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, bool)]) -> Option<Leader> {
     let mut leader = director.leader_but(Some(away), 0, NEXT_LIMIT_MS)?;
     for (commands, changes) in rounds {
@@ -105,8 +105,8 @@ fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, boo
     Some(leader)
 }
 
-/// Builds a scenario in which a follower misses entries, the leader's whole log is in its snapshot, and no new command
-/// comes. Heartbeats and the messages that follow them must bring the follower up to date.
+/// Builds a fault script in which a follower must catch up while no new command comes. The leader's whole log is in its
+/// snapshot, so heartbeats and the messages that follow them must bring the follower up to date.
 pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
     let missed = rng.count(1, context.snapshot_every);
@@ -125,8 +125,8 @@ pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a scenario in which a delayed AppendEntries begins inside the follower's snapshot and ends after it. While
-/// the request is delayed, its entries are committed and the follower receives a snapshot of the first ones. The
+/// Builds a fault script in which the entries of a delayed AppendEntries overlap the end of the follower's snapshot.
+/// While the request is delayed, its entries are committed and the follower receives a snapshot of the first ones. The
 /// follower must append the rest (AppendEntries.4). The snapshot comes twice, and again after the follower has moved
 /// on.
 pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
@@ -180,9 +180,9 @@ pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a scenario in which a follower with a higher term refuses the first leader's snapshot, and the reply is
-/// delayed. It arrives when that server leads again, in a term as high, and says nothing about the follower's log
-/// (StaleReply).
+/// Builds a fault script that delays a follower's refusal of a snapshot until the sender leads again. The follower
+/// refused because its term was higher. By now the leader's term is as high, but the reply says nothing about the
+/// follower's log (StaleReply).
 pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const TRIES: u32 = 3;
     const LEARN_MS: u64 = 150;

@@ -20,7 +20,7 @@ pub(super) fn is_piped() -> bool {
     !io::stdin().is_terminal()
 }
 
-/// Reads all bytes of a file, or of standard input for `-`. An error's text is to follow the input's name.
+/// Reads all bytes of a file, or of standard input for `-`. The caller puts the input's name in front of an error.
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
     let cannot = |error: io::Error| format!(" cannot be read: {error}");
     let (input, length): (Box<dyn Read>, u64) = if path == Path::new(STANDARD) {

@@ -1,5 +1,5 @@
-//! Reads and writes a sweep's record, which is the file that lists its planned runs and the result of each finished
-//! one.
+//! Reads and writes the results file of a `lab run`, which lists the planned runs and the result of each finished one.
+//! Such a batch of runs is called a sweep, and the file is its record.
 //!
 //! The first line lists the planned runs, and a digest of the sources. When a run is over, its line is added, as in
 //! `--json` with a little more. So the record of a sweep that was killed is complete up to its last run, and the report
@@ -29,23 +29,24 @@ use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
 use grading::watch::Strictness;
 
-/// The version of the format. It rises when an older program would misread what a newer one writes.
+/// The version of the results file's format. It rises when an older program would misread what a newer one writes.
 const VERSION: u32 = 2;
-/// The maximum length of a line in a record. It is large because the plan of a `--failed` sweep lists each seed.
+/// The maximum length of a line in a results file. It is large because the plan for `--failed` lists each seed.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
-/// The runs that a sweep is to execute, and their settings. It is the first line of the sweep's record.
+/// The runs that one `lab run` is to execute, and their settings. This is the first line of its results file.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct SweepPlan {
     version: u32,
     /// A digest of the program's sources. With other sources, the same seeds lead to different runs.
     pub(super) sources: String,
-    /// A digest of the course's points and scoring weights when the sweep began.
+    /// A digest of the course's points and scoring weights when the runs began.
     course: Option<String>,
     pub(super) mode: Mode,
     #[serde(default)]
     pub(super) strictness: Strictness,
-    /// True if all these runs failed in an earlier sweep (`--failed`). They count as failed until they are repeated.
+    /// True if all these runs failed in an earlier `lab run` (`--failed`). They count as failed until they are
+    /// repeated.
     #[serde(default)]
     pub(super) have_failed: bool,
     pub(super) runs: RunSet,
@@ -64,20 +65,20 @@ impl SweepPlan {
         }
     }
 
-    /// Reads the plan from the first line of the record file at `path`.
+    /// Reads the planned runs from the first line of the results file at `path`.
     fn of(path: &Path) -> Option<Self> {
         let mut line = Vec::new();
         BufReader::new(File::open(path).ok()?).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).ok()?;
         serde_json::from_slice(&line).ok()
     }
 
-    /// True if the sweep is a single run, which a user has asked for to examine it.
+    /// Returns true if the plan has only one run, which a user has asked for in order to examine it.
     fn is_single(&self) -> bool {
         self.runs.len() == 1 && !self.have_failed
     }
 }
 
-/// The plan of a sweep in version 1 of the record format, which earlier releases wrote.
+/// The planned runs as earlier releases wrote them, in version 1 of the results file's format.
 #[derive(Deserialize)]
 struct PlanVersion1 {
     fingerprint: String,
@@ -102,7 +103,7 @@ impl PlanVersion1 {
     }
 }
 
-/// The fields that are read from the summary line at the end of `--json` output. Its runs have their own lines.
+/// The fields that are read from the summary line at the end of `--json` output. Each run has a line of its own.
 #[derive(Deserialize)]
 struct SummaryLine {
     #[serde(rename = "summary")]
@@ -113,20 +114,20 @@ struct SummaryLine {
     strict: Option<String>,
 }
 
-/// The results of the runs that a sweep has finished, and their totals.
+/// The results of the runs that a `lab run` has finished, and their totals.
 #[derive(Debug, Default)]
 pub(super) struct SweepResults {
     pub(super) card: Card,
     pub(super) mistakes: Mistakes,
     pub(super) runs: RunSet,
     pub(super) failed: RunSet,
-    /// How long the sweep took, without the time in which it was stopped.
+    /// The wall time that the runs took together, without the pauses before `--resume`.
     pub(super) wall: Duration,
     /// Counts the runs that had to be stopped, to skip a test that keeps hanging.
     pub(super) fail_fast: FailFast,
-    /// The number of duplicate lines, which were about a known run and were not counted again.
+    /// The number of lines in the results files that repeated a known run, and were not counted again.
     pub(super) repeated: u64,
-    /// Runs that passed in one file, and failed in another. They count as failed.
+    /// The runs that passed in one results file, and failed in another. They count as failed.
     pub(super) contradicted: RunSet,
     /// The runs, by test and seed, whose only verdict so far is `Unknown`.
     unknown: BTreeSet<(String, u64)>,
@@ -158,8 +159,8 @@ impl SweepResults {
         self.mistakes.add_line(run, strictness, is_real);
     }
 
-    /// Merges a second line about the same run, so that a failure beats a pass, and a pass beats an unknown result.
-    /// Returns true if this line replaces the earlier one.
+    /// Merges a second result of the same run, and returns true if it replaces the first. A failure beats a pass, and a
+    /// pass beats an unknown result.
     fn compare(&mut self, run: &RunSummary) -> bool {
         let has_failed = self.failed.contains(&run.test, run.seed);
         let was_unknown = run.verdict != Verdict::Unknown && self.unknown.remove(&(run.test.clone(), run.seed));
@@ -178,29 +179,29 @@ impl SweepResults {
     }
 }
 
-/// The metadata of a sweep's record file, or of `--json` output: everything except the runs' results.
+/// The metadata of a results file of `lab run`, or of its `--json` output: everything except the runs' results.
 #[derive(Debug, Default)]
 pub(super) struct SweepFile {
-    /// The plan of the sweep. `--json` does not print it.
+    /// The planned runs and their settings. It is `None` for `--json` output, which lacks them.
     pub(super) plan: Option<SweepPlan>,
     /// A digest of the sources of the program that executed the runs.
     pub(super) sources: Option<String>,
-    /// A digest of the course's points and scoring weights when the file was written.
+    /// A digest of the course's points and scoring weights when the results file was written.
     course: Option<String>,
-    /// The `--strict` setting of the runs, which says which warnings failed them.
+    /// The runs' `--strict` setting, which says which warnings count as failures.
     pub(super) strictness: Strictness,
-    /// The number of runs in the file.
+    /// The number of runs in the results file.
     pub(super) runs: u64,
     /// The number of runs in the summary that `--json` prints at the end.
     pub(super) summed: Option<u64>,
     /// The byte offset of the end of the last line that could be read.
     pub(super) end: u64,
-    /// How many lines are damaged, and the number of the first.
+    /// The number of damaged lines in the results file, and the line number of the first.
     pub(super) damaged: Option<(u64, u64)>,
 }
 
-/// Reads a sweep's record or `--json` output, and adds its runs to `results`. A run whose line is damaged counts as not
-/// run.
+/// Reads a results file or the `--json` output of `lab run`, and adds its runs to `results`. A run whose line is
+/// damaged counts as not run.
 pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults) -> Result<SweepFile, String> {
     let name = path.display();
     let failed = |error: std::io::Error| format!("{name}: {error}");
@@ -253,26 +254,26 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     Ok(file)
 }
 
-/// Marks a run without steps or virtual time as `died`, so that it is not reported as the shortest failure. Its process
-/// died or its test was given up, which `--json` output does not mark.
+/// Marks a run without steps or virtual time as `died`, so that it is not reported as the shortest failure. Such a run
+/// lost its process or was skipped, and `--json` output does not say so.
 pub(super) fn mark_untimed(run: &mut RunLine) {
     run.died |= run.steps == 0 && run.virtual_us == 0;
 }
 
 impl SweepFile {
-    /// Prints a note if the file was written with other points or scoring weights than the course has now.
+    /// Prints a note if the results file was written with points or scoring weights that the course no longer has.
     pub(super) fn note_other_points(&self, name: &str) {
         if self.course.as_ref().is_some_and(|course| *course != points_digest()) {
             eprintln!("note: {name} was made with other points or weights; this card uses today's tests/course.toml");
         }
     }
 
-    /// Returns true if `results` has every run that the sweep has planned.
+    /// Returns true if `results` has every run that this results file lists as planned.
     pub(super) fn is_complete(&self, results: &SweepResults) -> bool {
         self.plan.as_ref().is_some_and(|plan| plan.runs.without(&results.runs).is_empty())
     }
 
-    /// Checks that the runs of two files may share a report card, which needs the same sources, mode and strictness.
+    /// Checks that two results files may share a report card. They need the same sources, mode and strictness.
     pub(super) fn may_be_joined(&self, other: &Self) -> Result<(), String> {
         let mode = |file: &Self| file.plan.as_ref().map(|plan| plan.mode);
         match (&self.sources, &other.sources) {
@@ -290,7 +291,7 @@ impl SweepFile {
         }
     }
 
-    /// Adds the plan of a sweep. A file may consist of several records, one after the other.
+    /// Adds planned runs that were read from the file. There may be several plans, if results files were concatenated.
     fn add_plan(&mut self, plan: SweepPlan) -> Result<(), String> {
         self.course.clone_from(&plan.course);
         (self.sources, self.strictness) = (Some(plan.sources.clone()), plan.strictness);
@@ -307,7 +308,7 @@ impl SweepFile {
     }
 }
 
-/// Parses a line as the plan of a sweep. None if it is no plan.
+/// Parses the first line of a results file, which lists the planned runs. Returns `None` for any other line.
 fn first_line(line: &[u8], registry: &Registry) -> Result<Option<SweepPlan>, String> {
     #[derive(Deserialize)]
     struct Version {
@@ -330,7 +331,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns a record line for a run of `reelection_2a`, with only the fields that every release writes.
+    /// Returns a results file's line for a run of `reelection_2a`, with only the fields that every release writes.
     fn run(seed: u64, verdict: &str) -> String {
         let kind = if verdict == "fail" { r#""liveness""# } else { "null" };
         format!(
@@ -344,7 +345,7 @@ mod tests {
         )
     }
 
-    /// Writes `lines` to a temporary file, and reads it as a sweep's record.
+    /// Writes `lines` to a temporary file, and reads that as a results file of `lab run`.
     fn reading(lines: &[&str]) -> Result<(SweepFile, SweepResults), String> {
         let name = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
         let path = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
@@ -419,7 +420,7 @@ mod tests {
         assert_eq!(results.card.worst(), Some(Kind::Harness));
     }
 
-    /// A seed that was skipped because its test was given up is never named as the shortest failure.
+    /// A seed that was skipped, because its test kept hanging, is never named as the shortest failure.
     #[test]
     fn a_run_that_was_not_made_is_not_the_shortest() {
         let failed = run(0, "fail") + "\n";

@@ -70,7 +70,8 @@ impl RunSet {
         self
     }
 
-    /// Converts the runs to jobs, with whole tests in the order of the registry, followed by single scenarios.
+    /// Converts the runs to jobs for the workers. Whole tests come first, in registry order, and then those limited by
+    /// `--only`.
     pub(in crate::cli) fn jobs(&self, registry: &Registry, strictness: Strictness) -> Jobs {
         let scenarios =
             self.0.keys().filter_map(|name| TestCase::find(registry, name)).filter(|case| case.scenario.is_some());

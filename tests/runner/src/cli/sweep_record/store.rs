@@ -1,4 +1,5 @@
-//! Manages the folder with the result files (records) of past sweeps: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
+//! Manages the folder with the results files of past `lab run` commands: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
+//! Each command's batch of runs is called a sweep, and its file a record.
 //!
 //! Each sweep has a number, which is also the name of its record: `target/lab/12.ndjson`. The latest records are kept.
 //! `last.ndjson` is the newest, for programs that look for it there: earlier releases had no other.
@@ -16,22 +17,22 @@ use crate::report::RunLine;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder};
 use grading::suites::Registry;
 
-/// The most sweep records that the folder keeps.
+/// The most results files that the folder keeps.
 const KEPT_MAX: usize = 20;
 const KEPT_BYTES_MAX: u64 = 2 << 30;
-/// The name of the symbolic link to the newest record. A regular file of this name is from an earlier release.
+/// The name of the symbolic link to the newest results file. A regular file of this name is from an earlier release.
 const LAST: &str = "last.ndjson";
 
-/// The folder with the records of a workspace's sweeps.
+/// The folder with the results files of a workspace's past `lab run` commands.
 #[derive(Debug)]
 pub(in crate::cli) struct SweepStore {
     folder: PathBuf,
-    /// The default folder `target/lab`, if `folder` is another one. Its records are found too, but none is added or
+    /// The default folder `target/lab`, if `folder` is another one. Results files there are read, but never added or
     /// removed.
     usual: Option<PathBuf>,
 }
 
-/// The file of one sweep record.
+/// The results file of one past `lab run`, with its number, size and modification time.
 struct StoredRecord {
     written: SystemTime,
     number: u64,
@@ -40,7 +41,7 @@ struct StoredRecord {
 }
 
 impl SweepStore {
-    /// Returns the store of the workspace that contains the current directory.
+    /// Returns the folder of results files for the workspace that contains the current directory.
     pub(in crate::cli) fn here() -> Result<Self, String> {
         Ok(Self::of(&crate::cli::workspace()?, &lab_folder()))
     }
@@ -55,7 +56,7 @@ impl SweepStore {
         std::iter::once(&self.folder).chain(&self.usual)
     }
 
-    /// Creates the record file of a new sweep, and removes the oldest records.
+    /// Creates the results file for a new `lab run`, and removes the oldest such files.
     pub(in crate::cli) fn begin(&self, plan: &SweepPlan) -> Result<RecordWriter, String> {
         let first_line = serde_json::to_string(plan).expect("names and numbers are valid JSON");
         let failed = |error: std::io::Error| format!("{}: {error}", self.folder.display());
@@ -79,7 +80,7 @@ impl SweepStore {
         }
     }
 
-    /// Renames an earlier release's `last.ndjson` file to a numbered record, to free that name for the link.
+    /// Renames an earlier release's `last.ndjson` to a numbered results file, to free that name for the symbolic link.
     fn number_old_record(&self) {
         let earlier = self.folder.join(LAST);
         if earlier.symlink_metadata().is_ok_and(|file| file.is_file()) {
@@ -87,7 +88,7 @@ impl SweepStore {
         }
     }
 
-    /// Makes `last.ndjson` a link to a record, if the system has such links.
+    /// Points the symbolic link `last.ndjson` at the given results file, if the system has such links.
     pub(in crate::cli) fn link_as_last(&self, record: &RecordWriter) {
         let name = format!("{}.ndjson", record.name());
         if record.path() == self.folder.join(&name) {
@@ -96,7 +97,8 @@ impl SweepStore {
         }
     }
 
-    /// Returns the path of the record that `word` names by number or as a file. The error lists the numbers that exist.
+    /// Returns the path of the results file that the argument `word` names, by number or by path. The error lists the
+    /// numbers that exist.
     pub(in crate::cli) fn find(&self, word: &str) -> Result<PathBuf, String> {
         let is_number = !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
         if !is_number || Path::new(word).exists() {
@@ -114,8 +116,8 @@ impl SweepStore {
         Err(format!("there is no sweep {word}: {} has {known}", self.folder.display()))
     }
 
-    /// Returns the path of the newest record. That of a single run is skipped if `is_over` is true for it and another
-    /// exists.
+    /// Returns the path of the newest results file. A file of a single run is skipped if `is_over` is true for it and
+    /// another file exists.
     pub(in crate::cli) fn last(
         &self,
         registry: &Registry,
@@ -130,8 +132,8 @@ impl SweepStore {
         chosen.map(|record| record.path.clone())
     }
 
-    /// Returns the numbers of the sweeps that were stopped before their end, and whose sources have the digest
-    /// `sources`.
+    /// Returns the numbers of the results files whose `lab run` was interrupted. Only those with the source digest
+    /// `sources` count.
     pub(in crate::cli) fn stopped(&self, sources: &str, registry: &Registry) -> Vec<u64> {
         let is_stopped = |record: &&StoredRecord| {
             let plan = SweepPlan::of(&record.path).filter(|plan| plan.sources == sources);
@@ -145,7 +147,8 @@ impl SweepStore {
         self.records().iter().filter(is_stopped).map(|record| record.number).collect()
     }
 
-    /// Removes the oldest records. If a single run begins, it also removes the records of earlier single runs.
+    /// Removes the oldest results files. If the new plan has a single run, it also removes the files of earlier single
+    /// runs.
     fn prune(&self, records: &[StoredRecord], begins: &SweepPlan) {
         let mut bytes = 0;
         for (newer, record) in records.iter().filter(|record| record.path.parent() == Some(&self.folder)).enumerate() {
@@ -194,7 +197,7 @@ fn link(_to: &str, _from: &Path) -> std::io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 
-/// Returns the test and the seed of the last run in a record file, by reading only its end.
+/// Returns the test and the seed of the last run in a results file, by reading only the file's end.
 fn last_run(path: &Path) -> Option<(String, u64)> {
     /// How many bytes to read from the end of the file, which is more than most lines have.
     const TAIL_BYTES: u64 = 64 << 10;

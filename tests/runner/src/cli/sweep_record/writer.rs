@@ -1,4 +1,4 @@
-//! Appends the results of a running sweep to its record file.
+//! Appends the result of each finished run to the results file of `lab run`.
 //!
 //! The file is locked meanwhile, so that no other command continues the sweep. An added line is on disk at once, unless
 //! the power fails.
@@ -7,7 +7,7 @@ use std::fs::{File, TryLockError};
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-/// The open and locked record file of a running sweep.
+/// The results file of a running `lab run`, open for writing and locked.
 #[derive(Debug)]
 pub(in crate::cli) struct RecordWriter {
     path: PathBuf,
@@ -15,7 +15,7 @@ pub(in crate::cli) struct RecordWriter {
 }
 
 impl RecordWriter {
-    /// Begins a record in a new file.
+    /// Locks a new results file, and writes its first line.
     pub(super) fn begin(path: PathBuf, file: File, first_line: &str) -> std::io::Result<Self> {
         // Some file systems have no locks. Then a command that resumes a running sweep makes its runs twice.
         let _ = file.try_lock();
@@ -24,7 +24,7 @@ impl RecordWriter {
         Ok(writer)
     }
 
-    /// Opens the record of a sweep that was stopped, unless another command is writing it.
+    /// Opens the results file of an interrupted `lab run`. Fails if another command is still writing it.
     pub(in crate::cli) fn open(path: &Path) -> Result<Self, String> {
         let file = File::options().read(true).write(true).open(path);
         let file = file.map_err(|error| format!("{}: {error}", path.display()))?;
@@ -46,17 +46,18 @@ impl RecordWriter {
         Ok(())
     }
 
-    /// Adds a line.
+    /// Appends a line to the results file.
     pub(in crate::cli) fn add(&mut self, line: &str) -> std::io::Result<()> {
         self.file.write_all(format!("{line}\n").as_bytes())
     }
 
-    /// Returns the path of the record.
+    /// Returns the path of the results file.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Returns the record's name on the command line, which [`SweepStore::find`](super::SweepStore::find) accepts.
+    /// Returns the results file's name for the command line, such as `12`;
+    /// [`SweepStore::find`](super::SweepStore::find) accepts it.
     pub(in crate::cli) fn name(&self) -> String {
         self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }

@@ -23,8 +23,8 @@ pub struct FailFast {
     is_disabled: bool,
     /// The current test, and how many of its latest runs in a row had to be stopped.
     streak: Option<(String, u32)>,
-    /// The tests whose remaining seeds are skipped, each with the kind of its last failure and whether the user was
-    /// told.
+    /// The tests whose remaining seeds are skipped. Each has the kind of its last failure, and a flag that the skipping
+    /// was announced.
     given_up: BTreeMap<String, (Kind, bool)>,
 }
 
@@ -41,7 +41,8 @@ impl FailFast {
         }
     }
 
-    /// Updates the count of consecutive hangs with a stored run. `stopped` is its failure kind, if it was aborted.
+    /// Updates the count of consecutive hangs with one run of `test`. `stopped` is the run's failure kind, if it was
+    /// aborted.
     pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
         let before = self.streak.take().filter(|(last, _)| last == test).map_or(0, |(_, count)| count);
         match stopped {

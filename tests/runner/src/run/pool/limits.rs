@@ -26,7 +26,7 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The wall time that one run of a mode may take.
+    /// Returns the wall-clock limit for one run in `mode`.
     pub fn wall_of(&self, mode: Mode) -> Duration {
         match mode {
             // In `Mode::Twice`, each of the two runs has this time.

@@ -148,7 +148,7 @@ impl Pool {
         self.execute(jobs.iter().map(|job| (job, Task::Seed)), fail_fast, begins, each)
     }
 
-    /// Replays a `.run` file in a new process, and returns the report with its story and HTML page. Returns `None`
+    /// Replays a `.run` file in a new process. The report has the steps to the failure and an HTML page. Returns `None`
     /// after a signal, or if the host machine does not let the run finish.
     pub fn replay(&mut self, job: Job, saved: &Saved) -> Option<Report> {
         let report = self.run_isolated(job, Task::Replay(saved.clone()))?;

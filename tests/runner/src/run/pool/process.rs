@@ -34,7 +34,7 @@ const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
 /// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
 /// may hold the pipe open.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How often the process is checked during that time.
+/// How often a process that has closed its pipe is polled for its exit.
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// An event that the reader thread reports from a worker's output pipe.
@@ -64,7 +64,7 @@ pub(super) struct Process {
     began: Option<Instant>,
     /// How many runs the process has completed.
     runs_before: u64,
-    /// The tests for which the process has done its discarded first run, for `--check-determinism`.
+    /// The tests for which this process has done its warm-up run, whose result `--check-determinism` discards.
     pub(super) rehearsed: BTreeSet<String>,
     /// When the limits were last checked.
     checked: Instant,
@@ -120,8 +120,8 @@ impl Process {
         })
     }
 
-    /// Runs a job, and also returns the process if it can be reused. An error means that the run was cancelled, or says
-    /// how the process ended before it began the run.
+    /// Runs a job in this worker, and returns the report, and the process too if it can be reused. An error means that
+    /// the run was cancelled, or says how the process ended before it began the run.
     pub(super) fn run(
         mut self,
         job: Job,
@@ -264,8 +264,8 @@ fn own_program() -> std::io::Result<PathBuf> {
     if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
 }
 
-/// Reads a worker's pipe until it closes, and sends the replies to `events`. A run may print `bytes_max` bytes, which
-/// go to `shown` as they come.
+/// Reads a worker's pipe until it closes, and sends the replies to `events`. Printed text is forwarded to `shown`, up
+/// to `bytes_max` bytes per run.
 fn read_pipe(
     mut pipe: PipeReader,
     mut decoder: Decoder,

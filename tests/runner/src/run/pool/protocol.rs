@@ -1,4 +1,4 @@
-//! The messages between a pool and its worker processes.
+//! Defines and encodes the messages between a pool and its worker processes.
 //!
 //! Requests go to a worker's standard input, one JSON line each; the very first line is the token. Replies come back on
 //! the pipe that is the worker's standard output and standard error, among the output of the code under test. So a reply
@@ -56,13 +56,14 @@ impl WorkerRequest {
 /// What a worker is to do with a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Task {
-    /// Runs the test under its seed, with no decision left out, in the pool's mode.
+    /// Runs the test exactly as its seed determines, without shrinking, in the pool's mode.
     Seed,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
     /// Runs the test under its seed, and writes the trace to the temporary file of this name.
     Traced(String),
-    /// Runs one candidate of shrinking. If `wanted` is set, the decisions are listed only if the run fails in that way.
+    /// Runs one candidate run of shrinking. If `wanted` is set, the result lists the run's random decisions only if it
+    /// has that failure.
     Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
     /// Replays a shrunk run, and fills in the descriptive fields of its `.run` file.
     Describe(Saved),
@@ -77,7 +78,7 @@ pub(crate) enum WorkerReply {
     Ready,
     /// The worker begins the requested run.
     Begin,
-    /// The run is over. The worker `exits` if it is not fit for another run.
+    /// The run is over. `exits` is true if the worker now ends because it is not fit for another run.
     Done { exits: bool, report: Box<Report<()>> },
 }
 

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-/// How long a run is timed without asking the OS about its load. Most runs are over by then.
+/// How long a run is timed before its waits for a processor are measured and subtracted. Most runs are over by then.
 const SHORT_RUN: Duration = Duration::from_millis(200);
 
 /// A process counts as starved if, for a whole time limit, it could use less than the limit divided by this number.
@@ -28,7 +28,7 @@ pub(super) struct Stopwatch {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum TimeLeft {
     Some,
-    /// The process has had all of its time.
+    /// The process has used up its wall-clock limit.
     UsedUp,
     /// The process has had almost no processor time.
     Starved,

@@ -10,7 +10,7 @@ use super::protocol::Task;
 use super::{Assignment, Executor, Setting, WorkerEvent};
 use crate::run::{Job, Report, interrupted, once};
 
-/// After this number of processes in a row that die before they begin a run, no other process is started.
+/// How many processes in a row may die before they begin a run, until the worker gives up starting new ones.
 const FALSE_STARTS_MAX: u32 = 3;
 /// The pause after a worker process fails to start, so that other processes can end and free resources.
 const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
