@@ -18,7 +18,7 @@ use labsim::{record, sync, thread};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::arrival::Arrived;
+use crate::arrival_faults::Arrived;
 use crate::call_id::{CallId, Leg};
 use crate::call_trace::CallTrace;
 use crate::codec::{decode, decode_reply, encode};

@@ -52,7 +52,7 @@
 //! | `observe.rs` | a message as an observer sees it |
 //! | `service.rs` | the methods that a server offers |
 //! | `call_id.rs` | the identity of a call, and its random streams |
-//! | `arrival.rs` | the faults that change or drop an arriving message |
+//! | `arrival_faults.rs` | the faults that change or drop an arriving message |
 //! | `unreliable.rs` | the delays and losses of an unreliable network |
 //! | `call_trace.rs` | the events that a call adds to the record of a run |
 //! | `network_state.rs` | the servers, switches and counts of a network |
@@ -64,7 +64,7 @@
 //!
 //! Boundary: moves bytes between nodes. Does not know what the calls mean.
 
-mod arrival;
+mod arrival_faults;
 mod call;
 mod call_id;
 mod call_trace;
@@ -80,7 +80,7 @@ mod service;
 pub mod tcp;
 mod unreliable;
 
-pub use arrival::Arrival;
+pub use arrival_faults::Arrival;
 pub use codec::{DecodeError, decode, encode};
 pub use compat::*;
 pub use end::ClientEnd;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use labsim::node::Node;
 
-use crate::arrival::Arrival;
+use crate::arrival_faults::Arrival;
 use crate::end::ClientEnd;
 use crate::network_state::{NetworkState, Server, Traffic};
 use crate::observe::ObservedMessage;

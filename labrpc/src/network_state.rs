@@ -10,7 +10,7 @@ use labsim::decision::{self, Kind};
 use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 
-use crate::arrival::{Arrival, Arrived, Fault};
+use crate::arrival_faults::{Arrival, Arrived, Fault};
 use crate::call_id::{CallId, Leg};
 use crate::observe::{CallPhase, Message, ObservedMessage, Observer};
 use crate::service::Service;

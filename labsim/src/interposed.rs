@@ -113,7 +113,7 @@ mod glibc {
     /// Returns the address of the C library's original function of this name, which the program has overridden.
     #[cold]
     fn look_up(name_and_nul: &'static str) -> *mut c_void {
-        crate::base::hints::IS_INTERPOSED.store(true, Ordering::Relaxed);
+        crate::base::std_use_hints::IS_INTERPOSED.store(true, Ordering::Relaxed);
         // SAFETY: the name is a C string, and RTLD_NEXT is a handle that
         // `dlsym` takes.
         let found = unsafe { libc::dlsym(libc::RTLD_NEXT, name_and_nul.as_ptr().cast()) };

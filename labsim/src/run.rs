@@ -37,7 +37,7 @@ use crate::{dispatch, real, sim, thread};
 #[track_caller]
 pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
     config.assert_valid();
-    dispatch::hook::install();
+    dispatch::panic_hook::install();
     // Only this line depends on the body's type, and is compiled for each body.
     sim::simulate(config, thread::boxed(body), Location::caller())
 }
@@ -66,7 +66,7 @@ pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Se
 #[track_caller]
 pub fn run_real<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
     assert!(mode() == Mode::Outside, "a real world was started inside another world");
-    dispatch::hook::install();
+    dispatch::panic_hook::install();
     // Only this line depends on the body's type, and is compiled for each body.
     real::run_boxed(config, thread::boxed(body), Location::caller())
 }

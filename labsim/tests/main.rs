@@ -8,7 +8,7 @@ mod lock_order;
 mod machines;
 mod record;
 mod regressions;
-mod stuck;
+mod stuck_programs;
 
 use labsim::node::Node;
 use labsim::sync::Arc;

@@ -4,12 +4,12 @@
 //! | file | is |
 //! |---|---|
 //! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs`, `connection_limits.rs`, `listen_warning.rs` | one server |
-//! | `metrics_exporter.rs`, `shutdown.rs`, `removal.rs` | its page of metrics, and how it ends |
+//! | `metrics_exporter.rs`, `shutdown.rs`, `removal_detection.rs` | its page of metrics, and how it ends |
 //! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_raft.rs` | backups |
 //! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs` | who talks to whom |
 //! | `discovery.rs`, `status.rs` | how servers are found, and what they say of themselves |
 //! | `client.rs`, `history.rs`, `load.rs`, `value_argument.rs` | clients |
-//! | `member.rs`, `capabilities.rs` | changes of members, and whether this workspace's Raft can make them |
+//! | `member.rs`, `feature_detection.rs` | changes of members, and whether this workspace's Raft can make them |
 //! | `up.rs`, `shell.rs` | a cluster on this machine |
 //!
 //! Boundary: uses of raft and kvraft only the interface of the handouts, so a student's crates work here too.
@@ -17,13 +17,13 @@
 mod access_control;
 mod backup;
 mod backup_format;
-mod capabilities;
 mod certs;
 mod client;
 mod client_connection;
 mod cluster_id;
 mod connection_limits;
 mod discovery;
+mod feature_detection;
 mod history;
 mod identity;
 mod listen_warning;
@@ -32,7 +32,7 @@ mod member;
 mod metrics;
 mod metrics_exporter;
 mod offline_raft;
-mod removal;
+mod removal_detection;
 mod restore;
 mod serve;
 mod shell;

@@ -12,7 +12,7 @@ use raft_config::{Configuration, Latest, Servers};
 use crate::discovery::{self, ANSWER_TIME, Survey};
 use crate::identity::Identity;
 use crate::status::Status;
-use crate::{access_control, capabilities, client_connection, say};
+use crate::{access_control, client_connection, feature_detection, say};
 
 const POLL: Duration = Duration::from_millis(100);
 /// How long a membership change may be blocked before the command fails. A new server's catching up does not count as
@@ -48,7 +48,7 @@ struct Change(u32, Option<String>);
 
 impl Member {
     pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
-        capabilities::changes_members()?;
+        feature_detection::changes_members()?;
         let survey = Survey::all(cluster)?;
         let change = match self {
             Self::Add { address } => {

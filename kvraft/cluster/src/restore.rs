@@ -17,7 +17,7 @@ use raft_config::{Configuration, Servers};
 use crate::backup::{parent, sync_folder};
 use crate::backup_format::{self, Files};
 use crate::identity::{Identity, StoredIdentity};
-use crate::{capabilities, offline_raft, say};
+use crate::{feature_detection, offline_raft, say};
 
 #[derive(Args)]
 #[command(after_help = "--cluster has the addresses of the new servers:  restore FILE --cluster A,B,C --dir NEW")]
@@ -97,7 +97,7 @@ fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(A
         return Ok((files, servers));
     }
 
-    capabilities::changes_members()
+    feature_detection::changes_members()
         .context("the data names the old servers, and only a change of members can replace them")?;
     let used = stored.iter().flat_map(|latest| latest.configuration.members().map(|(id, _)| id + 1));
     let servers = Identity::of_new_cluster(addresses, used.fold(addresses.len() as u32, u32::max), disk_ids);

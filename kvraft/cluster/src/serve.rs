@@ -21,11 +21,11 @@ use crate::access_control::{CHANGE, RESERVE, ServerGate};
 use crate::discovery::{self, Survey};
 use crate::identity::{Identity, REPLACE, StoredIdentity, open_disk};
 use crate::metrics::Metrics;
-use crate::removal::{self, Removal};
+use crate::removal_detection::{self, Removal};
 use crate::shutdown::Shutdown;
 use crate::status::Status;
 use crate::tuning::Tuning;
-use crate::{capabilities, client_connection, connection_limits, listen_warning, metrics_exporter};
+use crate::{client_connection, connection_limits, feature_detection, listen_warning, metrics_exporter};
 
 /// How often the server checks whether it is the leader, and whether it has to exit.
 const POLL: Duration = Duration::from_millis(100);
@@ -62,7 +62,7 @@ impl Serve {
         self.tuning.check()?;
         let limits = connection_limits::limits();
         let shutdown = Shutdown::listen(self.attached)?;
-        if let Some(message) = removal::recorded(&self.dir) {
+        if let Some(message) = removal_detection::recorded(&self.dir) {
             note!("stop", "{message}");
             return Ok(());
         }
@@ -146,7 +146,7 @@ impl Serve {
 
     fn new_identity(&self, cluster: &[String]) -> Result<Identity> {
         if let Some(address) = self.join.clone() {
-            capabilities::changes_members()?;
+            feature_detection::changes_members()?;
             let survey = Survey::all(cluster)?;
             let (id, first) = (survey.next_id()?, survey.answers[0].identity.first.clone());
             let tokens = survey.answers.iter().flat_map(|status| status.identity.tokens.clone()).collect();
@@ -191,7 +191,7 @@ fn service(
         })
         .method(RESERVE, move |(least, token): (u32, u32)| numbers.reserve(least, token))
         .method(CHANGE, move |change: Configuration| {
-            capabilities::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
+            feature_detection::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
         })
 }
 

@@ -9,7 +9,7 @@ use clap::Parser;
 use crate::client::{Client, Request};
 use crate::member::{self, Member};
 use crate::up::LocalCluster;
-use crate::{capabilities, complain, say};
+use crate::{complain, feature_detection, say};
 
 const QUOTE_BYTES_MAX: usize = 64 << 10;
 
@@ -114,7 +114,7 @@ fn obey(line: &[u8], local: &mut LocalCluster, client: &mut Client) -> Result<Co
 fn change(member: Member, local: &mut LocalCluster) -> Result<()> {
     match member {
         Member::Add { address: None } => {
-            capabilities::changes_members()?;
+            feature_detection::changes_members()?;
             Member::Add { address: Some(local.start_new()?) }.run(&local.addresses())
         }
         Member::Add { .. } => member.run(&local.addresses()),

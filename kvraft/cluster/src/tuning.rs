@@ -7,7 +7,7 @@ use clap::{Args, value_parser};
 use labsim::{environment, note};
 use raft_config::{Extensions, Limits, Timeouts};
 
-use crate::capabilities;
+use crate::feature_detection;
 
 /// The most client sessions that a server remembers. Each `put` from a command line opens a session. Sessions are
 /// replicated state, so this number must be the same on all servers.
@@ -63,7 +63,7 @@ impl Tuning {
         limits.window = self.window.into();
         environment::set(limits);
         environment::set(Extensions::real_cluster());
-        if !capabilities::reads_timeouts() {
+        if !feature_detection::reads_timeouts() {
             note!("start", "this Raft keeps its own timeouts; kvraft/cluster/README.md says how it can read the flags");
         }
         let max_raft_state = Some((self.snapshot_kib as usize).saturating_mul(1024));

@@ -20,7 +20,7 @@ use crate::client::{Client, Options};
 use crate::discovery::{self, PORT, PORTS, Survey};
 use crate::identity::StoredIdentity;
 use crate::tuning::Tuning;
-use crate::{complain, removal, say, shell, shutdown};
+use crate::{complain, removal_detection, say, shell, shutdown};
 
 const POLL: Duration = Duration::from_millis(30);
 /// How long a server gets to shut down before it is killed.
@@ -238,7 +238,7 @@ impl LocalCluster {
         let Some(process) = &mut server.process else { return Ok(None) };
         let Some(status) = process.try_wait()? else { return Ok(Some(process.id())) };
         server.process = None;
-        if let Some(message) = removal::recorded(&self.path(id, "")) {
+        if let Some(message) = removal_detection::recorded(&self.path(id, "")) {
             bail!(message);
         }
         let text = String::from_utf8_lossy(&fs::read(&log)?).into_owned();
@@ -257,7 +257,7 @@ impl LocalCluster {
 
     pub(crate) fn report_ended(&mut self) {
         for id in Vec::from_iter(self.servers.keys().copied()) {
-            let checked = if removal::recorded(&self.path(id, "")).is_some() {
+            let checked = if removal_detection::recorded(&self.path(id, "")).is_some() {
                 say(format!("S{id} was removed from the cluster")).and_then(|()| self.retire(id))
             } else {
                 self.check(id).map(drop)

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::gate::{Gate, Pass, Visitor};
-use super::reports::Reports;
+use super::log_dedup::Reports;
 #[cfg(feature = "tls")]
 use super::tls::Tls;
 

@@ -48,12 +48,12 @@ mod frame;
 mod gate;
 mod host;
 mod limits;
+mod log_dedup;
 mod outbox;
-mod pool;
-mod reports;
 mod server;
 mod session;
 mod stream;
+mod thread_pool;
 #[cfg(feature = "tls")]
 mod tls;
 

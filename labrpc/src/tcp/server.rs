@@ -10,8 +10,8 @@ use std::time::Duration;
 use super::connections::{ConnectionKind, Connections};
 use super::host::Host;
 use super::limits::{Budget, Limits};
-use super::pool::Pool;
 use super::session;
+use super::thread_pool::Pool;
 use crate::service::Service;
 
 /// The listener stops accepting while this many closed connections still hold their file descriptors.

@@ -5,36 +5,36 @@
 //!
 //! | file | is about |
 //! |---|---|
-//! | `classic.rs` | the numbers of the course's network |
+//! | `delays_and_losses.rs` | the numbers of the course's network |
 //! | `links.rs` | wires: one-way cuts, delays, duplicates, holding |
 //! | `crashes.rs` | what a call notices of a crash or a cut while it waits |
-//! | `counts.rs` | calls, requests and bytes |
+//! | `traffic_counters.rs` | calls, requests and bytes |
 //! | `handlers.rs` | where handlers run, and that they overlap |
-//! | `errors.rs` | a lock held, unknown methods, wrong types |
-//! | `memory.rs` | nothing is shared, and nothing is left when a run is over |
-//! | `record.rs` | the events of calls in the record of a run |
-//! | `seeds.rs` | one seed is one run, and streams are independent |
-//! | `decisions.rs`, `faults.rs` | shrinking leaves faults out; faults of your own |
-//! | `later.rs` | `call_then` and `method_later` |
-//! | `real.rs` | the same calls on OS threads |
+//! | `misuse_messages.rs` | a lock held, unknown methods, wrong types |
+//! | `isolation_and_leaks.rs` | nothing is shared, and nothing is left when a run is over |
+//! | `recorded_events.rs` | the events of calls in the record of a run |
+//! | `determinism.rs` | one seed is one run, and streams are independent |
+//! | `fault_shrinking.rs`, `faults.rs` | shrinking leaves faults out; faults of your own |
+//! | `nonblocking_calls.rs` | `call_then` and `method_later` |
+//! | `os_threads.rs` | the same calls on OS threads |
 //! | `tcp.rs`, `tcp_gates.rs`, `tcp_limits.rs` | calls over TCP |
 
-mod classic;
-mod counts;
 mod crashes;
-mod decisions;
-mod errors;
+mod delays_and_losses;
+mod determinism;
+mod fault_shrinking;
 mod faults;
 mod handlers;
-mod later;
+mod isolation_and_leaks;
 mod links;
-mod memory;
-mod real;
-mod record;
-mod seeds;
+mod misuse_messages;
+mod nonblocking_calls;
+mod os_threads;
+mod recorded_events;
 mod tcp;
 mod tcp_gates;
 mod tcp_limits;
+mod traffic_counters;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

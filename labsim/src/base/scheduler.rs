@@ -1,6 +1,6 @@
 //! Lists the schedulers that can choose the next thread, and picks one of them for each seed.
 //!
-//! `sim/ready.rs` implements them.
+//! `sim/ready_queue.rs` implements them.
 
 use super::stream::scramble;
 

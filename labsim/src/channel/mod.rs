@@ -28,8 +28,8 @@ use std::time::Duration;
 
 use self::alarm::Alarm;
 use self::choose::Side;
-use self::gate::Gate;
 use self::simulated::{Channel, Unread};
+use self::unread_cleanup::Gate;
 use crate::base::mode::{Mode, mode};
 use crate::sync::{Timeout, opaque};
 use crate::time::Instant;
@@ -41,7 +41,6 @@ pub use crossbeam_channel::{RecvError, RecvTimeoutError, SendError, SendTimeoutE
 
 mod alarm;
 mod choose;
-mod gate;
 mod iter;
 mod macros;
 mod os_threads;
@@ -49,6 +48,7 @@ mod rendezvous;
 mod select;
 mod simulated;
 mod timers;
+mod unread_cleanup;
 
 pub use self::iter::{IntoIter, Iter, TryIter};
 pub use self::select::{

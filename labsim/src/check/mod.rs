@@ -155,7 +155,7 @@ impl Check {
 
     /// Runs the seeds, and returns the outcome of the first seed that fails, or else of the last seed.
     fn sweep(mut self, body: &Body, place: CallSite) -> Outcome<()> {
-        dispatch::hook::install();
+        dispatch::panic_hook::install();
         loop {
             let (config, body) = (Config { seed: *self.seeds.start(), ..self.config.clone() }, Arc::clone(body));
             let outcome = sim::simulate(config, Box::new(move || body()), place);

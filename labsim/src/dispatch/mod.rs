@@ -11,7 +11,7 @@ use crate::real;
 use crate::sim::{self, Core};
 use crate::world::World;
 
-pub(crate) mod hook;
+pub(crate) mod panic_hook;
 pub(crate) mod visit;
 
 /// Lets the scheduler act before a non-blocking operation. In a simulation, another thread may be scheduled here. In a

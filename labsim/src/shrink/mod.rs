@@ -6,12 +6,12 @@
 //!
 //! Boundary: chooses runs. Neither makes a run, nor knows what makes two failures the same.
 
-mod file;
+mod run_file;
 mod search;
 
 use std::time::Duration;
 
-pub use self::file::RunFile;
+pub use self::run_file::RunFile;
 pub use self::search::shrink;
 use crate::base::decision::{Kept, Name, Taken};
 #[doc(hidden)]

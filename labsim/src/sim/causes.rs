@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::core::Core;
 use super::slot::{Notified, WaitKind, Waiter};
-use super::table::Schedule;
+use super::thread_table::Schedule;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
 use crate::base::ids::{CallSite, Life};
 

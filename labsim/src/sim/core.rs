@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use cpu_time::ThreadTime;
 
-use super::draws::Draws;
 use super::lock_graph::LockOrder;
-use super::ready::Ready;
+use super::random_streams::Draws;
+use super::ready_queue::Ready;
 use super::signals::OsThread;
-use super::table::Schedule;
+use super::thread_table::Schedule;
 use super::watchdog::{Ended, Pulse};
 use crate::base::clock::nanos;
 use crate::base::config::Config;

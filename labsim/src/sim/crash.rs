@@ -18,7 +18,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use super::core::Core;
 use super::slot::{Status, ThreadKey, WaitKind};
-use super::table::Schedule;
+use super::thread_table::Schedule;
 use crate::base::ids::{CallSite, Life};
 use crate::base::unwinding::{Dying, OnDrop};
 

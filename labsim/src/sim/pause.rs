@@ -8,7 +8,7 @@
 
 use super::core::Core;
 use super::slot::{Status, WaitKind, Waiter};
-use super::table::Schedule;
+use super::thread_table::Schedule;
 use super::timers::Timer;
 use crate::base::clock::NodeClock;
 use crate::base::ids::{CallSite, Life, NodeId};

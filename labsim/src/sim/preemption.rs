@@ -1,16 +1,16 @@
 //! Implements preemption points, at which a thread may lose the processor, and charges virtual time for each step.
 //!
-//! `ready.rs` decides whether the thread is preempted at a point.
+//! `ready_queue.rs` decides whether the thread is preempted at a point.
 
 use std::panic::Location;
 use std::time::Duration;
 
 use super::core::Core;
-use super::draws::Draws;
 use super::fiber;
-use super::ready::Point;
+use super::random_streams::Draws;
+use super::ready_queue::Point;
 use super::slot::WaitKind;
-use super::table::Schedule;
+use super::thread_table::Schedule;
 use crate::base::clock::millis;
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;

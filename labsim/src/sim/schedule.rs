@@ -5,7 +5,7 @@
 //! there is none, nothing can ever happen again: that is a deadlock. The loop runs on the stack of the
 //! OS thread itself, the *root*, and every simulated thread on a fiber of its own.
 //!
-//! Read on in `ready.rs` (how threads get their ranks), `preemption.rs` (how a running thread is preempted), and
+//! Read on in `ready_queue.rs` (how threads get their ranks), `preemption.rs` (how a running thread is preempted), and
 //! `waiters.rs` (which waiting thread is woken).
 
 use std::borrow::Cow;

@@ -4,15 +4,15 @@
 //! wait as the pair (slot, *epoch*): the epoch counts up whenever a thread is woken, so that an
 //! entry left over from an earlier wait is recognised.
 //!
-//! All slots together are in `table.rs`.
+//! All slots together are in `thread_table.rs`.
 
 use std::any::Any;
 use std::borrow::Cow;
 use std::rc::Rc;
 
-use super::draws::{Children, Draws};
 use super::fiber::Fiber;
-use super::ready::SchedulingState;
+use super::random_streams::{Children, Draws};
+use super::ready_queue::SchedulingState;
 use crate::base::failure::Failure;
 use crate::base::ids::{CallSite, Life};
 

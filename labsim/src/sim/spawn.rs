@@ -10,8 +10,8 @@ use corosensei::stack::DefaultStack;
 
 use super::core::Core;
 use super::current::with;
-use super::draws::Draws;
 use super::fiber::Fiber;
+use super::random_streams::Draws;
 use super::slot::{Slot, Status, ThreadKey, Waiter};
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, Life};

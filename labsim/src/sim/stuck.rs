@@ -7,7 +7,7 @@
 //! notice. If two checks in a row, a second apart, find the condition true, the notification is missing:
 //! the thread that made it true had all that time to notify.
 //!
-//! `threads.rs` describes the stuck threads in the report.
+//! `deadlock_report.rs` describes the stuck threads in the report.
 
 use std::collections::BTreeSet;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::core::Core;
 use super::slot::{Status, ThreadKey, WaitKind, Waiter};
-use super::table::Schedule;
+use super::thread_table::Schedule;
 use crate::base::clock::nanos;
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;

@@ -8,8 +8,8 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use super::guard::{HELD, Observable};
-use super::hold::{FREE, Hold, LockRequest, MappedGuard};
+use super::lock_macros::{HELD, Observable};
+use super::locking::{FREE, Hold, LockRequest, MappedGuard};
 use super::mutex::{Locked, MutexGuard, Unobserved};
 use super::mutex_state::Exclusive;
 use super::opaque;

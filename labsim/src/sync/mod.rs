@@ -39,17 +39,17 @@
 pub mod atomic;
 mod barrier;
 mod condvar;
-mod guard;
-mod hold;
 mod lazy;
+mod lock_macros;
+mod locking;
 mod monitor;
 mod mutex;
 mod mutex_state;
+mod mutex_variants;
 mod once;
 mod rwlock;
 mod rwlock_state;
 mod static_reset;
-mod variants;
 mod waiting;
 
 pub use std::sync::{Arc, Weak};
@@ -68,20 +68,20 @@ pub(crate) use opaque;
 
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
-pub(crate) use self::guard::made_by_new;
-pub use self::hold::{MappedGuard, assert_no_lock_held, brief_wait, last_section, locks_held};
 pub use self::lazy::{LazyLock, OnceLock};
+pub(crate) use self::lock_macros::made_by_new;
+pub use self::locking::{MappedGuard, assert_no_lock_held, brief_wait, last_section, locks_held};
 pub(crate) use self::mutex::{Locked, Unobserved};
 pub use self::mutex::{MappedMutexGuard, Mutex, MutexGuard};
+pub use self::mutex_variants::{
+    FairMutex, FairMutexGuard, MappedFairMutexGuard, MappedReentrantMutexGuard, ReentrantMutex, ReentrantMutexGuard,
+};
 pub use self::once::{Once, OnceState};
 pub use self::rwlock::{
     MappedRwLockReadGuard, MappedRwLockWriteGuard, RwLock, RwLockGuard, RwLockReadGuard, RwLockUpgradableReadGuard,
     RwLockWriteGuard,
 };
 pub(crate) use self::static_reset::{for_writing, is_refused_reset};
-pub use self::variants::{
-    FairMutex, FairMutexGuard, MappedFairMutexGuard, MappedReentrantMutexGuard, ReentrantMutex, ReentrantMutexGuard,
-};
 pub(crate) use self::waiting::{Timeout, wait_in};
 
 macro_rules! constructors {

@@ -5,8 +5,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::guard::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::hold::{ENDLESS, LockRequest, MappedGuard};
+use super::lock_macros::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::locking::{ENDLESS, LockRequest, MappedGuard};
 use super::mutex_state::Exclusive;
 use super::static_reset::reset_data;
 use super::waiting::Timeout;

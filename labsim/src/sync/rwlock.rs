@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use parking_lot::RwLock as Inner;
 
-use super::guard::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::hold::{ENDLESS, LockRequest, MappedGuard};
+use super::lock_macros::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::locking::{ENDLESS, LockRequest, MappedGuard};
 use super::rwlock_state::{Access, Shared};
 use super::static_reset::reset_data;
 use super::waiting::Timeout;

@@ -1,6 +1,6 @@
 //! Implements thread-locals for simulated threads. std's would be shared, as all run on one OS thread.
 //!
-//! The values are kept in `sim/locals.rs`, or by std.
+//! The values are kept in `sim/thread_locals.rs`, or by std.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;

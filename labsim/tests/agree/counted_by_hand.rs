@@ -1,7 +1,7 @@
 //! Tests the model and the simulator against small programs whose outcomes were counted by hand. The model must have as
 //! many outcomes, and the seeds must reach them all.
 
-use super::check::{Effort, Tally, examine};
+use super::comparison::{Effort, Tally, examine};
 use super::model::{Grain, explore};
 use super::program::{EACH, Op, Program};
 

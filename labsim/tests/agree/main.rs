@@ -17,9 +17,9 @@
 //! | `program.rs` | operations, programs, outcomes, and how to add an operation |
 //! | `model.rs` | what operations mean, and every outcome of a program |
 //! | `run.rs` | a program on threads, in each world |
-//! | `check.rs` | one program in all worlds, and the count |
+//! | `comparison.rs` | one program in all worlds, and the count |
 //! | `counted_by_hand.rs` | programs whose outcomes were counted by hand |
-//! | `differences.rs` | where the worlds differ, each with its smallest program |
+//! | `known_differences.rs` | where the worlds differ, each with its smallest program |
 //!
 //! # A long run
 //!
@@ -44,15 +44,15 @@
 //!   seed wakes any waiter. The model allows both.
 //! - Programs that may wait for ever run in simulations only.
 //!
-//! `differences.rs` has a program for the first two, and for one difference that is not on purpose:
+//! `known_differences.rs` has a program for the first two, and for one difference that is not on purpose:
 //! parking_lot refuses a condition that is used with two locks, and labsim's own conditions do not.
 //!
 //! Read-write locks, barriers, channels of capacity 0, selection, parking, the clock and dying
 //! threads are not compared.
 
-mod check;
+mod comparison;
 mod counted_by_hand;
-mod differences;
+mod known_differences;
 mod model;
 mod program;
 mod run;
@@ -61,7 +61,7 @@ use std::cell::RefCell;
 
 use proptest::test_runner::{Config, RngSeed, TestCaseError, TestError, TestRunner};
 
-use check::{Effort, Tally, examine, smallest};
+use comparison::{Effort, Tally, examine, smallest};
 use program::any_program;
 
 /// How many random programs are tested, unless `LABSIM_AGREE_PROGRAMS` says otherwise.

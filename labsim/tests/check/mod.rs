@@ -3,7 +3,7 @@
 mod report;
 mod rules;
 mod run_file;
-mod search;
+mod schedulers;
 mod shrink;
 #[cfg(target_os = "linux")]
 mod statics;

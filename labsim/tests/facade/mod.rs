@@ -10,9 +10,9 @@
 //! |---|---|
 //! | `mutex.rs` | locks |
 //! | `rwlock.rs` | readers and writers, and which of them goes first |
-//! | `guards.rs` | guards that map, upgrade or give way; fair and reentrant locks |
-//! | `identity.rs` | ids, builders, thread-locals |
-//! | `ready.rs` | selections that claim nothing, or are biased |
+//! | `lock_guards.rs` | guards that map, upgrade or give way; fair and reentrant locks |
+//! | `thread_identity.rs` | ids, builders, thread-locals |
+//! | `select_ready.rs` | selections that claim nothing, or are biased |
 //! | `once.rs` | initialisation that runs once, and values that are made once |
 //! | `barrier.rs` | threads that wait for each other |
 //! | `condvar.rs` | every wait, which threads are woken, and what the calls return |
@@ -24,25 +24,25 @@
 //! | `scope.rs` | threads that borrow |
 //! | `time.rs` | moments, and virtual time |
 //! | `timer.rs` | the timer that can be reset and stopped |
-//! | `worlds.rs` | one program in two worlds: wrong use, the end, scheduling |
+//! | `whole_runs.rs` | one program in two worlds: wrong use, the end, scheduling |
 
 mod atomic;
 mod barrier;
 mod channel;
 mod condvar;
-mod guards;
-mod identity;
+mod lock_guards;
 mod mutex;
 mod once;
-mod ready;
 mod rwlock;
 mod scope;
 mod select;
+mod select_ready;
 mod thread;
+mod thread_identity;
 mod time;
 mod timer;
 mod unread_messages;
-mod worlds;
+mod whole_runs;
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -7,7 +7,7 @@ use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use labsim::{Config, FailureKind, channel, run_real, thread};
 
 use super::{LONG, SHORT, assert_failed, everywhere, failure_of, panic_of, text_of, wait_until};
-use crate::machines::scope::Frame;
+use crate::machines::crashed_scoped_threads::Frame;
 
 #[test]
 fn a_scoped_thread_borrows_and_returns_a_borrow() {

@@ -7,38 +7,38 @@
 //! | file | is about |
 //! |---|---|
 //! | `crash.rs` | dead at once, and the lives of a node |
-//! | `waits.rs` | what a crash does to locks, conditions and channels |
-//! | `locks.rs` | the same for read-write locks, initialisers and barriers |
+//! | `crashed_waiters.rs` | what a crash does to locks, conditions and channels |
+//! | `crashed_lock_holders.rs` | the same for read-write locks, initialisers and barriers |
 //! | `destructors.rs` | destructors of dying threads, and code that catches the unwinding |
 //! | `pause.rs` | what a pause delays, and what it does not |
 //! | `clock.rs` | nodes whose clocks go wrong |
-//! | `scope.rs` | scoped threads, and the frames they borrow from |
+//! | `crashed_scoped_threads.rs` | scoped threads, and the frames they borrow from |
 //! | `disk.rs` | what a crash leaves of files |
-//! | `image.rs` | the same without a crash, and on another disk |
+//! | `disk_images.rs` | the same without a crash, and on another disk |
 //! | `links.rs` | the fates of messages |
-//! | `reports.rs` | the reports of failed runs |
-//! | `watch.rs` | observed locks, listeners, and `fail` |
+//! | `failure_reports.rs` | the reports of failed runs |
+//! | `observed_mutexes.rs` | observed locks, listeners, and `fail` |
 //! | `note.rs` | notes |
 //! | `determinism.rs` | one seed is one run, and streams are independent |
 //! | `os_threads.rs` | the same machines on OS threads |
 
 mod clock;
 mod crash;
+mod crashed_lock_holders;
+pub(crate) mod crashed_scoped_threads;
+mod crashed_waiters;
 mod destructors;
 mod determinism;
-mod directory;
 mod disk;
-mod hazards;
-mod image;
+mod disk_images;
+mod failure_reports;
+mod folder_backed_disk;
 mod links;
-mod locks;
 mod note;
+mod observed_mutexes;
 mod os_threads;
 mod pause;
-mod reports;
-pub(crate) mod scope;
-mod waits;
-mod watch;
+mod tolerated_hazards;
 
 use std::sync::atomic::{AtomicU32, Ordering};
 

@@ -11,7 +11,7 @@ use labsim::sync::{Arc, Barrier, Condvar, Mutex, Once, OnceState, RwLock};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Failure, FailureKind, channel, links, note, run_real, thread, watch};
 
-use super::scope::Frame;
+use super::crashed_scoped_threads::Frame;
 use super::{MS, OnDrop};
 use crate::{spawn_on, spawn_with};
 

@@ -6,11 +6,11 @@
 //! |---|---|
 //! | `mod.rs` | that a record is complete, and changes nothing |
 //! | `causes.rs` | the causes of events |
-//! | `kinds.rs` | the events that labsim itself emits |
+//! | `builtin_events.rs` | the events that labsim itself emits |
 //! | `limits.rs` | what is dropped, what is added later, and how it is serialized |
 
+mod builtin_events;
 mod causes;
-mod kinds;
 mod limits;
 
 use labsim::channel::bounded;

@@ -1,6 +1,6 @@
 //! Explains failures in which Raft delivered commands to a service out of order, or different commands on two servers.
 
-use super::failed::{Event, entry_fact};
+use super::failed_run::{Event, entry_fact};
 use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Applied, Apply, Boot, Commit, Crash, Installed, Restart};
 

@@ -1,6 +1,6 @@
 //! Explains a failure that no specific explainer handles, by tracing back the events that caused it.
 
-use super::failed::Event;
+use super::failed_run::Event;
 use super::{FailedRun, STEPS_MAX, Step, Story};
 use crate::events::why::{chain, is_evidence};
 use crate::events::{Body, RaftEvent};

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
 
-use super::failed::{Event, fact};
+use super::failed_run::{Event, fact};
 use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
 use crate::events::format::short;

@@ -3,8 +3,9 @@
 //! Each function knows one course of events, and returns None unless the record shows it.
 
 use super::{
-    FailedRun, Story, applied, causes, client_calls, disks, entries, indexes, logs, members, requests, roles,
-    snapshots, stale_replies, terms, threads, timers, traffic, values, votes, waits,
+    FailedRun, Story, applied, causes, client_calls, ignored_terms, indexes, log_failures, members,
+    persistence_failures, roles, snapshots, stale_replies, threads, timed_out_waits, timers, traffic, votes,
+    watched_values, wrong_commits, wrong_replies,
 };
 use grading::check::Code;
 
@@ -39,22 +40,22 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | AppendAcceptedInLowerTerm
         | ReplyTermStale
         | AcceptsInPastTerm
-        | CommandStoredDiffers => &[requests::answered],
+        | CommandStoredDiffers => &[wrong_replies::answered],
         CommitAfterGap | CommitOfConflict | CommitOfOtherEntry | CommandCommittedDiffers | LeaderCommitsOtherEntry => {
-            &[logs::differ, requests::answered]
+            &[log_failures::differ, wrong_replies::answered]
         }
-        EntriesRemoved | EntryNotSent | SuffixDropped | SuffixKept | LeaderRemovesEntries => &[logs::changed],
-        EntryNotOfLeader | IndexReused => &[logs::changed, logs::offered],
-        EntriesSentDiffer => &[logs::sent_twice],
-        LeaderLacksCommittedEntry | ElectableWithoutEntry | CommittedCommandLost => &[logs::incomplete],
+        EntriesRemoved | EntryNotSent | SuffixDropped | SuffixKept | LeaderRemovesEntries => &[log_failures::changed],
+        EntryNotOfLeader | IndexReused => &[log_failures::changed, log_failures::offered],
+        EntriesSentDiffer => &[log_failures::sent_twice],
+        LeaderLacksCommittedEntry | ElectableWithoutEntry | CommittedCommandLost => &[log_failures::incomplete],
         OldSnapshotInstalled | TermFalls | CommitIndexFalls | AppliedIndexFalls | SnapshotIndexFalls => {
-            &[indexes::gone_back, requests::answered]
+            &[indexes::gone_back, wrong_replies::answered]
         }
         MatchIndexTooHigh | MatchIndexFalls | UnstoredSnapshotCounted => &[indexes::match_index],
         StaleMatchIndex => &[stale_replies::stale, indexes::match_index],
         AppliedPastCommit | AppliedWithOtherTerm => &[applied::not_as_committed],
         ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[applied::received],
-        HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => &[terms::ignored, roles::changed],
+        HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => &[ignored_terms::ignored, roles::changed],
         RoleKeptInNewTerm | TwoLeaders => &[roles::kept, votes::two_leaders, roles::changed],
         TermsDisagree
         | OldLeaderRemains
@@ -73,19 +74,19 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | SnapshotSentWithOtherTerm => &[roles::wrong_request, roles::changed],
         TooFewVotes | MajorityNotUsed => &[roles::kept, members::counted, votes::miscounted],
         StaleVotesCounted => &[stale_replies::stale, members::counted, votes::miscounted],
-        SecondVote => &[votes::second_vote, disks::forgotten],
-        VoteTakenBack | VoteLeftOver => &[disks::forgotten, votes::vote_changed],
+        SecondVote => &[votes::second_vote, persistence_failures::forgotten],
+        VoteTakenBack | VoteLeftOver => &[persistence_failures::forgotten, votes::vote_changed],
         FirstHeartbeatLate | HeartbeatLate => &[traffic::silent],
         LostRequestNotResent | CommandSentLate | RetryLate => &[traffic::exchange],
         BatchTooLong => &[traffic::long_batch],
-        CommitOfOldTerm => &[members::counted, entries::committed_too_early, entries::committed],
-        CommitByNextIndex | CommitWithoutMajority => &[members::counted, entries::committed],
-        CommitByStaleReplies => &[stale_replies::stale, entries::committed],
-        AppliedWithoutMajority => &[logs::offered],
-        DiskInconsistent | RestartFails => &[disks::synced_wrongly],
-        TermForgotten | VoteForgotten | EntryForgotten => &[disks::forgotten],
+        CommitOfOldTerm => &[members::counted, wrong_commits::committed_too_early, wrong_commits::committed],
+        CommitByNextIndex | CommitWithoutMajority => &[members::counted, wrong_commits::committed],
+        CommitByStaleReplies => &[stale_replies::stale, wrong_commits::committed],
+        AppliedWithoutMajority => &[log_failures::offered],
+        DiskInconsistent | RestartFails => &[persistence_failures::synced_wrongly],
+        TermForgotten | VoteForgotten | EntryForgotten => &[persistence_failures::forgotten],
         TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
-            &[disks::unsaved]
+            &[persistence_failures::unsaved]
         }
         SnapshotNotDelivered => &[snapshots::not_delivered],
         SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshots::history],
@@ -93,13 +94,15 @@ fn explainers(code: Code) -> &'static [Explainer] {
         Deadlock | ThreadStuck => &[threads::lock_cycle, threads::waiting, threads::running],
         ApplyLate => &[threads::not_applied],
         ThreadLeftAfterKill => &[threads::left_after_kill],
-        NoLeader | RemovedServerDisrupts => &[waits::elections, members::acted],
-        NoProgress | ClerkGivesUp => &[waits::blocked_thread, client_calls::calls, traffic::exchange, waits::elections],
+        NoLeader | RemovedServerDisrupts => &[timed_out_waits::elections, members::acted],
+        NoProgress | ClerkGivesUp => {
+            &[timed_out_waits::blocked_thread, client_calls::calls, traffic::exchange, timed_out_waits::elections]
+        }
         LimitExceeded | SoftLimitExceeded => &[traffic::too_much, snapshots::longest_log],
         NoSnapshotMade => &[snapshots::longest_log],
         SnapshotNotInstalled => &[snapshots::history, snapshots::longest_log],
-        Thrift => &[traffic::too_much, waits::wasted],
-        TooSlow => &[client_calls::slowest, logs::offered],
+        Thrift => &[traffic::too_much, timed_out_waits::wasted],
+        TooSlow => &[client_calls::slowest, log_failures::offered],
         MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
         NotLinearizable | MinorityAnswers | ExecutedTwice => &[client_calls::calls],
         WrongMajority
@@ -110,10 +113,10 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | RemovedLeaderLeavesEarly
         | RemovedLeaderStays
         | SnapshotHasOtherConfiguration => &[members::acted],
-        Panic | PanicBelowSnapshot => &[values::changes, indexes::impossible],
-        TimeLimit => &[values::changes],
+        Panic | PanicBelowSnapshot => &[watched_values::changes, indexes::impossible],
+        TimeLimit => &[watched_values::changes],
         TestFails | TestFindsViolation | ExpectationMissed => {
-            &[values::changes, indexes::impossible, client_calls::calls, traffic::too_much]
+            &[watched_values::changes, indexes::impossible, client_calls::calls, traffic::too_much]
         }
         _ => &[],
     }

@@ -3,7 +3,7 @@
 use raft_interface::{Index, PeerProgress, ServerId};
 
 use super::causes::along_causes;
-use super::failed::{Event, fact};
+use super::failed_run::{Event, fact};
 use super::{FailedRun, Field, STEPS_MAX, Step, Story, step};
 use crate::events::RaftEvent::{Applied, Boot, Commit, Progress, Snapshot, Term};
 use crate::events::format::{seconds, span};

@@ -16,7 +16,7 @@ use std::time::Duration;
 use labsim::record::{Field, Record, Value};
 use raft_interface::{Index, RoleName, ServerId};
 
-use super::failed::Event;
+use super::failed_run::Event;
 use crate::events::RaftEvent::{
     Append, Commit, Crash, Link, Members, Restart, Role, Snapshot, Term, Truncate, Values, Vote, Warning,
 };

@@ -5,29 +5,29 @@
 //! |---|---|
 //! | [`events`] | the events of a record as types, as states and as lines; the record as a file |
 //! | `explainers.rs` | for each code, the functions that find its steps |
-//! | `failed.rs`, `sentences.rs` | what those functions have in common: searches in the record, and events in words |
-//! | `entries.rs` | an entry that is committed without the right to |
-//! | `logs.rs` | a log that changes wrongly, or differs from another log |
+//! | `failed_run.rs`, `sentences.rs` | what those functions have in common: searches in the record, and events in words |
+//! | `wrong_commits.rs` | an entry that is committed without the right to |
+//! | `log_failures.rs` | a log that changes wrongly, or differs from another log |
 //! | `roles.rs` | a wrong change of role, and a request that does not fit its sender |
-//! | `disks.rs` | a promise that is not on disk, or is forgotten |
+//! | `persistence_failures.rs` | a promise that is not on disk, or is forgotten |
 //! | `threads.rs` | locks, and threads that wait in vain or never |
 //! | `stale_replies.rs` | a reply that comes too late |
 //! | `votes.rs` | a second vote, a leader with too few votes, two leaders of one term |
-//! | `requests.rs` | a request that was answered wrongly |
-//! | `waits.rs` | a test that has waited in vain |
+//! | `wrong_replies.rs` | a request that was answered wrongly |
+//! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `client_calls.rs` | how the servers handled a client's call |
 //! | `snapshots.rs` | what a server did with its snapshots |
 //! | `indexes.rs` | how a term or an index changed, and impossible states |
-//! | `terms.rs` | a message that a server should have followed |
+//! | `ignored_terms.rs` | a message that a server should have followed |
 //! | `members.rs` | the configurations that a server had |
 //! | `applied.rs` | what a service has received from Raft |
 //! | `timers.rs` | how an election timer was set |
 //! | `traffic.rs` | messages that were sent too often, too late or never |
-//! | `values.rs` | a state that is not Raft's, as names and values |
+//! | `watched_values.rs` | a state that is not Raft's, as names and values |
 //! | `causes.rs` | the steps to any other failure: its evidence, and back along the causes |
-//! | `chapters.rs` | what there is to see in a run that passed |
+//! | `highlights.rs` | what there is to see in a run that passed |
 //! | `diff.rs` | where two runs part |
-//! | `table.rs` | the state of each server |
+//! | `server_table.rs` | the state of each server |
 //! | `faults.rs` | faults of machines and links |
 //! | `labels.rs` | the words in a page's picture |
 //!
@@ -45,35 +45,35 @@ macro_rules! is {
 
 mod applied;
 mod causes;
-mod chapters;
 mod client_calls;
 mod compat;
 mod diff;
-mod disks;
-mod entries;
 pub mod events;
 mod explainers;
-mod failed;
+mod failed_run;
 mod faults;
+mod highlights;
+mod ignored_terms;
 mod indexes;
 mod labels;
-mod logs;
+mod log_failures;
 mod members;
-mod requests;
+mod persistence_failures;
 mod roles;
 mod sentences;
+mod server_table;
 mod snapshots;
 mod stale_replies;
-mod table;
-mod terms;
 #[cfg(test)]
 mod tests;
 mod threads;
+mod timed_out_waits;
 mod timers;
 mod traffic;
-mod values;
 mod votes;
-mod waits;
+mod watched_values;
+mod wrong_commits;
+mod wrong_replies;
 
 use std::time::Duration;
 
@@ -81,7 +81,7 @@ use labsim::record::{Event, Record};
 use serde::{Deserialize, Serialize};
 
 pub use self::diff::{diff, first_effect};
-use self::failed::FailedRun;
+use self::failed_run::FailedRun;
 pub use self::faults::{between_faults, repairs};
 pub use self::labels::labelled;
 use crate::events::format::source_line;
@@ -221,7 +221,7 @@ impl Story {
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         let Some(finding) = finding else {
             let of_group = |group: &GroupRecord<'_>| {
-                let chapters = chapters::chapters(&Trace::new(&group.record), group.servers());
+                let chapters = highlights::chapters(&Trace::new(&group.record), group.servers());
                 Self { steps: chapters, ..Self::default() }.in_group(group).steps
             };
             let mut steps: Vec<Step> = GroupRecord::all(record, servers).iter().flat_map(of_group).collect();
@@ -260,7 +260,7 @@ impl Story {
         story.rule = finding.rule.map(|rule| says(rule.id())).filter(|rule| !rule.is_empty()).map(str::to_owned);
         story.since_us = story.since_us.or_else(|| micros(finding.waited_since?));
         let is_late = finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck);
-        story.servers = table::table(&failed, is_late);
+        story.servers = server_table::table(&failed, is_late);
         if is_late {
             story.faults = faults::last_faults(&trace, failed.before, group);
             // One fault is a step already.

@@ -2,7 +2,7 @@
 
 use raft_interface::RoleName;
 
-use super::failed::{Event, about_entry, fact};
+use super::failed_run::{Event, about_entry, fact};
 use super::{FailedRun, Field, Relation, Story, step};
 use crate::events::Body;
 use crate::events::RaftEvent::{Role, Send, Term};

@@ -1,6 +1,6 @@
 //! Explains failures in which a snapshot is wrong, is not delivered to the service, or is never taken.
 
-use super::disks::on_disk;
+use super::persistence_failures::on_disk;
 use super::{FailedRun, STEPS_MAX, Story, step};
 use crate::events::RaftEvent::{Append, Apply, Boot, Crash, Deliver, Installed, Restart, Snapshot, Write};
 use crate::events::format::span;

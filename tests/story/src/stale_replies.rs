@@ -1,6 +1,6 @@
 //! Explains failures in which a server has acted on a stale reply from an earlier term.
 
-use super::failed::fact;
+use super::failed_run::fact;
 use super::{FailedRun, Field, Story, step};
 use crate::events::Message;
 

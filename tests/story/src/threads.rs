@@ -7,7 +7,7 @@ use std::time::Duration;
 use raft_interface::ServerId;
 use serde::Deserialize;
 
-use super::failed::{Event, fact};
+use super::failed_run::{Event, fact};
 use super::{FailedRun, Field, LockOrder, NamedLock, Step, Story, at_most, micros, step};
 use crate::events::RaftEvent::{Append, Applied, Commit, Kill, Note, Role, Snapshot, ThreadBegin, ThreadEnd};
 use crate::events::format::{machine, source_line, thread};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raft_interface::ServerId;
 
-use super::failed::Event;
+use super::failed_run::Event;
 use super::sentences::heard;
 use super::{FailedRun, Field, Step, Story, step};
 use crate::events::RaftEvent::{Boot, Deadline, Timer};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use raft_interface::ServerId;
 
-use super::failed::{Event, fact};
+use super::failed_run::{Event, fact};
 use super::{FailedRun, Field, STEPS_MAX, Step, Story, micros, step};
 use crate::events::RaftEvent::{Deliver, Loss, Role, Send};
 use crate::events::format::{machine, message};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use raft_interface::{ServerId, Term};
 
-use super::failed::{Event, fact};
+use super::failed_run::{Event, fact};
 use super::sentences::whom;
 use super::{FailedRun, Field, Relation, Story, step};
 use crate::events::RaftEvent::{self, Crash, Vote};

@@ -8,19 +8,19 @@
 mod backups;
 mod commands;
 mod connection_limits;
-mod disks;
+mod data_folders;
 mod faults;
-mod files;
+mod full_disks;
 mod identities;
 mod machines;
-mod metrics;
+mod metrics_endpoint;
 mod proxy;
-mod reachability;
-mod sessions;
+mod session_expiry;
 mod shutdown;
 mod single_server;
+mod status_reports;
 mod tls;
-mod values;
+mod value_input;
 
 use std::io::Write;
 use std::net::TcpListener;

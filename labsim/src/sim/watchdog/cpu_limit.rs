@@ -10,8 +10,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::process_status::is_traced;
 use super::pulse::{Order, Pulse};
-use super::usage::is_traced;
 use crate::base::clock::{Seconds, nanos};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::load::Usage;

@@ -14,8 +14,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use self::process_status::memory_in_use;
 use self::pulse::{Order, Progress, RUN_BEGAN, RUNS};
-use self::usage::memory_in_use;
 use super::core::Core;
 use super::exit::{self, park_for_ever};
 use crate::base::failure::FailureKind;
@@ -23,12 +23,12 @@ use crate::base::ids::CallSite;
 use crate::base::load::{Load, REFUSED, Usage};
 
 mod cpu_limit;
+mod process_status;
 mod pulse;
-mod usage;
 mod verdict;
 
+pub(super) use self::process_status::is_traced;
 pub(super) use self::pulse::{Ended, Fate, Pulse};
-pub(super) use self::usage::is_traced;
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 

@@ -5,8 +5,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::process_status::{is_traced, memory_in_use};
 use super::pulse::{ANSWER_WITHIN, Fate, Order, Progress, Pulse, is_fatal, name_of};
-use super::usage::{is_traced, memory_in_use};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::outcome::Outcome;
 use crate::base::stack::Stack;

@@ -9,22 +9,22 @@
 //!
 //! Boundary: knows files, builds and runs. Knows no bug.
 
-mod block;
 mod bug;
 mod edit;
-mod harm;
 pub(crate) mod header;
-mod matrix;
+mod lost_points;
+mod result_table;
 mod scratch_copy;
+mod seed_block;
 mod shrunk;
 
-pub use self::block::{Block, Detection, block_seeds, run_block};
 pub use self::bug::{Bug, load};
 pub use self::edit::Edit;
-pub use self::harm::Harm;
-pub use self::matrix::{HEADING, Row, block_line};
+pub use self::lost_points::Harm;
+pub use self::result_table::{HEADING, Row, block_line};
 pub(crate) use self::scratch_copy::make_edits;
 pub use self::scratch_copy::{Assertions, ScratchCopy};
+pub use self::seed_block::{Block, Detection, block_seeds, run_block};
 pub use self::shrunk::Shrunk;
 
 /// The folder with the bug files, relative to the workspace root.

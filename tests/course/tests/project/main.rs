@@ -1,34 +1,34 @@
 //! Tests of the project as a whole, such as the dependencies between its crates and the behaviour of `lab`.
 
 mod adversary;
-mod at_a_moment;
-mod bank;
 mod blocked_threads;
-mod builds;
-mod citations;
+mod bug_files;
+mod build_consistency;
 mod command;
 mod copies;
 mod course_file;
-mod decisions;
 mod dependencies;
-mod findings;
 mod former_names;
-mod habits;
-mod history;
+mod habit_files;
+mod history_command;
+mod html_pages;
+mod markdown_pages;
+mod message_hook_example;
 mod muted_leader;
 mod other_labs;
-mod page;
-mod pages;
 mod pictures;
-mod read_after_write;
 mod real_settings;
-mod record;
-mod runs;
+mod recorded_events;
+mod resumed_sweeps;
+mod rule_citations;
+mod runner_api;
+mod shrunk_runs;
+mod stale_read_example;
 mod starter;
-mod sweeps;
 mod testbed;
 mod tests_readme;
-mod update;
+mod warnings_and_strictness;
+mod workspace_update;
 
 use std::path::Path;
 

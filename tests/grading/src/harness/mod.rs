@@ -22,28 +22,28 @@ use crate::topology::GroupLayout;
 use crate::watch::{self, Applies, Coverage, Watchers};
 
 use self::clients::Clients;
-use self::memory::Memory;
+use self::command_counter::Memory;
 use self::observer::Observer;
 
 mod agreement;
-mod client_decisions;
+mod client_shrinking;
 mod clients;
+mod command_counter;
 mod compaction;
-mod deadlines;
+mod deadline_extensions;
 mod delegation;
 mod leaders;
 mod members;
-mod memory;
 mod observer;
 mod servers;
 mod setup;
 mod soft_limits;
-mod waiting;
+mod timeout_report;
 
 pub use self::agreement::Retry;
-pub(crate) use self::client_decisions::Timetable;
+pub(crate) use self::client_shrinking::Timetable;
 pub use self::clients::Client;
-pub(crate) use self::deadlines::{BatchAllowance, for_declared_timeouts};
+pub(crate) use self::deadline_extensions::{BatchAllowance, for_declared_timeouts};
 pub use self::observer::{Events, Reports, ServerEvent, WeakLab};
 pub use self::setup::{Service, Setup};
 pub use self::soft_limits::advice;

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use course_config::{COURSE_FILE, Course, Metadata, workspace_around};
 
-use super::{LabTest, Part, bonus, compiled_tests};
+use super::{LabTest, Part, bonus_detection, compiled_tests};
 
 /// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
@@ -60,7 +60,7 @@ pub(super) fn is_untouched_bonus(name: &str) -> bool {
     static UNTOUCHED: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let Workspace { course, root, .. } = workspace();
         let is_begun =
-            |part: &course_config::Part| bonus::uses(&root.join(&part.package).join("src"), &part.begun_with);
+            |part: &course_config::Part| bonus_detection::uses(&root.join(&part.package).join("src"), &part.begun_with);
         course.parts.iter().filter(|part| part.bonus && !is_begun(part)).map(|part| part.name.as_str()).collect()
     });
     UNTOUCHED.contains(&name)

@@ -6,7 +6,7 @@
 //! Boundary: lists the tests. The body of a test is in the file of its part, and the crate `runner` runs it.
 
 mod adversary;
-mod bonus;
+mod bonus_detection;
 mod course;
 mod launch;
 mod part_2a;

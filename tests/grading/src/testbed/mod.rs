@@ -5,11 +5,11 @@
 //! | file | has |
 //! |---|---|
 //! | `group.rs` | a group of servers, and how they start and crash |
-//! | `links.rs` | cuts, partitions and slow links |
+//! | `network_faults.rs` | cuts, partitions and slow links |
 //! | `host.rs` | the node of a server or of a client, as its program sees it |
-//! | `properties.rs` | watchers of a test's own |
-//! | `decisions.rs` | what shrinking may leave out of a run |
-//! | `verdicts.rs` | how a test fails a run |
+//! | `custom_checks.rs` | watchers of a test's own |
+//! | `shrinking.rs` | what shrinking may leave out of a run |
+//! | `assertions.rs` | how a test fails a run |
 //! | `artifacts.rs` | what a run leaves to the runner |
 //!
 //! A test's random numbers come from a named stream of the seed. So a server that draws more or fewer numbers does not
@@ -18,12 +18,12 @@
 //! Boundary: knows no Raft and no particular test. `harness` puts Raft groups on it.
 
 mod artifacts;
-mod decisions;
+mod assertions;
+mod custom_checks;
 mod group;
 mod host;
-mod links;
-mod properties;
-mod verdicts;
+mod network_faults;
+mod shrinking;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -35,11 +35,11 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 
 pub use self::artifacts::RunArtifacts;
-pub(crate) use self::decisions::LANES;
 pub use self::group::Group;
 pub(crate) use self::group::{GroupState, Program, THREAD_START_US, server_id};
 pub(crate) use self::host::CHECK_INTERVAL;
 pub use self::host::{ClientHandle, Host};
+pub(crate) use self::shrinking::LANES;
 use crate::topology::Topology;
 use crate::watch::{self, FindingLog};
 
@@ -79,8 +79,8 @@ pub(crate) struct TestbedState {
     watching: Watching,
     /// True if the test's checks stay valid whichever faults are removed to minimise a failing run.
     is_flexible: bool,
-    decisions: Mutex<decisions::DecisionCounts>,
-    recorded_values: Arc<Mutex<properties::RecordedValues>>,
+    decisions: Mutex<shrinking::DecisionCounts>,
+    recorded_values: Arc<Mutex<custom_checks::RecordedValues>>,
     findings: FindingLog,
     draws: Mutex<Stream>,
     /// The number of random streams that `stream` has handed out.

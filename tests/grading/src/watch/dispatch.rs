@@ -13,12 +13,12 @@ use parking_lot::Mutex;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
 
-use super::diagnosis::Diagnosis;
 use super::pre_votes::{MessageKind, PreVotes};
+use super::timeout_diagnosis::Diagnosis;
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
     ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configurations, end_run, located,
-    panics,
+    panic_diagnosis,
 };
 use crate::check::{Code, Finding};
 use crate::events::{self, Recorder};
@@ -337,7 +337,10 @@ impl Watchers {
     /// Explains a server's panic as an access to a log index below its snapshot, if the panic `message` shows that.
     pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
         let (server, shown) = self.model.servers().find(|(id, _)| self.model.group.name_of(*id) == node)?;
-        Some(Finding { group: self.model.group.name.clone(), ..panics::below_its_snapshot(shown, server, message)? })
+        Some(Finding {
+            group: self.model.group.name.clone(),
+            ..panic_diagnosis::below_its_snapshot(shown, server, message)?
+        })
     }
 
     /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.

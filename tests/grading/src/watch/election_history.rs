@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use raft_interface::{ServerId, Term};
 
-use super::diagnosis::Diagnosis;
 use super::server_map::ServerMap;
+use super::timeout_diagnosis::Diagnosis;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
 use crate::events::values::listed;
 

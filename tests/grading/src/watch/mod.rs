@@ -21,26 +21,26 @@
 //! | `log_rules.rs` | entries are removed, kept or added that must not be | AppendEntries.3, AppendEntries.4, Leaders.2, InstallSnapshot.1, InstallSnapshot.6, InstallSnapshot.7, SnapshotMatches, Figure3.LeaderAppendOnly |
 //! | `leader_completeness.rs` | a new leader lacks a committed entry | Figure3.LeaderCompleteness |
 //! | `commit_safety.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
-//! | `committed.rs` | something is committed without the right to | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
+//! | `commit_rules.rs` | something is committed without the right to | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
 //! | `match_index.rs` | a leader believes more than its followers have confirmed | Leaders.3, StaleReply |
 //! | `message_rules.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
-//! | `persisted.rs`, `recovery_check.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
+//! | `persist_before_send.rs`, `recovery_check.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
 //! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
-//! | `quorum.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
+//! | `vote_majority.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
 //! | `membership.rs` | a step of a change of members comes out of turn, or a snapshot has a wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
-//! | `monotone.rs`, `terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
+//! | `monotone.rs`, `message_terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
 //! | `refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
 //! | `role_transitions.rs` | a role changes in a way that is not allowed | Figure4 |
 //! | `heartbeats.rs` | a leader leaves a peer without heartbeats | Leaders.1 |
-//! | `timers.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
+//! | `overdue_elections.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
 //! | `step_down.rs` | a higher term in a reply changes nothing | AllServers.2, Candidates.1 |
 //! | `send_deadline.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
-//! | `batches.rs` | an AppendEntries has too many entries | Economy |
+//! | `batch_limit.rs` | an AppendEntries has too many entries | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `applies.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
-//! | `panics.rs` | (asked when a server has panicked) | AllServers.1 |
+//! | `panic_diagnosis.rs` | (asked when a server has panicked) | AllServers.1 |
 //! | `apply_progress.rs` | a service receives no commands | Stuck |
-//! | `diagnosis.rs`, `liveness.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
+//! | `timeout_diagnosis.rs`, `progress_history.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
 //!
 //! After a warning the run goes on (`finding_log.rs`). If several promises are broken, the report has the one that broke first; if they broke at the
 //! same moment, the one that explains the others.
@@ -55,13 +55,12 @@
 
 mod applies;
 mod apply_progress;
-mod batches;
+mod batch_limit;
 mod cluster_model;
+mod commit_rules;
 mod commit_safety;
-mod committed;
 mod configurations;
 mod coverage;
-mod diagnosis;
 mod disk_bound;
 mod dispatch;
 mod election_history;
@@ -70,20 +69,21 @@ mod election_timeout;
 mod finding_log;
 mod heartbeats;
 mod leader_completeness;
-mod liveness;
 mod log_matching;
 mod log_rules;
 mod match_index;
 mod membership;
 mod message_rules;
+mod message_terms;
 mod messages;
 mod monotone;
 mod one_vote_per_term;
-mod panics;
+mod overdue_elections;
+mod panic_diagnosis;
 mod pending_requests;
-mod persisted;
+mod persist_before_send;
 mod pre_votes;
-mod quorum;
+mod progress_history;
 mod recovery_check;
 mod refusals;
 mod role_transitions;
@@ -92,13 +92,13 @@ mod server_map;
 mod server_model;
 mod source_lines;
 mod step_down;
-mod terms;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
 mod tests;
 pub mod threads;
-mod timers;
+mod timeout_diagnosis;
+mod vote_majority;
 pub(crate) mod watcher;
 
 use std::time::Duration;
@@ -108,10 +108,8 @@ use raft_interface::EntryId;
 pub use self::applies::{Applies, show};
 pub use self::apply_progress::ApplyProgress;
 pub use self::cluster_model::{ClusterModel, Commit};
-pub use self::committed::Committed;
+pub use self::commit_rules::Committed;
 pub use self::coverage::{Coverage, Goal};
-pub(crate) use self::diagnosis::Diagnosis;
-pub use self::diagnosis::Reason;
 pub use self::disk_bound::OnDisk;
 pub(crate) use self::dispatch::record_and_check;
 pub use self::dispatch::{Watchers, install};
@@ -119,18 +117,20 @@ pub use self::election_safety::ElectionSafety;
 pub use self::election_timeout::ElectionTimeout;
 pub use self::finding_log::{FindingLog, Strictness};
 pub(crate) use self::finding_log::{end_run, end_run_quietly};
-pub use self::liveness::Liveness;
 pub use self::log_matching::LogMatching;
+pub use self::message_terms::Terms;
 pub use self::messages::{MessageEvent, RaftMessage};
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::pending_requests::{PendingRequest, RequestSummary};
-pub use self::persisted::{Persisted, Promise};
-pub use self::quorum::Quorum;
+pub use self::persist_before_send::{Persisted, Promise};
+pub use self::progress_history::Liveness;
 pub use self::recovery_check::RecoveryCheck;
 pub use self::send_deadline::SendDeadline;
 pub use self::server_model::{LastView, Server, ViewDiff};
 pub use self::step_down::StepDown;
-pub use self::terms::Terms;
+pub(crate) use self::timeout_diagnosis::Diagnosis;
+pub use self::timeout_diagnosis::Reason;
+pub use self::vote_majority::Quorum;
 use crate::check::Finding;
 pub(crate) use crate::check::at;
 pub use crate::compat::Watcher;

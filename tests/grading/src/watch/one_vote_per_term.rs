@@ -1,7 +1,7 @@
 //! Checks that a server votes for at most one candidate in a term, even across restarts (OneVotePerTerm, §5.2).
 //!
 //! If a server takes back a vote within its term, it could give that vote to another candidate:
-//! that alone breaks the promise. `persisted.rs` checks whether the vote survives a restart. A vote
+//! that alone breaks the promise. `persist_before_send.rs` checks whether the vote survives a restart. A vote
 //! that no message has carried may be forgotten then. So may a vote for a candidate that has lost, once the
 //! term has its leader.
 

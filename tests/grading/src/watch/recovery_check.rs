@@ -9,7 +9,7 @@
 //! few. In any other run a few random promises are checked, and one sync: a start costs about as much as twenty calls,
 //! and more if there is a long log to read.
 //!
-//! `persisted.rs` defines what a restarted server must know.
+//! `persist_before_send.rs` defines what a restarted server must know.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use labsim::{Config, FailureKind, simulate};
 use parking_lot::Mutex;
 use raft_interface::{ServerId, Settings};
 
-use super::persisted::{is_asked_to_store, is_excused, lacks, would_know};
+use super::persist_before_send::{is_asked_to_store, is_excused, lacks, would_know};
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server};

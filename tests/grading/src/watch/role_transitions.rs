@@ -6,7 +6,7 @@
 //! may step down. And one whose removal is committed has to (Membership.5).
 //!
 //! Followers and candidates are judged elsewhere: `election_timeout.rs` judges when they start an
-//! election, and `quorum.rs` whether they may win it.
+//! election, and `vote_majority.rs` whether they may win it.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! Checks that a server that finds a higher term in a reply soon becomes a follower: AllServers.2 (§5.1).
 //!
-//! `terms.rs` catches a server that sends a message in a term that is over. A server may also send
+//! `message_terms.rs` catches a server that sends a message in a term that is over. A server may also send
 //! nothing more, or learn the term from a leader a moment later. It has still broken the rule: it
 //! remained candidate or leader of a term that it knew to be over. The thread that receives the
 //! answer may first hand it to another thread, so some time is allowed.

@@ -13,9 +13,9 @@ use raft_interface::{EntryId, ServerId, Settings, View};
 
 use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
-    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batches, commit_safety, heartbeats,
-    leader_completeness, log_rules, match_index, membership, message_rules, monotone, refusals, role_transitions,
-    timers,
+    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batch_limit, commit_safety, heartbeats,
+    leader_completeness, log_rules, match_index, membership, message_rules, monotone, overdue_elections, refusals,
+    role_transitions,
 };
 use crate::check::Finding;
 
@@ -143,16 +143,16 @@ all_watchers! {
     send_deadline: SendDeadline where judges_time,
     terms: Terms where judges_time,
     election_timeout: ElectionTimeout where judges_time,
-    timers: timers::Timers where judges_time,
+    timers: overdue_elections::Timers where judges_time,
     apply_progress: ApplyProgress where judges_time,
-    batch_limit: batches::BatchLimit,
+    batch_limit: batch_limit::BatchLimit,
 }
 
 impl AllWatchers {
     pub(super) fn new(servers: usize, settings: Settings) -> Self {
         Self {
             recovery_check: RecoveryCheck::new(servers, settings, labsim::seed().unwrap_or_default()),
-            batch_limit: batches::BatchLimit(settings.batch_entries),
+            batch_limit: batch_limit::BatchLimit(settings.batch_entries),
             ..Self::default()
         }
     }

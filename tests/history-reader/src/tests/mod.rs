@@ -1,5 +1,5 @@
 //! Tests the history reader with an example of each format, with malformed files, and with random histories.
 
 mod errors;
-mod forms;
-mod random;
+mod file_formats;
+mod properties;

@@ -9,7 +9,7 @@ mod explain;
 mod flags;
 mod history;
 mod list;
-mod mit_parts;
+mod mit_name_hints;
 mod replay;
 mod report;
 mod run;

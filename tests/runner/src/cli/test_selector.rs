@@ -1,6 +1,6 @@
 //! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, or a substring of one.
 
-use super::mit_parts;
+use super::mit_name_hints;
 use crate::run::TestCase;
 use grading::suites::{LabTest, Registry};
 
@@ -67,7 +67,7 @@ pub(super) fn suggestion<'a>(word: &str, names: impl Iterator<Item = (String, &'
 
 fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     let parts: Vec<&str> = registry.parts.iter().map(|part| part.name).collect();
-    if let Some(hint) = mit_parts::hint(lower, &parts) {
+    if let Some(hint) = mit_name_hints::hint(lower, &parts) {
         return format!("no part is called `{word}` here. {hint}");
     }
     let names = parts.iter().copied().chain(registry.all().map(|test| test.name)).map(|name| (name.to_owned(), name));

@@ -10,7 +10,7 @@ use course_config::{COURSE_FILE, Course, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::sources::{Files, Sources, TEMPLATES};
-use crate::{manifest, pages, rust_files};
+use crate::{manifest, markdown_docs, rust_files};
 
 /// The path of the debugger guide, which quotes source lines of the Raft solution.
 const DEBUGGER: &str = "labsim/docs/debugger.md";
@@ -42,11 +42,11 @@ impl Starter {
         }
         course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
         if !solved.contains("raft") {
-            starter.edit(DEBUGGER, pages::without_source)?;
+            starter.edit(DEBUGGER, markdown_docs::without_source)?;
         }
         let templates = starter.take(TEMPLATES);
         starter.files.extend(templates.into_iter().chain(rust_files(&parts)));
-        starter.edit("README.md", |text| pages::fill(text, &parts))?;
+        starter.edit("README.md", |text| markdown_docs::fill(text, &parts))?;
         manifest::for_students(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
@@ -91,12 +91,12 @@ impl Starter {
         }
         for part in &others {
             drop(self.take(&part.page));
-            self.edit(&readme, |text| pages::without_row_of(text, &part.name))?;
+            self.edit(&readme, |text| markdown_docs::without_row_of(text, &part.name))?;
         }
         if is_solved {
-            self.edit(&readme, |text| pages::of_solved_crate(text, &others))?;
+            self.edit(&readme, |text| markdown_docs::of_solved_crate(text, &others))?;
         } else if written.is_empty() {
-            self.edit(&readme, |text| pages::of_unused_crate(text, &others))?;
+            self.edit(&readme, |text| markdown_docs::of_unused_crate(text, &others))?;
             // The crate's examples and tests would fail on its skeleton.
             self.turn_off_tests(package)?;
         }

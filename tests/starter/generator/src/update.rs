@@ -13,7 +13,7 @@ use course_config::{Course, Metadata};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::git::git;
-use crate::{Files, Sources, Starter, manifest, merge, write_over};
+use crate::{Files, Sources, Starter, manifest, manifest_merge, write_over};
 
 /// The files that list the lab parts in an old workspace, whose `Cargo.toml` lacks that list. This constant is frozen.
 const FORMER_PARTS_FILES: [&str; 2] = ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs"];
@@ -128,7 +128,7 @@ impl Update {
 }
 
 /// Returns the updated contents of an existing file: `newer`, merged with `older` for cargo's files and `.gitignore`.
-/// `is_ours` and `has` are passed to [`merge::merged`].
+/// `is_ours` and `has` are passed to [`manifest_merge::merged`].
 fn joined(
     path: &Path,
     newer: &[u8],
@@ -138,7 +138,9 @@ fn joined(
 ) -> Result<Vec<u8>, String> {
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|_| "it is no text in UTF-8".to_owned());
     Ok(match path.file_name().and_then(OsStr::to_str) {
-        Some("Cargo.toml" | "Cargo.lock") => merge::merged(&text(newer)?, &text(older)?, is_ours, has)?.into_bytes(),
+        Some("Cargo.toml" | "Cargo.lock") => {
+            manifest_merge::merged(&text(newer)?, &text(older)?, is_ours, has)?.into_bytes()
+        }
         Some(".gitignore") => {
             let (newer, older) = (text(newer)?, text(older)?);
             let added = older.lines().filter(|line| !newer.lines().any(|known| known == *line));

@@ -12,7 +12,7 @@
 //! | `format.rs` | an event as a line to read |
 //! | `why.rs` | each change of one thing, and its cause |
 //! | `ndjson.rs`, `read.rs` | the whole record as lines of JSON, and back |
-//! | `logs.rs` | the whole record as lines that other tools read |
+//! | `text_log.rs` | the whole record as lines that other tools read |
 //!
 //! [`complete()`] adds these fields:
 //!
@@ -27,12 +27,12 @@
 pub(crate) mod complete;
 pub(crate) mod format;
 mod groups;
-mod logs;
 mod ndjson;
 mod read;
 pub(crate) mod state;
 #[cfg(test)]
 pub(crate) mod testing;
+mod text_log;
 pub(crate) mod typed;
 pub(crate) mod why;
 
@@ -40,11 +40,11 @@ pub use self::complete::complete;
 pub use self::format::words;
 pub(crate) use self::groups::GroupRecord;
 pub use self::groups::topology;
-pub use self::logs::{LogFormat, write_log};
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson};
 pub(crate) use self::state::{ClusterState, ServerState};
+pub use self::text_log::{LogFormat, write_log};
 pub use self::typed::node_of;
 pub(crate) use self::typed::{Body, Message, RaftEvent, Trace, TypedEvent};
 pub use self::why::{chain, why};

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tests::suites::LabTest;
 
 use super::command::own_workspace;
-use super::page::red;
+use super::html_pages::red;
 use super::root;
 
 /// Runs the sample course's `lab` command from `main.rs`, and returns its exit code and output.

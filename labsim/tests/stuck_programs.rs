@@ -50,7 +50,7 @@ fn a_leaked_lock_is_named() {
     assert!(failure.message.contains("`culprit` of S1 has waited for 5."), "{failure}");
     assert!(failure.message.contains("a lock whose guard was leaked"), "{failure}");
     assert_eq!((failure.thread.as_str(), failure.node.as_deref()), ("culprit", Some("S1")));
-    assert!(failure.place.is_some_and(|place| place.contains("tests/stuck.rs")));
+    assert!(failure.place.is_some_and(|place| place.contains("tests/stuck_programs.rs")));
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn assert_busy(program: impl Fn() + Send + 'static) {
     assert_eq!(failure.kind, FailureKind::BusyLoop, "{failure}");
     assert_eq!((failure.thread.as_str(), failure.node.as_deref()), ("culprit", Some("S1")), "{failure}");
     assert!(failure.message.contains(" % `culprit` of S1 at "), "{failure}");
-    assert!(failure.place.as_deref().is_some_and(|place| place.contains("tests/stuck.rs")), "{failure}");
+    assert!(failure.place.as_deref().is_some_and(|place| place.contains("tests/stuck_programs.rs")), "{failure}");
 }
 
 #[test]

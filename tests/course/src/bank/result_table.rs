@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::block::Block;
 use super::bug::Bug;
-use super::harm::Harm;
+use super::lost_points::Harm;
+use super::seed_block::Block;
 use super::shrunk::Shrunk;
 use ::tests::check::{Class, Code, Rule};
 
@@ -138,7 +138,7 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::block::Detection;
+    use super::super::seed_block::Detection;
     use super::*;
     use ::tests::check::{Kind, Violation};
 

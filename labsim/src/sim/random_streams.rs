@@ -5,7 +5,7 @@
 //! node, its own name, and how many such threads its parent has spawned before. So if something is taken out of a run,
 //! all other threads keep their draws.
 //!
-//! `ready.rs` and `preemption.rs` base their choices on these numbers.
+//! `ready_queue.rs` and `preemption.rs` base their choices on these numbers.
 
 use crate::base::ids::Life;
 use crate::base::stream::{fnv1a, scramble};

@@ -2,7 +2,7 @@
 
 use raft_interface::{EntryId, Index, ServerId};
 
-use super::failed::{Event, entry_fact, fact};
+use super::failed_run::{Event, entry_fact, fact};
 use super::sentences::{entry, log, standing};
 use super::{FailedRun, Field, Story, step};
 use crate::events::RaftEvent::{Append, Apply, Call, Commit, Snapshot, Truncate};

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
-use super::harm::Harm;
+use super::lost_points::Harm;
 use super::shrunk::Shrunk;
 use ::tests::check::Finding;
 use ::tests::run::{Job, Jobs, Limits, Run, RunResult, Setting, supervise_runs};

@@ -1,6 +1,6 @@
 //! Builds the failure for a test whose wait has timed out, with a diagnosis and the threads that are blocked.
 //!
-//! `watch/diagnosis.rs` says what the servers did meanwhile.
+//! `watch/timeout_diagnosis.rs` says what the servers did meanwhile.
 
 use std::collections::BTreeSet;
 

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::fiber::Stacks;
-use super::ready::Ready;
+use super::ready_queue::Ready;
 use super::slot::{Held, Slot, Status, Waiter};
 use super::timers::{Timer, Timers};
 use crate::base::config::Config;

@@ -12,7 +12,7 @@ use crate::spawn_on;
 
 /// Formats this file's name and `line` as a failure report shows them.
 fn at(line: u32) -> String {
-    format!("reports.rs:{line}:")
+    format!("failure_reports.rs:{line}:")
 }
 
 #[track_caller]
@@ -131,7 +131,7 @@ fn locking_twice_has_a_stack() {
     });
     let called = line!() - 2;
     let stack = failure.backtrace.as_ref().expect("it has one");
-    assert!(stack.contains("asks_for_itself") && stack.contains(&format!("reports.rs:{called}")), "{stack}");
+    assert!(stack.contains("asks_for_itself") && stack.contains(&format!("failure_reports.rs:{called}")), "{stack}");
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn held(wait: impl FnOnce() + Send + 'static, doing: &str) {
         FailureKind::LockHeld,
         &[&format!("thread `holder` {doing} while it holds a lock"), &at(taken)],
     );
-    assert!(failure.place.as_ref().unwrap().contains("reports.rs:"), "{failure}");
+    assert!(failure.place.as_ref().unwrap().contains("failure_reports.rs:"), "{failure}");
 }
 
 #[test]

@@ -10,7 +10,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::draws::Draws;
+use super::random_streams::Draws;
 use crate::base::scheduler::{Preemption, Scheduler};
 use crate::base::stream::scramble;
 

@@ -1,6 +1,6 @@
 //! Explains failures in which a leader commits an entry that it may not commit yet.
 
-use super::failed::{about_entry, entry_fact, fact};
+use super::failed_run::{about_entry, entry_fact, fact};
 use super::{FailedRun, Field, Story, step};
 use crate::events::RaftEvent::Commit;
 use grading::model::quorum::by_majority;

@@ -4,7 +4,7 @@
 //! A student's files have a format of their own. So the record shows when a file was written and synced, and not what
 //! is in it.
 
-use super::failed::{Event, about_entry, fact};
+use super::failed_run::{Event, about_entry, fact};
 use super::sentences::log;
 use super::{FailedRun, Field, Step, Story, step};
 use crate::events::RaftEvent::{Append, Boot, Commit, Crash, Snapshot, Sync, Term, Truncate, Vote, Write};

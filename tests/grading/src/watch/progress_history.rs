@@ -1,7 +1,7 @@
 //! Records a cluster's progress, so that a test's timeout can be explained. It keeps who has led, what each leader has
 //! sent to each peer, and since when each server's indexes have not moved.
 //!
-//! `diagnosis.rs` makes the explanation.
+//! `timeout_diagnosis.rs` makes the explanation.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;

@@ -2,7 +2,7 @@
 
 use raft_interface::ServerId;
 
-use super::failed::Event;
+use super::failed_run::Event;
 use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Crash, Restart, Values};
 use grading::check::Code;

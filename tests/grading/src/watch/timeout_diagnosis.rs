@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term};
 
-use super::liveness::{CatchUp, Indexes, Liveness};
+use super::progress_history::{CatchUp, Indexes, Liveness};
 use super::{ClusterModel, LastView, at, of_term};
 use crate::check::Rule;
 

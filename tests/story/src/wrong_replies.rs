@@ -2,7 +2,7 @@
 
 use raft_interface::RoleName;
 
-use super::failed::{Event, about_entry};
+use super::failed_run::{Event, about_entry};
 use super::{FailedRun, Story};
 use crate::events::Body;
 use crate::events::RaftEvent::{Role, Send, Snapshot, Term};

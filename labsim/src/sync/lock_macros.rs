@@ -2,12 +2,12 @@
 //!
 //! A guard has the fields `lock` and `held`. `held` is empty while the lock is released for a moment.
 //!
-//! The actual locking and unlocking is in `hold.rs`.
+//! The actual locking and unlocking is in `locking.rs`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
-use super::hold::MappedGuard;
+use super::locking::MappedGuard;
 use super::static_reset::for_writing;
 use crate::base::mode::{Mode, mode};
 use crate::sim;
@@ -65,7 +65,7 @@ macro_rules! owns_value {
 
         impl<T: ?Sized + std::fmt::Debug> std::fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                super::guard::alone(|| self.$($data).+.fmt(f))
+                super::lock_macros::alone(|| self.$($data).+.fmt(f))
             }
         }
     };
@@ -215,8 +215,8 @@ macro_rules! mapped_guard {
             }
         }
 
-        super::guard::ways_to_map!($guard -> $mapped $(, $mut)?);
-        super::guard::ways_to_map!($mapped -> $mapped $(, $mut)?);
+        super::lock_macros::ways_to_map!($guard -> $mapped $(, $mut)?);
+        super::lock_macros::ways_to_map!($mapped -> $mapped $(, $mut)?);
     };
 }
 pub(super) use mapped_guard;

@@ -142,7 +142,7 @@ fn a_wait_for_a_lock_names_the_holder() {
     });
     let wait = only(&record, "lock_wait");
     assert_eq!((wait.text_of("holder"), wait.field("holder_node")), (Some("main"), Some(&Value::Nothing)));
-    assert!(wait.text_of("place").unwrap().starts_with("labsim/tests/record/kinds.rs:"));
+    assert!(wait.text_of("place").unwrap().starts_with("labsim/tests/record/builtin_events.rs:"));
     assert_eq!(wait.node, Some(NodeId(0)));
     assert!(wait.number_of("lock").is_some() && wait.text_of("holder_place") != wait.text_of("place"));
     let Some(Value::Fraction(until_us)) = wait.field("until_us") else { panic!("it has no end: {wait:?}") };

@@ -1,15 +1,16 @@
 //! Explains failures in which a test timed out while waiting, and findings about wasted resources.
 //!
-//! Why nothing progressed is in the finding, whose notes are made by `watch/diagnosis.rs` for every run, recorded or not.
+//! Why nothing progressed is in the finding, whose notes are made by `watch/timeout_diagnosis.rs` for every run, recorded or not.
 //! These steps only show when it happened.
 
 use std::collections::BTreeMap;
 
 use raft_interface::{ServerId, Term};
 
-use super::failed::Event;
+use super::failed_run::Event;
 use super::{
-    FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, disks, logs, micros, snapshots, step, threads,
+    FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, log_failures, micros, persistence_failures,
+    snapshots, step, threads,
 };
 use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
 use crate::events::format::listed;
@@ -42,7 +43,8 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
 pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     let (finding, since) = (failed.finding, failed.finding.waited_since?);
     if finding.code == Code::NoProgress && finding.term.is_some() {
-        return logs::offered(failed).or_else(|| Some(failed.story([failed.role(failed.server()?, failed.end)])));
+        return log_failures::offered(failed)
+            .or_else(|| Some(failed.story([failed.role(failed.server()?, failed.end)])));
     }
     let isolated = failed.cluster.isolated();
     let during = failed
@@ -107,7 +109,7 @@ pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
         figures::DISK_BYTES => {
             let writes =
                 failed.events_of(failed.before.iter().rfind(is!(Write { .. }))?.node?).rev().filter(is!(Write { .. }));
-            Some(failed.story(writes.take(STEPS_MAX - 1).map(disks::on_disk)))
+            Some(failed.story(writes.take(STEPS_MAX - 1).map(persistence_failures::on_disk)))
         }
         _ => None,
     }
