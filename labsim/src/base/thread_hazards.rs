@@ -34,7 +34,7 @@ pub enum HazardKind {
     MissedNotification,
 }
 
-/// A callback that is told of each hazard, and returns whether the run goes on.
+/// A callback that receives each hazard, and returns whether the run goes on.
 pub(crate) type HazardListener = Box<dyn FnMut(&Hazard) -> bool>;
 
 /// A thread that is blocked without a timeout. `Display` prints the line that a failure report has for it.

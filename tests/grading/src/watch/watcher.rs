@@ -19,7 +19,7 @@ use super::{
 };
 use crate::check::Finding;
 
-/// A checker that is told of each event in a run, and returns a `Finding` if the event breaks its rule.
+/// A checker that receives each event of a run, and returns a `Finding` if the event breaks its rule.
 ///
 /// The run goes on after a warning. So a watcher brings its tables up to date before it returns one, and returns a
 /// finding of another class first if the event has both.
